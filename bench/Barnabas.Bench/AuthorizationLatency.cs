@@ -10,8 +10,17 @@ namespace Barnabas.Bench;
 /// </summary>
 internal static class AuthorizationLatency
 {
-    private const int Topics = 500, AclCount = 7_000, AclsPerUser = 10, Requests = 5_000, WarmUp = 2_000, AclsPerRequest = 1_000;
-    private const sbyte Topic = 2, Literal = 3, Prefixed = 4, Read = 3, Allow = 3;
+    private const int Topics = 500,
+        AclCount = 7_000,
+        AclsPerUser = 10,
+        Requests = 5_000,
+        WarmUp = 2_000,
+        AclsPerRequest = 1_000;
+    private const sbyte Topic = 2,
+        Literal = 3,
+        Prefixed = 4,
+        Read = 3,
+        Allow = 3;
 
     public static int Run()
     {
@@ -23,7 +32,8 @@ internal static class AuthorizationLatency
                 Path.Combine(folder, "guarded"),
                 "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:admin "
                     + "barnabas.authorizer.shadow=false "
-                + "allow.everyone.if.no.acl.found=true");
+                    + "allow.everyone.if.no.acl.found=true"
+            );
             using var withoutAcls = new LoadClient(open.Port);
             using var withAcls = new LoadClient(secured.Port);
             Populate(withoutAcls, aclCount: 0);
@@ -58,16 +68,18 @@ internal static class AuthorizationLatency
             client.CreateTopic($"topic-{i % 50}-{i}", 1);
         }
 
-        var all = Enumerable.Range(0, aclCount).Select(i => new CreateAclsRequest.AclCreation
-        {
-            ResourceType = Topic,
-            ResourceName = i < 50 ? $"topic-{i}-" : $"topic-{i % 50}-{i % Topics}",
-            ResourcePatternType = i < 50 ? Prefixed : Literal,
-            Principal = i < Topics ? "User:ANONYMOUS" : $"User:user-{i / AclsPerUser}",
-            Host = "*",
-            Operation = Read,
-            PermissionType = Allow,
-        });
+        var all = Enumerable
+            .Range(0, aclCount)
+            .Select(i => new CreateAclsRequest.AclCreation
+            {
+                ResourceType = Topic,
+                ResourceName = i < 50 ? $"topic-{i}-" : $"topic-{i % 50}-{i % Topics}",
+                ResourcePatternType = i < 50 ? Prefixed : Literal,
+                Principal = i < Topics ? "User:ANONYMOUS" : $"User:user-{i / AclsPerUser}",
+                Host = "*",
+                Operation = Read,
+                PermissionType = Allow,
+            });
         foreach (var chunk in all.Chunk(AclsPerRequest))
         {
             foreach (var result in client.Call<CreateAclsResponse>(new CreateAclsRequest { Creations = [.. chunk] }, 3).Results)
@@ -91,6 +103,7 @@ internal static class AuthorizationLatency
     {
         us.Sort();
         Console.WriteLine(
-            string.Create(CultureInfo.InvariantCulture, $"| {label} | {us[us.Count / 2]:F0} | {us[us.Count * 99 / 100]:F0} |"));
+            string.Create(CultureInfo.InvariantCulture, $"| {label} | {us[us.Count / 2]:F0} | {us[us.Count * 99 / 100]:F0} |")
+        );
     }
 }

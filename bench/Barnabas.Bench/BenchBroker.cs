@@ -12,7 +12,10 @@ namespace Barnabas.Bench;
 /// </summary>
 internal sealed partial class BenchBroker : IDisposable
 {
-    private const int MaxOutputLines = 12, StartSeconds = 120, StopSeconds = 300, Terminate = 15;
+    private const int MaxOutputLines = 12,
+        StartSeconds = 120,
+        StopSeconds = 300,
+        Terminate = 15;
 
     private readonly BrokerProgram _program;
     private readonly string _properties;
@@ -128,21 +131,31 @@ internal sealed partial class BenchBroker : IDisposable
     }
 
     private static string[] Defaults(string data, int port, int controllerPort) =>
-    [
-        "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER", "inter.broker.listener.name=PLAINTEXT",
-        "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        $"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort}",
-        $"advertised.listeners=PLAINTEXT://127.0.0.1:{port}", $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
-        $"log.dirs={data}", "offsets.topic.replication.factor=1", "transaction.state.log.replication.factor=1",
-        "transaction.state.log.min.isr=1", "share.coordinator.state.topic.replication.factor=1",
-        "share.coordinator.state.topic.min.isr=1", "group.initial.rebalance.delay.ms=0",
-    ];
+        [
+            "process.roles=broker,controller",
+            "node.id=1",
+            "controller.listener.names=CONTROLLER",
+            "inter.broker.listener.name=PLAINTEXT",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            $"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort}",
+            $"advertised.listeners=PLAINTEXT://127.0.0.1:{port}",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}",
+            $"log.dirs={data}",
+            "offsets.topic.replication.factor=1",
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1",
+            "share.coordinator.state.topic.replication.factor=1",
+            "share.coordinator.state.topic.min.isr=1",
+            "group.initial.rebalance.delay.ms=0",
+        ];
 
     private Process Launch(string[] command)
     {
         var start = new ProcessStartInfo(command[0], command[1..])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = Path.GetDirectoryName(Data),
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = Path.GetDirectoryName(Data),
         };
 
         // Barnabas would read its settings from these variables.
@@ -184,10 +197,16 @@ internal sealed partial class BenchBroker : IDisposable
         }
     }
 
-    private long ReadStatusMiB(string field) => (long)Math.Round(long.Parse(
-        File.ReadLines($"/proc/{_process!.Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal))
-            .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
-        CultureInfo.InvariantCulture) / 1024.0);
+    private long ReadStatusMiB(string field) =>
+        (long)
+            Math.Round(
+                long.Parse(
+                    File.ReadLines($"/proc/{_process!.Id}/status")
+                        .First(line => line.StartsWith(field, StringComparison.Ordinal))
+                        .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1],
+                    CultureInfo.InvariantCulture
+                ) / 1024.0
+            );
 
     private bool Responds()
     {
@@ -205,7 +224,8 @@ internal sealed partial class BenchBroker : IDisposable
 
     private static (int, int) FindFreePorts()
     {
-        using TcpListener first = new(IPAddress.Loopback, 0), second = new(IPAddress.Loopback, 0);
+        using TcpListener first = new(IPAddress.Loopback, 0),
+            second = new(IPAddress.Loopback, 0);
         first.Start();
         second.Start();
         return (((IPEndPoint)first.LocalEndpoint).Port, ((IPEndPoint)second.LocalEndpoint).Port);

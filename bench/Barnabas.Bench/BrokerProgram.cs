@@ -29,15 +29,26 @@ internal sealed record BrokerProgram(string[] Server, string[]? Format = null)
         [
             Environment.GetEnvironmentVariable("JAVA_HOME") is { Length: > 0 } home ? Path.Combine(home, "bin/java") : "java",
             $"-Dlog4j2.configurationFile={Path.Combine(RepositoryRoot, "tests/kafka/log4j2-tools.properties")}",
-            "-cp", Path.Combine(KafkaHome!, "libs/*"),
+            "-cp",
+            Path.Combine(KafkaHome!, "libs/*"),
         ];
         return new BrokerProgram(
             [
-                .. java, $"-Xms{heapMiB}m", $"-Xmx{heapMiB}m", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-                "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15",
-                "-XX:+PerfDisableSharedMem", "-Dorg.xerial.snappy.tempdir=.", "-Djava.io.tmpdir=.", "kafka.Kafka",
+                .. java,
+                $"-Xms{heapMiB}m",
+                $"-Xmx{heapMiB}m",
+                "-XX:+UseG1GC",
+                "-XX:MaxGCPauseMillis=20",
+                "-XX:InitiatingHeapOccupancyPercent=35",
+                "-XX:+ExplicitGCInvokesConcurrent",
+                "-XX:MaxInlineLevel=15",
+                "-XX:+PerfDisableSharedMem",
+                "-Dorg.xerial.snappy.tempdir=.",
+                "-Djava.io.tmpdir=.",
+                "kafka.Kafka",
             ],
-            [.. java, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "--standalone", "-t", ClusterId, "-c"]);
+            [.. java, "-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format", "--standalone", "-t", ClusterId, "-c"]
+        );
     }
 
     /// <summary>Returns the version of the Kafka in KAFKA_HOME.</summary>

@@ -14,13 +14,19 @@ internal static class CleanerLatency
 
     private const string DirtyRatio = "min.cleanable.dirty.ratio";
     private const int WarmUpSeconds = 10;
-    private const int Partitions = 4, Threads = 4, RecordsPerRequest = 5;
+    private const int Partitions = 4,
+        Threads = 4,
+        RecordsPerRequest = 5;
 
     public static int Run(string[] options)
     {
         var values = new Dictionary<string, string>
         {
-            ["--megabytes"] = "2000", ["--seconds"] = "20", ["--rate"] = "1000", ["--rounds"] = "3", ["--settings"] = "",
+            ["--megabytes"] = "2000",
+            ["--seconds"] = "20",
+            ["--rate"] = "1000",
+            ["--rounds"] = "3",
+            ["--settings"] = "",
         };
         if (options.Length % 2 != 0 || !options.Where((_, i) => i % 2 == 0).All(values.ContainsKey))
         {
@@ -59,8 +65,7 @@ internal static class CleanerLatency
         using (var client = new LoadClient(broker.Port))
         {
             var segmentBytes = string.Create(CultureInfo.InvariantCulture, $"{Math.Max(1, megabytes / 32) << 20}");
-            client.CreateTopic("compacted", Partitions, ("cleanup.policy", "compact"), ("segment.bytes", segmentBytes),
-                (DirtyRatio, "1"));
+            client.CreateTopic("compacted", Partitions, ("cleanup.policy", "compact"), ("segment.bytes", segmentBytes), (DirtyRatio, "1"));
             client.CreateTopic("load", Threads);
         }
 
@@ -92,14 +97,18 @@ internal static class CleanerLatency
         var load = new SteadyLoad(broker.Port, Threads, (double)rate / Threads);
         Thread.Sleep(TimeSpan.FromSeconds(WarmUpSeconds));
         PrintRow("off", load.MeasureDuring(() => Thread.Sleep(TimeSpan.FromSeconds(seconds))), data);
-        PrintRow("on", load.MeasureDuring(() =>
-        {
-            admin.SetTopicConfig("compacted", DirtyRatio, "0.01");
-            while (!IsCleaned(data))
+        PrintRow(
+            "on",
+            load.MeasureDuring(() =>
             {
-                Thread.Sleep(20);
-            }
-        }), data);
+                admin.SetTopicConfig("compacted", DirtyRatio, "0.01");
+                while (!IsCleaned(data))
+                {
+                    Thread.Sleep(20);
+                }
+            }),
+            data
+        );
         load.Stop();
         broker.Stop();
         Directory.Delete(data, recursive: true);
@@ -108,12 +117,18 @@ internal static class CleanerLatency
     private static void PrintRow(string cleaner, (double[] SortedMs, double Seconds) measured, string data)
     {
         var (all, seconds) = measured;
-        var bytes = Directory.GetDirectories(data, "compacted-*").SelectMany(d => Directory.GetFiles(d, "*.log"))
+        var bytes = Directory
+            .GetDirectories(data, "compacted-*")
+            .SelectMany(d => Directory.GetFiles(d, "*.log"))
             .Sum(f => new FileInfo(f).Length);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-            $"| {cleaner} | {all.Length} | {Percentile(all, 0.5):F2} | {Percentile(all, 0.99):F2} | {Percentile(all, 0.999):F2} | "
-                + $"{Percentile(all, 1):F2} | "
-            + $"{seconds:F1} | {bytes / 1_000_000} |"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"| {cleaner} | {all.Length} | {Percentile(all, 0.5):F2} | {Percentile(all, 0.99):F2} | {Percentile(all, 0.999):F2} | "
+                    + $"{Percentile(all, 1):F2} | "
+                    + $"{seconds:F1} | {bytes / 1_000_000} |"
+            )
+        );
     }
 
     /// <summary>Whether the cleaner has written a checkpoint for every partition, which means that it has finished.</summary>

@@ -19,12 +19,16 @@ internal sealed class LoadClient : IDisposable
     private const int TimeoutMs = 120_000;
     private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
     {
-        NoDelay = true, ReceiveTimeout = TimeoutMs, SendTimeout = TimeoutMs,
+        NoDelay = true,
+        ReceiveTimeout = TimeoutMs,
+        SendTimeout = TimeoutMs,
     };
 
     private readonly ByteWriter _out = new(64 * 1024);
     private byte[] _in = new byte[64 * 1024];
-    private int _inStart, _inEnd, _sent;
+    private int _inStart,
+        _inEnd,
+        _sent;
 
     public LoadClient(int port)
     {
@@ -108,7 +112,9 @@ internal sealed class LoadClient : IDisposable
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = name, NumPartitions = partitions, ReplicationFactor = 1,
+            Name = name,
+            NumPartitions = partitions,
+            ReplicationFactor = 1,
             Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
         };
         EnsureSuccess(Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
@@ -118,7 +124,9 @@ internal sealed class LoadClient : IDisposable
     {
         var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
         {
-            ResourceType = 2, ResourceName = name, Configs = [new() { Name = key, Value = value }],
+            ResourceType = 2,
+            ResourceName = name,
+            Configs = [new() { Name = key, Value = value }],
         };
         var request = new IncrementalAlterConfigsRequest { Resources = [resource] };
         EnsureSuccess(Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorCode);
@@ -129,7 +137,8 @@ internal sealed class LoadClient : IDisposable
     {
         var request = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 60_000,
+            Acks = -1,
+            TimeoutMs = 60_000,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
         EnsureSuccess(Call<ProduceResponse>(request, ProduceVersion).Responses[0].PartitionResponses[0].ErrorCode);

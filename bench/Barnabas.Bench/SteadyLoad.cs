@@ -33,8 +33,9 @@ internal sealed class SteadyLoad
         {
             lock (requests)
             {
-                times.AddRange(requests.Where(r => r.DueMs >= from.TotalMilliseconds && r.DueMs < to.TotalMilliseconds)
-                    .Select(r => r.LatencyMs));
+                times.AddRange(
+                    requests.Where(r => r.DueMs >= from.TotalMilliseconds && r.DueMs < to.TotalMilliseconds).Select(r => r.LatencyMs)
+                );
             }
         }
 

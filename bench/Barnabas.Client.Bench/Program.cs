@@ -17,19 +17,22 @@ foreach (var size in sizes)
 {
     foreach (var client in clients)
     {
-        await using IBenchProducer subject = client == "confluent"
-            ? new ConfluentBenchProducer(broker, codec)
-            : new BarnabasBenchProducer(broker, codec);
+        await using IBenchProducer subject =
+            client == "confluent" ? new ConfluentBenchProducer(broker, codec) : new BarnabasBenchProducer(broker, codec);
         var topic = $"bench-{client}-{size}";
         await subject.SendAsync(topic, new byte[size]);
         await Run(subject, topic, size, seconds / 3);
         var (rate, cpu) = await Run(subject, topic, size, seconds);
         var awaited = await MeasureAwaitedSends(subject, topic, size, seconds / 3);
         var concurrent = await Task.WhenAll(
-            Enumerable.Range(0, ConcurrentCallers).Select(_ => Task.Run(() => MeasureAwaitedSends(subject, topic, size, seconds / 3))));
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{cpu,10:N2}{awaited,11:N0}{concurrent.Sum(),18:N0}"));
+            Enumerable.Range(0, ConcurrentCallers).Select(_ => Task.Run(() => MeasureAwaitedSends(subject, topic, size, seconds / 3)))
+        );
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{client, -10}{size, 7}{rate, 11:N0}{rate * size / 1e6, 9:N1}{cpu, 10:N2}{awaited, 11:N0}{concurrent.Sum(), 18:N0}"
+            )
+        );
     }
 }
 
@@ -56,9 +59,12 @@ foreach (var size in sizes)
         var (cpu, watch) = (Environment.CpuUsage.TotalTime, Stopwatch.StartNew());
         await read(broker, topic, count);
         var (rate, used) = (count / watch.Elapsed.TotalSeconds, Environment.CpuUsage.TotalTime - cpu);
-        Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture,
-            $"{client,-10}{size,7}{rate,11:N0}{rate * size / 1e6,9:N1}{used.TotalSeconds / (ReadBytes / 1e9),10:N2}"));
+        Console.WriteLine(
+            string.Create(
+                CultureInfo.InvariantCulture,
+                $"{client, -10}{size, 7}{rate, 11:N0}{rate * size / 1e6, 9:N1}{used.TotalSeconds / (ReadBytes / 1e9), 10:N2}"
+            )
+        );
     }
 }
 

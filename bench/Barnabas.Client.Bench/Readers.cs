@@ -21,8 +21,9 @@ internal static class Readers
 
     public static Task WithConfluent(string broker, string topic, int count)
     {
-        using var consumer =
-            new ConsumerBuilder<Ignore, byte[]>(new ConsumerConfig { BootstrapServers = broker, GroupId = "bench" }).Build();
+        using var consumer = new ConsumerBuilder<Ignore, byte[]>(
+            new ConsumerConfig { BootstrapServers = broker, GroupId = "bench" }
+        ).Build();
         consumer.Assign(new TopicPartitionOffset(topic, 0, 0));
         for (; count > 0; count--)
         {

@@ -16,8 +16,9 @@ internal interface IBenchProducer : IAsyncDisposable
 
 internal sealed class BarnabasBenchProducer(string broker, string codec) : IBenchProducer
 {
-    private readonly Producer<byte[]?, byte[]?> _producer =
-        new(ProducerOptions.FromProperties([new("bootstrap.servers", broker), new("compression.type", codec)]));
+    private readonly Producer<byte[]?, byte[]?> _producer = new(
+        ProducerOptions.FromProperties([new("bootstrap.servers", broker), new("compression.type", codec)])
+    );
 
     public void Send(string topic, byte[] value) => _ = _producer.SendAsync(topic, null, value);
 
@@ -30,10 +31,14 @@ internal sealed class BarnabasBenchProducer(string broker, string codec) : IBenc
 
 internal sealed class ConfluentBenchProducer(string broker, string codec) : IBenchProducer
 {
-    private readonly Confluent.Kafka.IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(new ProducerConfig
-    {
-        BootstrapServers = broker, EnableIdempotence = true, CompressionType = Enum.Parse<CompressionType>(codec, ignoreCase: true),
-    }).Build();
+    private readonly Confluent.Kafka.IProducer<Null, byte[]> _producer = new ProducerBuilder<Null, byte[]>(
+        new ProducerConfig
+        {
+            BootstrapServers = broker,
+            EnableIdempotence = true,
+            CompressionType = Enum.Parse<CompressionType>(codec, ignoreCase: true),
+        }
+    ).Build();
 
     /// <summary>The library throws when its queue is full. Exceptions are expensive, so wait 10 ms before retrying.</summary>
     public void Send(string topic, byte[] value)

@@ -13,7 +13,11 @@ namespace Barnabas.Compare;
 internal sealed class Comparison(Options options) : IDisposable
 {
     private const long MiB = 1 << 20;
-    private const int LimitedKafkaHeapMiB = 512, JvmWarmUpFactor = 3, MaxWarmUpRuns = 20, SettleStepMs = 50, MaxSettleSteps = 40;
+    private const int LimitedKafkaHeapMiB = 512,
+        JvmWarmUpFactor = 3,
+        MaxWarmUpRuns = 20,
+        SettleStepMs = 50,
+        MaxSettleSteps = 40;
 
     // Deleted topics must not fill the disk, or be removed during a later measurement.
     private const string CommonSettings = "log.segment.delete.delay.ms=0 log.initial.task.delay.ms=0 auto.create.topics.enable=false";
@@ -64,7 +68,10 @@ internal sealed class Comparison(Options options) : IDisposable
             }
         }
 
-        var outcome = _isInterrupted ? "interrupted" : failed.Count > 0 ? $"{string.Join(", ", failed)} failed" : "done";
+        var outcome =
+            _isInterrupted ? "interrupted"
+            : failed.Count > 0 ? $"{string.Join(", ", failed)} failed"
+            : "done";
         Console.Error.WriteLine($"[{watch.Elapsed:mm\\:ss}] {outcome}{(Results.Workloads.Count > 0 ? $"; see {options.Output}" : "")}");
         return _isInterrupted ? 130 : Math.Min(failed.Count, 1);
     }
@@ -92,7 +99,8 @@ internal sealed class Comparison(Options options) : IDisposable
     {
         string?[] candidates =
         [
-            Contender.Barnabas, options.Baseline is null ? null : Contender.Baseline,
+            Contender.Barnabas,
+            options.Baseline is null ? null : Contender.Baseline,
             options.UsesKafka && workload.Setup.IncludesKafka ? Contender.Kafka : null,
         ];
         var names = candidates.OfType<string>().ToArray();
@@ -116,7 +124,8 @@ internal sealed class Comparison(Options options) : IDisposable
         _running.ForEach(contender => WarmUp(workload, contender));
         var result = new WorkloadResult
         {
-            Machine = Linux.DescribeMachine(), Scale = options.Scale,
+            Machine = Linux.DescribeMachine(),
+            Scale = options.Scale,
             Kafka = names.Contains(Contender.Kafka) ? BrokerProgram.GetKafkaVersion() : null,
         };
         for (var round = 0; round < options.Rounds; round++)
@@ -137,7 +146,7 @@ internal sealed class Comparison(Options options) : IDisposable
     // The JVM compiles a method fully only after thousands of calls, which a workload with large requests takes minutes to reach.
     private void WarmUpJvm(Contender kafka)
     {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < JvmWarmUpFactor * options.WarmUpSeconds;)
+        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < JvmWarmUpFactor * options.WarmUpSeconds; )
         {
             Attribute(kafka, () => Catalog.JvmWarmUp.Run(kafka));
         }
@@ -208,7 +217,9 @@ internal sealed class Comparison(Options options) : IDisposable
         lock (_running)
         {
             _running.ForEach(contender => contender.Broker.Dispose());
-            _running.Where(contender => Directory.Exists(contender.Broker.Data)).ToList()
+            _running
+                .Where(contender => Directory.Exists(contender.Broker.Data))
+                .ToList()
                 .ForEach(contender => Directory.Delete(contender.Broker.Data, recursive: true));
             _running.Clear();
         }
@@ -223,7 +234,8 @@ internal sealed class Comparison(Options options) : IDisposable
         if (new DriveInfo(_folder).AvailableFreeSpace is var free && free < bytes)
         {
             throw new IOException(
-                $"it needs {bytes / MiB:N0} MiB in {options.Data}, but {free / MiB:N0} MiB are free. Lower --scale, or pass --data.");
+                $"it needs {bytes / MiB:N0} MiB in {options.Data}, but {free / MiB:N0} MiB are free. Lower --scale, or pass --data."
+            );
         }
     }
 

@@ -8,7 +8,9 @@ namespace Barnabas.Compare;
 internal sealed record Contender(string Name, BenchBroker Broker, double Scale, long MemoryLimitBytes)
 {
     /// <summary>The names of the contenders.</summary>
-    public const string Barnabas = "barnabas", Baseline = "baseline", Kafka = "kafka";
+    public const string Barnabas = "barnabas",
+        Baseline = "baseline",
+        Kafka = "kafka";
 
     public int Port => Broker.Port;
 

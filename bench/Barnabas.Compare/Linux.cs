@@ -7,7 +7,13 @@ namespace Barnabas.Compare;
 /// <summary>The facilities of Linux that the workloads need. Stateless.</summary>
 internal static unsafe partial class Linux
 {
-    private const int DontNeed = 4, Monotonic = 1, AbsoluteTime = 1, Interrupted = 4, LowestPriority = 19, ProtectRead = 1, MapShared = 1;
+    private const int DontNeed = 4,
+        Monotonic = 1,
+        AbsoluteTime = 1,
+        Interrupted = 4,
+        LowestPriority = 19,
+        ProtectRead = 1,
+        MapShared = 1;
 
     /// <summary>The monotonic time in nanoseconds, which is the unit of <see cref="Stopwatch"/> on Linux.</summary>
     public static long NowNs => Stopwatch.GetTimestamp();

@@ -54,8 +54,15 @@ internal sealed class MemoryLimit : IDisposable
     {
         string[] launcher =
         [
-            "systemd-run", Environment.IsPrivilegedProcess ? "--system" : "--user", "--scope", "--quiet", "--collect",
-            "-p", $"MemoryMax={bytes}", "-p", "MemorySwapMax=0",
+            "systemd-run",
+            Environment.IsPrivilegedProcess ? "--system" : "--user",
+            "--scope",
+            "--quiet",
+            "--collect",
+            "-p",
+            $"MemoryMax={bytes}",
+            "-p",
+            "MemorySwapMax=0",
         ];
         const string PrintLimit = "grep ^0:: /proc/self/cgroup | cut -c4- | xargs -I@ cat /sys/fs/cgroup@/memory.max";
         string[] trial = [.. launcher[1..], "sh", "-c", PrintLimit];

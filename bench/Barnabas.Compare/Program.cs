@@ -16,15 +16,20 @@ try
     if (options.Checks)
     {
         var stale = new Publication(options.Checkout).FindStaleFiles();
-        stale.ForEach(file => Console.Error.WriteLine(
-            $"compare: {file} differs from {Publication.ResultsFile}. Run: bench/compare --from {Publication.ResultsFile} --publish"));
+        stale.ForEach(file =>
+            Console.Error.WriteLine(
+                $"compare: {file} differs from {Publication.ResultsFile}. Run: bench/compare --from {Publication.ResultsFile} --publish"
+            )
+        );
         return stale.Count == 0 ? 0 : 1;
     }
 
     var (results, exitCode) = options.From is { } file ? (Results.Load(file), 0) : Measure(options);
     if (options.From is not null)
     {
-        results.Workloads.Keys.Except(options.Workloads.Select(workload => workload.Name)).ToList()
+        results
+            .Workloads.Keys.Except(options.Workloads.Select(workload => workload.Name))
+            .ToList()
             .ForEach(name => results.Workloads.Remove(name));
         results.Workloads.ToList().ForEach(workload => ConsoleReport.Print(workload.Key, workload.Value));
     }

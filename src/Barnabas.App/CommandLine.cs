@@ -40,8 +40,11 @@ internal static class CommandLine
         if (!isCompletion && UsageErrors.Find(parsed, args) is { } error)
         {
             var exitCode = ErrorOutput.Report(error);
-            return Task.FromResult(parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown
-                : args is [MigrateCommand.Name, ..] ? MigrateCommand.Incomplete : exitCode);
+            return Task.FromResult(
+                parsed.CommandResult.Command.Name == CanStopCommand.Name ? CanStopCommand.Unknown
+                : args is [MigrateCommand.Name, ..] ? MigrateCommand.Incomplete
+                : exitCode
+            );
         }
 
         // Scripts read exit code 0 of these commands as a positive result, so a stray -h must not succeed.
@@ -60,9 +63,11 @@ internal static class CommandLine
 
         var configuration = new InvocationConfiguration
         {
-            EnableDefaultExceptionHandler = false, Output = output,
-            ProcessTerminationTimeout =
-                args is ["capture" or "mirror", "run", ..] ? ConnectorProcess.ShutdownTimeout : CommandRunner.ShutdownTimeout,
+            EnableDefaultExceptionHandler = false,
+            Output = output,
+            ProcessTerminationTimeout = args is ["capture" or "mirror", "run", ..]
+                ? ConnectorProcess.ShutdownTimeout
+                : CommandRunner.ShutdownTimeout,
         };
         return parsed.InvokeAsync(configuration, cancellationToken);
     }
@@ -74,14 +79,29 @@ internal static class CommandLine
     {
         var root = new RootCommand("Barnabas is an event streaming platform compatible with Apache Kafka.")
         {
-            StartOptions.ForStart().Command, ConsoleCommand.CreateCommand(), TopicCommands.CreateCommand(),
-            ProduceCommand.CreateCommand(), ConsumeCommand.CreateCommand(),
-            GroupCommands.CreateCommand(), ScheduleCommands.CreateCommand(), CaptureCommands.CreateCommand(),
+            StartOptions.ForStart().Command,
+            ConsoleCommand.CreateCommand(),
+            TopicCommands.CreateCommand(),
+            ProduceCommand.CreateCommand(),
+            ConsumeCommand.CreateCommand(),
+            GroupCommands.CreateCommand(),
+            ScheduleCommands.CreateCommand(),
+            CaptureCommands.CreateCommand(),
             MirrorCommands.CreateCommand(),
-            ConfigCommands.CreateCommand(), UserCommands.CreateCommand(), CertCommands.CreateCommand(), AclCommands.CreateCommand(),
-            QuotaCommands.CreateCommand(), TransactionCommands.CreateCommand(),
-            LogCommands.CreateCommand(), BenchCommand.CreateCommand(), DoctorCommand.CreateCommand(), CompletionCommand.CreateCommand(),
-            HealthCommand.CreateCommand(), ClusterCommands.CreateCommand(), MigrateCommand.CreateCommand(), CreateVersionCommand(),
+            ConfigCommands.CreateCommand(),
+            UserCommands.CreateCommand(),
+            CertCommands.CreateCommand(),
+            AclCommands.CreateCommand(),
+            QuotaCommands.CreateCommand(),
+            TransactionCommands.CreateCommand(),
+            LogCommands.CreateCommand(),
+            BenchCommand.CreateCommand(),
+            DoctorCommand.CreateCommand(),
+            CompletionCommand.CreateCommand(),
+            HealthCommand.CreateCommand(),
+            ClusterCommands.CreateCommand(),
+            MigrateCommand.CreateCommand(),
+            CreateVersionCommand(),
             CreateHelpCommand(),
         };
 
@@ -94,14 +114,17 @@ internal static class CommandLine
 
     // Former command names are replaced before parsing, because the parser has no hidden aliases: it lists an alias in the help, and prints
     // no help at all for a hidden command.
-    private static ParseResult Parse(string[] args) => CreateRoot().Parse(
-        args switch
-        {
-            [] => ["--help"],
-            ["cluster", RecoverQuorumCommand.FormerName, .. var rest] => ["cluster", RecoverQuorumCommand.Name, .. rest],
-            _ => args,
-        },
-        Parsing);
+    private static ParseResult Parse(string[] args) =>
+        CreateRoot()
+            .Parse(
+                args switch
+                {
+                    [] => ["--help"],
+                    ["cluster", RecoverQuorumCommand.FormerName, .. var rest] => ["cluster", RecoverQuorumCommand.Name, .. rest],
+                    _ => args,
+                },
+                Parsing
+            );
 
     private static Command CreateVersionCommand()
     {
@@ -112,11 +135,16 @@ internal static class CommandLine
 
     private static Command CreateHelpCommand()
     {
-        var names = new Argument<string[]>(
-            "command") { Description = "The command, such as 'topic create'", Arity = ArgumentArity.ZeroOrMore };
+        var names = new Argument<string[]>("command")
+        {
+            Description = "The command, such as 'topic create'",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var help = new Command("help", "Show the help of a command") { names };
-        help.SetAction((parsed, cancellationToken) =>
-            RunAsync([.. parsed.GetValue(names) ?? [], "--help"], parsed.InvocationConfiguration.Output, cancellationToken));
+        help.SetAction(
+            (parsed, cancellationToken) =>
+                RunAsync([.. parsed.GetValue(names) ?? [], "--help"], parsed.InvocationConfiguration.Output, cancellationToken)
+        );
         return help;
     }
 }

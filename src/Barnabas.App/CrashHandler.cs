@@ -45,8 +45,10 @@ internal static class CrashHandler
                 Console.Error.WriteLine(exception);
             }
 
-            ErrorOutput.Report($"internal error ({exception.GetType().Name}): {exception.Message.ReplaceLineEndings(" ").TrimEnd('.')}. "
-                + $"Run the command again with {TraceVariable}=1, and report the output as a bug");
+            ErrorOutput.Report(
+                $"internal error ({exception.GetType().Name}): {exception.Message.ReplaceLineEndings(" ").TrimEnd('.')}. "
+                    + $"Run the command again with {TraceVariable}=1, and report the output as a bug"
+            );
             return InternalError;
         }
         catch (Exception unwritable) when (unwritable is IOException or UnauthorizedAccessException)

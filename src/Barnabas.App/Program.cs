@@ -9,7 +9,10 @@ using var signals = args is ["start", ..] ? new StopSignals(isMember: args is [_
 if (signals is not null && StartOptions.Parse(args) is { } start)
 {
     return StartCommand.Run(
-        start, start.Nodes == 1 ? BrokerStarter.Start : (config, log) => LocalClusterStarter.Start(start, config, log), signals);
+        start,
+        start.Nodes == 1 ? BrokerStarter.Start : (config, log) => LocalClusterStarter.Start(start, config, log),
+        signals
+    );
 }
 
 return CrashHandler.Run(() =>

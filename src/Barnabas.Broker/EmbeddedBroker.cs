@@ -16,7 +16,11 @@ public sealed record EmbeddedBrokerOptions
 
     /// <summary>The former name of <see cref="EnableControllerListener"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool OpensController { get => EnableControllerListener; init => EnableControllerListener = value; }
+    public bool OpensController
+    {
+        get => EnableControllerListener;
+        init => EnableControllerListener = value;
+    }
 
     /// <summary>
     /// The data directory (<c>log.dirs</c>), which is kept after disposal. Null, the default, uses a temporary directory that is deleted on
@@ -101,16 +105,20 @@ public sealed class EmbeddedBroker : IAsyncDisposable
         var directory = options.DataDirectory ?? Path.Join(Path.GetTempPath(), "barnabas-" + Path.GetRandomFileName());
         try
         {
-            var node = await BrokerNode.StartAsync(new BrokerNodeOptions
-            {
-                Config = BrokerConfig.FromSettings(CreateSettings(options, directory)),
-                Clock = RealTimeTimeouts.CreateClock(options.TimeProvider, options.UseRealTimeTimeouts),
-                OpensController = options.EnableControllerListener,
-                Faults = faults,
-                Log = options.LogOutput is { } output
-                    ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)
-                    : OperatorLog.None,
-            }).ConfigureAwait(false);
+            var node = await BrokerNode
+                .StartAsync(
+                    new BrokerNodeOptions
+                    {
+                        Config = BrokerConfig.FromSettings(CreateSettings(options, directory)),
+                        Clock = RealTimeTimeouts.CreateClock(options.TimeProvider, options.UseRealTimeTimeouts),
+                        OpensController = options.EnableControllerListener,
+                        Faults = faults,
+                        Log = options.LogOutput is { } output
+                            ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)
+                            : OperatorLog.None,
+                    }
+                )
+                .ConfigureAwait(false);
             return new EmbeddedBroker(node, faults, directory, options.DataDirectory is null);
         }
         catch when (options.DataDirectory is null)

@@ -55,7 +55,8 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     private readonly ClusterNode[] _nodes;
     private readonly NetworkPartitions _partitions;
-    private readonly bool _isTemporary, _hasCustomClock;
+    private readonly bool _isTemporary,
+        _hasCustomClock;
 
     private EmbeddedCluster(LocalClusterPlan plan, EmbeddedClusterOptions options, string dataDirectory)
     {
@@ -66,12 +67,23 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         var log = options.LogOutput is { } output
             ? new OperatorLog(output, isJson: false, LogLevel.Info, options.TimeProvider)
             : OperatorLog.None;
-        _nodes = [.. plan.Nodes.Select(node => new ClusterNode(node, ConfigLoader.Load(new ConfigInputs
-        {
-            Flags = [.. Defaults, .. options.Config, .. node.Settings],
-            Environment = [new("CLUSTER_ID", plan.ClusterId)],
-            IsStrict = true,
-        }), _partitions, clock, log.ForNode(node.Id)))];
+        _nodes =
+        [
+            .. plan.Nodes.Select(node => new ClusterNode(
+                node,
+                ConfigLoader.Load(
+                    new ConfigInputs
+                    {
+                        Flags = [.. Defaults, .. options.Config, .. node.Settings],
+                        Environment = [new("CLUSTER_ID", plan.ClusterId)],
+                        IsStrict = true,
+                    }
+                ),
+                _partitions,
+                clock,
+                log.ForNode(node.Id)
+            )),
+        ];
     }
 
     /// <summary>The addresses of all nodes, including stopped ones, for a client's <c>bootstrap.servers</c>.</summary>
@@ -105,13 +117,15 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         var directory = options.DataDirectory ?? Path.Join(Path.GetTempPath(), "barnabas-" + Path.GetRandomFileName());
         try
         {
-            var config = ConfigLoader.Load(new ConfigInputs
-            {
-                Flags = options.Config,
-                Data = directory,
-                Listen = options.Config.ContainsKey("listeners") ? null : "0",
-                IsStrict = true,
-            });
+            var config = ConfigLoader.Load(
+                new ConfigInputs
+                {
+                    Flags = options.Config,
+                    Data = directory,
+                    Listen = options.Config.ContainsKey("listeners") ? null : "0",
+                    IsStrict = true,
+                }
+            );
             var cluster = new EmbeddedCluster(LocalClusterPlan.Create(config, nodes), options, directory);
             await cluster.StartAsync().ConfigureAwait(false);
             return cluster;
@@ -223,8 +237,10 @@ public sealed class EmbeddedCluster : IAsyncDisposable
         await node.KillAsync().ConfigureAwait(false);
     }
 
-    private ClusterNode GetNode(int node) => node >= 1 && node <= _nodes.Length ? _nodes[node - 1]
-        : throw new ArgumentOutOfRangeException(nameof(node), node, $"The node ID must be between 1 and {_nodes.Length}.");
+    private ClusterNode GetNode(int node) =>
+        node >= 1 && node <= _nodes.Length
+            ? _nodes[node - 1]
+            : throw new ArgumentOutOfRangeException(nameof(node), node, $"The node ID must be between 1 and {_nodes.Length}.");
 
     /// <summary>The former name of <see cref="GetPort"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -6,11 +6,19 @@ namespace Barnabas.Client;
 /// <param name="Type">The acknowledgement that failed.</param>
 /// <param name="Error">The cause.</param>
 public sealed record AcknowledgementFailure(
-    TopicPartition Partition, IReadOnlyList<long> Offsets, AcknowledgeType Type, BarnabasException Error)
+    TopicPartition Partition,
+    IReadOnlyList<long> Offsets,
+    AcknowledgeType Type,
+    BarnabasException Error
+)
 {
     /// <summary>Returns a message for a log.</summary>
-    public override string ToString() => $"Cannot {$"{Type}".ToLowerInvariant()} "
-        + (Offsets is [var first, .., var last] ? $"{Offsets.Count} records of {Partition} at offsets {first} to {last}"
-            : $"{Partition} at offset {string.Join(", ", Offsets)}")
+    public override string ToString() =>
+        $"Cannot {$"{Type}".ToLowerInvariant()} "
+        + (
+            Offsets is [var first, .., var last]
+                ? $"{Offsets.Count} records of {Partition} at offsets {first} to {last}"
+                : $"{Partition} at offset {string.Join(", ", Offsets)}"
+        )
         + $", which may be delivered again: {Error.Message}";
 }

@@ -14,7 +14,11 @@ public sealed record AdminFailure(string Item, ErrorCode Error, string Message)
 
     /// <summary>The former name of <see cref="BrokerMessage"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? Sentence { get => BrokerMessage; init => BrokerMessage = value; }
+    public string? Sentence
+    {
+        get => BrokerMessage;
+        init => BrokerMessage = value;
+    }
 }
 
 /// <summary>An admin operation failed for some of its items. It succeeded for the items that are not in <see cref="Failures"/>.</summary>

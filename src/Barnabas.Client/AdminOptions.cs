@@ -5,7 +5,8 @@ namespace Barnabas.Client;
 /// <summary>Options of an <see cref="Admin"/> client.</summary>
 public sealed class AdminOptions : ClientOptions
 {
-    private static readonly ClientKeyTable Table = CommonKeys.CreateTable()
+    private static readonly ClientKeyTable Table = CommonKeys
+        .CreateTable()
         .Add<AdminOptions>("default.api.timeout.ms", (options, value) => options.CallTimeoutMs = value.Int(1));
 
     /// <summary>

@@ -10,9 +10,7 @@ namespace Barnabas.Client;
 public class BarnabasException : Exception
 {
     internal BarnabasException(CallFailure failure)
-        : this(failure.Error, failure.Message, failure.Cause)
-    {
-    }
+        : this(failure.Error, failure.Message, failure.Cause) { }
 
     /// <summary>Creates the exception, for example in a test double.</summary>
     public BarnabasException(ErrorCode error, string message, Exception? cause = null)

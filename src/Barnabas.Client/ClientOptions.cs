@@ -19,19 +19,35 @@ public abstract class ClientOptions
 
     /// <summary>The former name of <see cref="MaxConnectionIdleMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int ConnectionIdleMsMax { get => MaxConnectionIdleMs; set => MaxConnectionIdleMs = value; }
+    public int ConnectionIdleMsMax
+    {
+        get => MaxConnectionIdleMs;
+        set => MaxConnectionIdleMs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxBackoffMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int BackoffMsMax { get => MaxBackoffMs; set => MaxBackoffMs = value; }
+    public int BackoffMsMax
+    {
+        get => MaxBackoffMs;
+        set => MaxBackoffMs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxMetadataAgeMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int MetadataAgeMsMax { get => MaxMetadataAgeMs; set => MaxMetadataAgeMs = value; }
+    public int MetadataAgeMsMax
+    {
+        get => MaxMetadataAgeMs;
+        set => MaxMetadataAgeMs = value;
+    }
 
     /// <summary>The former name of <see cref="OnWarning"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Action<string>? Notice { get => OnWarning; set => OnWarning = value; }
+    public Action<string>? Notice
+    {
+        get => OnWarning;
+        set => OnWarning = value;
+    }
 
     /// <summary>
     /// A comma-separated list of <c>host:port</c> addresses for discovering the cluster (<c>bootstrap.servers</c>). Required. The default
@@ -249,9 +265,11 @@ public abstract class ClientOptions
     {
         if (!BrokerAddress.TryParseList(BootstrapServers, out var bootstrap, out var invalid))
         {
-            throw new ArgumentException(invalid.Length == 0
-                ? $"{nameof(BootstrapServers)} (bootstrap.servers) is empty: set it to host:port, such as localhost:9092"
-                : $"{nameof(BootstrapServers)}: '{invalid}' is not host:port");
+            throw new ArgumentException(
+                invalid.Length == 0
+                    ? $"{nameof(BootstrapServers)} (bootstrap.servers) is empty: set it to host:port, such as localhost:9092"
+                    : $"{nameof(BootstrapServers)}: '{invalid}' is not host:port"
+            );
         }
 
         foreach (var warning in _unknownKeys.Concat(_warnings.Values.OfType<string>()))
@@ -261,12 +279,23 @@ public abstract class ClientOptions
 
         return new ConnectionSettings
         {
-            Bootstrap = bootstrap, ClientId = ClientId, RequestTimeoutMs = RequestTimeoutMs, ConnectTimeoutMs = ConnectTimeoutMs,
-            MaxIdleMs = MaxConnectionIdleMs, ReconnectBackoffMs = ReconnectBackoffMs, RetryBackoffMs = RetryBackoffMs,
-            MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)), MaxMetadataAgeMs = MaxMetadataAgeMs,
-            Tls = Security.ToTls(), Sasl = Security.ToSasl(), OnWarning = warn, MaxHandshakeDisconnects = MaxHandshakeDisconnects,
-            OnDataLoss = ReportDataLoss, HedgeDelayMs = HedgeDelayMs,
-            OnInformation = message => Invoke(OnInformation, message), AllowsRebootstrap = AllowsRebootstrap,
+            Bootstrap = bootstrap,
+            ClientId = ClientId,
+            RequestTimeoutMs = RequestTimeoutMs,
+            ConnectTimeoutMs = ConnectTimeoutMs,
+            MaxIdleMs = MaxConnectionIdleMs,
+            ReconnectBackoffMs = ReconnectBackoffMs,
+            RetryBackoffMs = RetryBackoffMs,
+            MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)),
+            MaxMetadataAgeMs = MaxMetadataAgeMs,
+            Tls = Security.ToTls(),
+            Sasl = Security.ToSasl(),
+            OnWarning = warn,
+            MaxHandshakeDisconnects = MaxHandshakeDisconnects,
+            OnDataLoss = ReportDataLoss,
+            HedgeDelayMs = HedgeDelayMs,
+            OnInformation = message => Invoke(OnInformation, message),
+            AllowsRebootstrap = AllowsRebootstrap,
         };
     }
 

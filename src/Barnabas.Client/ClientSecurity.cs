@@ -35,31 +35,59 @@ public sealed class ClientSecurity
 
     /// <summary>The former name of <see cref="UseTls"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool UsesTls { get => UseTls; set => UseTls = value; }
+    public bool UsesTls
+    {
+        get => UseTls;
+        set => UseTls = value;
+    }
 
     /// <summary>The former name of <see cref="CaFile"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? AuthorityFile { get => CaFile; set => CaFile = value; }
+    public string? AuthorityFile
+    {
+        get => CaFile;
+        set => CaFile = value;
+    }
 
     /// <summary>The former name of <see cref="TruststorePassword"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? AuthorityPassword { get => TruststorePassword; set => TruststorePassword = value; }
+    public string? AuthorityPassword
+    {
+        get => TruststorePassword;
+        set => TruststorePassword = value;
+    }
 
     /// <summary>The former name of <see cref="VerifyHostName"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksHostName { get => VerifyHostName; set => VerifyHostName = value; }
+    public bool ChecksHostName
+    {
+        get => VerifyHostName;
+        set => VerifyHostName = value;
+    }
 
     /// <summary>The former name of <see cref="VerifyCertificate"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksCertificate { get => VerifyCertificate; set => VerifyCertificate = value; }
+    public bool ChecksCertificate
+    {
+        get => VerifyCertificate;
+        set => VerifyCertificate = value;
+    }
 
     /// <summary>The former name of <see cref="IsDelegationToken"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsToken { get => IsDelegationToken; set => IsDelegationToken = value; }
+    public bool IsToken
+    {
+        get => IsDelegationToken;
+        set => IsDelegationToken = value;
+    }
 
     /// <summary>The former name of <see cref="TokenProvider"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Func<string>? Token { get => TokenProvider; set => TokenProvider = value; }
+    public Func<string>? Token
+    {
+        get => TokenProvider;
+        set => TokenProvider = value;
+    }
 
     /// <summary>Whether connections use TLS (<c>security.protocol=SSL</c> or <c>SASL_SSL</c>). The default is false.</summary>
     public bool UseTls { get; set; }
@@ -155,20 +183,26 @@ public sealed class ClientSecurity
         return TlsSettings.From(this);
     }
 
-    internal ISaslMechanism? ToSasl() => Sasl switch
-    {
-        _ when (Sasl != SaslMechanism.None || NeedsSasl != false) && SaslErrors.Values.OfType<string>().FirstOrDefault() is { } problem =>
-            throw new ArgumentException(problem),
-        SaslMechanism.None =>
-            NeedsSasl == true ? throw new ArgumentException("security.protocol requires SASL: also set sasl.mechanism") : null,
-        SaslMechanism.Plain => new PlainMechanism(Username, Password),
-        SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
-        SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
-        SaslMechanism.OAuthBearer => new BearerMechanism(
-            TokenProvider ?? throw new ArgumentException(
-                $"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, or sasl.oauthbearer.token.endpoint.url=file:///…")),
-        _ => throw new ArgumentException($"unknown SASL mechanism {Sasl}"),
-    };
+    internal ISaslMechanism? ToSasl() =>
+        Sasl switch
+        {
+            _ when (Sasl != SaslMechanism.None || NeedsSasl != false)
+                    && SaslErrors.Values.OfType<string>().FirstOrDefault() is { } problem => throw new ArgumentException(problem),
+            SaslMechanism.None => NeedsSasl == true
+                ? throw new ArgumentException("security.protocol requires SASL: also set sasl.mechanism")
+                : null,
+            SaslMechanism.Plain => new PlainMechanism(Username, Password),
+            SaslMechanism.ScramSha256 => ToScram(ScramHash.Sha256),
+            SaslMechanism.ScramSha512 => ToScram(ScramHash.Sha512),
+            SaslMechanism.OAuthBearer => new BearerMechanism(
+                TokenProvider
+                    ?? throw new ArgumentException(
+                        $"{nameof(SaslMechanism.OAuthBearer)} needs {nameof(TokenProvider)}, "
+                            + "or sasl.oauthbearer.token.endpoint.url=file:///…"
+                    )
+            ),
+            _ => throw new ArgumentException($"unknown SASL mechanism {Sasl}"),
+        };
 
     private ScramMechanism ToScram(ScramHash hash)
     {

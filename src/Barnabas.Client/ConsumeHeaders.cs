@@ -12,7 +12,8 @@ public readonly struct ConsumeHeaders
 {
     private readonly RecordCursor? _cursor;
     private readonly ReadOnlyMemory<byte> _record;
-    private readonly int _batch, _recordAt;
+    private readonly int _batch,
+        _recordAt;
 
     internal ConsumeHeaders(RecordCursor cursor, int batch, int recordAt, int count) =>
         (_cursor, _batch, _recordAt, Count) = (cursor, batch, recordAt, count);
@@ -43,7 +44,13 @@ public readonly struct ConsumeHeaders
     /// <summary>Copies encoded headers into a record without key and value.</summary>
     internal unsafe ConsumeHeaders(ReadOnlySpan<byte> encoded, int count)
     {
-        var record = new SerializedRecord { Key = OptionalBytes.Null, Value = OptionalBytes.Null, Headers = encoded, HeaderCount = count };
+        var record = new SerializedRecord
+        {
+            Key = OptionalBytes.Null,
+            Value = OptionalBytes.Null,
+            Headers = encoded,
+            HeaderCount = count,
+        };
         var bytes = new byte[record.MaxSize];
         fixed (byte* start = bytes)
         {
@@ -73,7 +80,7 @@ public readonly struct ConsumeHeaders
 
         var found = false;
         var utf8 = Encoding.UTF8.GetBytes(name);
-        for (var headers = Read(); headers.TryRead(out var key, out var each);)
+        for (var headers = Read(); headers.TryRead(out var key, out var each); )
         {
             if (key.SequenceEqual(utf8))
             {

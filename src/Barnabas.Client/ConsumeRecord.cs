@@ -11,9 +11,7 @@ public readonly struct ConsumeRecord<TKey, TValue>
 {
     /// <summary>Creates a record without a timestamp or headers, for tests of handlers.</summary>
     public ConsumeRecord(TopicPartition partition, long offset, TKey key, TValue value)
-        : this(new PartitionRun(partition, offset, -1), offset, -1, -1, key, value, default)
-    {
-    }
+        : this(new PartitionRun(partition, offset, -1), offset, -1, -1, key, value, default) { }
 
     /// <summary>Creates a record with headers and a timestamp, for tests of handlers.</summary>
     /// <param name="partition">The record's partition.</param>
@@ -23,13 +21,22 @@ public readonly struct ConsumeRecord<TKey, TValue>
     /// <param name="headers">Names and values, which are copied; null for none.</param>
     /// <param name="timestamp">The timestamp; null for none.</param>
     public ConsumeRecord(
-        TopicPartition partition, long offset, TKey key, TValue value, IEnumerable<KeyValuePair<string, byte[]?>>? headers,
-        DateTimeOffset? timestamp = null)
+        TopicPartition partition,
+        long offset,
+        TKey key,
+        TValue value,
+        IEnumerable<KeyValuePair<string, byte[]?>>? headers,
+        DateTimeOffset? timestamp = null
+    )
         : this(
-            new PartitionRun(partition, offset, -1), offset, -1, timestamp?.ToUnixTimeMilliseconds() ?? -1, key, value,
-            headers is null ? default : new ConsumeHeaders(headers))
-    {
-    }
+            new PartitionRun(partition, offset, -1),
+            offset,
+            -1,
+            timestamp?.ToUnixTimeMilliseconds() ?? -1,
+            key,
+            value,
+            headers is null ? default : new ConsumeHeaders(headers)
+        ) { }
 
     internal ConsumeRecord(PartitionRun run, long offset, int leaderEpoch, long timestampMs, TKey key, TValue value, ConsumeHeaders headers)
     {

@@ -34,21 +34,29 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <exception cref="NotSupportedException">A type has no built-in deserializer.</exception>
     public Consumer(ConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
         : this(
-            options.ToSettings(), options.ToConsumerConnectionSettings(), options.RebalanceListener, keys ?? Serdes.For<TKey>(),
-            values ?? Serdes.For<TValue>())
-    {
-    }
+            options.ToSettings(),
+            options.ToConsumerConnectionSettings(),
+            options.RebalanceListener,
+            keys ?? Serdes.For<TKey>(),
+            values ?? Serdes.For<TValue>()
+        ) { }
 
     private Consumer(
-        ConsumerSettings settings, ConnectionSettings connections, IRebalanceListener? listener, IDeserializer<TKey> keys,
-        IDeserializer<TValue> values)
-        : this(new ClientCore(connections, settings.AllowAutoCreateTopics), settings, listener, keys, values)
-    {
-    }
+        ConsumerSettings settings,
+        ConnectionSettings connections,
+        IRebalanceListener? listener,
+        IDeserializer<TKey> keys,
+        IDeserializer<TValue> values
+    )
+        : this(new ClientCore(connections, settings.AllowAutoCreateTopics), settings, listener, keys, values) { }
 
     internal Consumer(
-        ClientCore client, ConsumerSettings settings, IRebalanceListener? listener = null, IDeserializer<TKey>? keys = null,
-        IDeserializer<TValue>? values = null)
+        ClientCore client,
+        ConsumerSettings settings,
+        IRebalanceListener? listener = null,
+        IDeserializer<TKey>? keys = null,
+        IDeserializer<TValue>? values = null
+    )
     {
         _client = client;
         _core = new ConsumerCore(client, settings, listener);
@@ -78,17 +86,18 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     public void SubscribePattern(string pattern) => Subscribe([], pattern);
 
     /// <inheritdoc/>
-    public void Assign(params TopicPartition[] partitions) => Call(() =>
-    {
-        if (_core.Group is not null)
+    public void Assign(params TopicPartition[] partitions) =>
+        Call(() =>
         {
-            throw new InvalidOperationException("Cannot assign partitions to a consumer that has subscribed: its group assigns them.");
-        }
+            if (_core.Group is not null)
+            {
+                throw new InvalidOperationException("Cannot assign partitions to a consumer that has subscribed: its group assigns them.");
+            }
 
-        Array.ForEach(partitions, topicPartition => Validate(topicPartition, nameof(partitions)));
-        _core.AssignManually([.. partitions]);
-        return true;
-    });
+            Array.ForEach(partitions, topicPartition => Validate(topicPartition, nameof(partitions)));
+            _core.AssignManually([.. partitions]);
+            return true;
+        });
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync([EnumeratorCancellation] CancellationToken cancel = default)
@@ -106,7 +115,9 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// </summary>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int countMax = int.MaxValue, [EnumeratorCancellation] CancellationToken cancel = default)
+        int countMax = int.MaxValue,
+        [EnumeratorCancellation] CancellationToken cancel = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(countMax, 1);
         var records = new List<ConsumeRecord<TKey, TValue>>();
@@ -119,7 +130,10 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int maxCount, TimeSpan maxWait, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        int maxCount,
+        TimeSpan maxWait,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
         var maxWaitMs = Durations.ToMs(maxWait, 0);
@@ -145,8 +159,10 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency, CancellationToken cancel = default) =>
-        HandleAsync(handle, concurrency, (_, error, _) => ValueTask.FromException<TimeSpan?>(error), cancel);
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        CancellationToken cancel = default
+    ) => HandleAsync(handle, concurrency, (_, error, _) => ValueTask.FromException<TimeSpan?>(error), cancel);
 
     /// <summary>
     /// Processes records concurrently, with a retry policy for handlers that throw. While a record waits for its retry, later records of
@@ -159,8 +175,11 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <param name="cancel">Stops reading with an <see cref="OperationCanceledException"/>.</param>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     public async Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancel = default)
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
+        CancellationToken cancel = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
         var openRuns = new OffsetTrackers();
@@ -168,7 +187,8 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         try
         {
             await using var reader = CreateReader(stop.Token, ReadMode.Handlers, openRuns);
-            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency).RunAsync(reader, stop)
+            await new RecordDispatcher<TKey, TValue>(_core, openRuns, handle, failed, concurrency)
+                .RunAsync(reader, stop)
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancel.IsCancellationRequested)
@@ -204,18 +224,20 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         LookupAsync(partition, OffsetLookup.Latest, cancellationToken);
 
     /// <inheritdoc/>
-    public void Pause(TopicPartition partition) => Call(() =>
-    {
-        _core.Pause(partition);
-        return true;
-    });
+    public void Pause(TopicPartition partition) =>
+        Call(() =>
+        {
+            _core.Pause(partition);
+            return true;
+        });
 
     /// <inheritdoc/>
-    public void Resume(TopicPartition partition) => Call(() =>
-    {
-        _core.Resume(partition);
-        return true;
-    });
+    public void Resume(TopicPartition partition) =>
+        Call(() =>
+        {
+            _core.Resume(partition);
+            return true;
+        });
 
     /// <inheritdoc/>
     public long? GetPosition(TopicPartition partition) => Call(() => _core.Assigned.GetValueOrDefault(partition)?.Run?.ProcessedTo);
@@ -238,7 +260,9 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
             if (offset < 0 || !copy.TryAdd(topicPartition, offset))
             {
                 throw new ArgumentException(
-                    $"Cannot commit offset {offset} for {topicPartition}. Pass one offset of 0 or more per partition.", nameof(offsets));
+                    $"Cannot commit offset {offset} for {topicPartition}. Pass one offset of 0 or more per partition.",
+                    nameof(offsets)
+                );
             }
         }
 
@@ -246,19 +270,23 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     }
 
     /// <inheritdoc/>
-    public Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) => CallAsync<long?>(
-        (done, fail) => RequireGroup().Fetch([partition], _core.Settings.CallTimeoutMs, (found, failure) =>
-        {
-            if (failure is null)
-            {
-                done(found.TryGetValue(partition, out var committed) ? committed.Offset : null);
-            }
-            else
-            {
-                fail(new BarnabasException(failure));
-            }
-        }),
-        cancellationToken);
+    public Task<long?> GetCommittedOffsetAsync(TopicPartition partition, CancellationToken cancellationToken = default) =>
+        CallAsync<long?>(
+            (done, fail) =>
+                RequireGroup()
+                    .Fetch([partition], _core.Settings.CallTimeoutMs, (found, failure) =>
+                    {
+                        if (failure is null)
+                        {
+                            done(found.TryGetValue(partition, out var committed) ? committed.Offset : null);
+                        }
+                        else
+                        {
+                            fail(new BarnabasException(failure));
+                        }
+                    }),
+            cancellationToken
+        );
 
     /// <summary>
     /// Ends the read loop, waits for its current record, commits the processed records and leaves the group. It returns within
@@ -281,81 +309,97 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
         if (string.IsNullOrEmpty(topicPartition.Topic) || topicPartition.Partition < 0)
         {
             throw new ArgumentException(
-                $"'{topicPartition}' is not a partition. Pass a topic name and a partition number of 0 or more.", parameter);
+                $"'{topicPartition}' is not a partition. Pass a topic name and a partition number of 0 or more.",
+                parameter
+            );
         }
     }
 
-    private Task<bool> CommitOnLoopAsync(Action<Action<CallFailure?>> commit, CancellationToken cancellationToken) => CallAsync<bool>(
-        (done, fail) =>
-        {
-            RequireGroup();
-            commit(ToCommitCallback(done, fail));
-        },
-        cancellationToken);
+    private Task<bool> CommitOnLoopAsync(Action<Action<CallFailure?>> commit, CancellationToken cancellationToken) =>
+        CallAsync<bool>(
+            (done, fail) =>
+            {
+                RequireGroup();
+                commit(ToCommitCallback(done, fail));
+            },
+            cancellationToken
+        );
 
-    private static Action<CallFailure?> ToCommitCallback(Action<bool> done, Action<Exception> fail) => failure =>
-    {
-        if (failure is null)
+    private static Action<CallFailure?> ToCommitCallback(Action<bool> done, Action<Exception> fail) =>
+        failure =>
         {
-            done(true);
-        }
-        else
-        {
-            fail(new BarnabasException(failure));
-        }
-    };
+            if (failure is null)
+            {
+                done(true);
+            }
+            else
+            {
+                fail(new BarnabasException(failure));
+            }
+        };
 
     private async Task CloseAsync()
     {
         var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _client.Run(() => _core.Close(closed.SetResult));
-        await closed.Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _core.Settings.CloseTimeoutMs)))
+        await closed
+            .Task.WaitAsync(TimeSpan.FromMilliseconds(Math.Max(0, _core.Settings.CloseTimeoutMs)))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 
     private ReadLoop<TKey, TValue> CreateReader(
-        CancellationToken cancellationToken, ReadMode mode = ReadMode.Records, OffsetTrackers? openRuns = null)
+        CancellationToken cancellationToken,
+        ReadMode mode = ReadMode.Records,
+        OffsetTrackers? openRuns = null
+    )
     {
         ObjectDisposedException.ThrowIf(_disposed is not null, this);
         return new ReadLoop<TKey, TValue>(_core, _keys, _values, mode, openRuns, cancellationToken);
     }
 
-    private void Subscribe(string[] topics, string? pattern) => Call(() =>
-    {
-        if (_core.Settings.Member is null)
+    private void Subscribe(string[] topics, string? pattern) =>
+        Call(() =>
         {
-            throw new InvalidOperationException("Cannot subscribe without a group: set group.id, or use Assign.");
-        }
+            if (_core.Settings.Member is null)
+            {
+                throw new InvalidOperationException("Cannot subscribe without a group: set group.id, or use Assign.");
+            }
 
-        if (Array.Exists(topics, string.IsNullOrWhiteSpace))
-        {
-            throw new ArgumentException("A topic name is empty.", nameof(topics));
-        }
+            if (Array.Exists(topics, string.IsNullOrWhiteSpace))
+            {
+                throw new ArgumentException("A topic name is empty.", nameof(topics));
+            }
 
-        _core.Subscribe([.. topics], pattern);
-        return true;
-    });
+            _core.Subscribe([.. topics], pattern);
+            return true;
+        });
 
     private GroupOffsetClient RequireGroup() =>
         _core.Commits.Committer ?? throw new InvalidOperationException("Committed offsets require a group: set group.id.");
 
-    private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancellationToken) => CallAsync<long>(
-        (done, fail) => OffsetLookup.Start(
-            _client, new Dictionary<TopicPartition, long> { [partition] = time }, _core.Settings.ReadsCommitted,
-            _core.Settings.CallTimeoutMs,
-            (found, failure) =>
-            {
-                if (failure is null)
-                {
-                    done(found[partition].Offset);
-                }
-                else
-                {
-                    fail(new BarnabasException(failure));
-                }
-            }),
-        cancellationToken);
+    private Task<long> LookupAsync(TopicPartition partition, long time, CancellationToken cancellationToken) =>
+        CallAsync<long>(
+            (done, fail) =>
+                OffsetLookup.Start(
+                    _client,
+                    new Dictionary<TopicPartition, long> { [partition] = time },
+                    _core.Settings.ReadsCommitted,
+                    _core.Settings.CallTimeoutMs,
+                    (found, failure) =>
+                    {
+                        if (failure is null)
+                        {
+                            done(found[partition].Offset);
+                        }
+                        else
+                        {
+                            fail(new BarnabasException(failure));
+                        }
+                    }
+                ),
+            cancellationToken
+        );
 
     /// <summary>Runs a function on the loop, and blocks for its result. The function must not wait for a broker.</summary>
     private T Call<T>(Func<T> action)
@@ -391,8 +435,7 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
 
     /// <summary>The former name of <see cref="GetEndOffsetAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancel = default) =>
-        GetEndOffsetAsync(partition, cancel);
+    public Task<long> FindEndAsync(TopicPartition partition, CancellationToken cancel = default) => GetEndOffsetAsync(partition, cancel);
 
     /// <summary>The former name of <see cref="GetCommittedOffsetAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -78,39 +78,75 @@ public sealed class ConsumerOptions : ClientOptions
 
     /// <summary>The former name of <see cref="MaxPollIntervalMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PollIntervalMsMax { get => MaxPollIntervalMs; set => MaxPollIntervalMs = value; }
+    public int PollIntervalMsMax
+    {
+        get => MaxPollIntervalMs;
+        set => MaxPollIntervalMs = value;
+    }
 
     /// <summary>The former name of <see cref="EnableAutoCommit"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool CommitsByItself { get => EnableAutoCommit; set => EnableAutoCommit = value; }
+    public bool CommitsByItself
+    {
+        get => EnableAutoCommit;
+        set => EnableAutoCommit = value;
+    }
 
     /// <summary>The former name of <see cref="AutoCommitIntervalMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int CommitIntervalMs { get => AutoCommitIntervalMs; set => AutoCommitIntervalMs = value; }
+    public int CommitIntervalMs
+    {
+        get => AutoCommitIntervalMs;
+        set => AutoCommitIntervalMs = value;
+    }
 
     /// <summary>The former name of <see cref="CheckCrcs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool ChecksCrcs { get => CheckCrcs; set => CheckCrcs = value; }
+    public bool ChecksCrcs
+    {
+        get => CheckCrcs;
+        set => CheckCrcs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxFetchWaitMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchWaitMsMax { get => MaxFetchWaitMs; set => MaxFetchWaitMs = value; }
+    public int FetchWaitMsMax
+    {
+        get => MaxFetchWaitMs;
+        set => MaxFetchWaitMs = value;
+    }
 
     /// <summary>The former name of <see cref="MinFetchBytes"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchBytesMin { get => MinFetchBytes; set => MinFetchBytes = value; }
+    public int FetchBytesMin
+    {
+        get => MinFetchBytes;
+        set => MinFetchBytes = value;
+    }
 
     /// <summary>The former name of <see cref="MaxFetchBytes"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int FetchBytesMax { get => MaxFetchBytes; set => MaxFetchBytes = value; }
+    public int FetchBytesMax
+    {
+        get => MaxFetchBytes;
+        set => MaxFetchBytes = value;
+    }
 
     /// <summary>The former name of <see cref="MaxPartitionFetchBytes"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PartitionBytesMax { get => MaxPartitionFetchBytes; set => MaxPartitionFetchBytes = value; }
+    public int PartitionBytesMax
+    {
+        get => MaxPartitionFetchBytes;
+        set => MaxPartitionFetchBytes = value;
+    }
 
     /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+    public int DisposeMsMax
+    {
+        get => DisposeTimeoutMs;
+        set => DisposeTimeoutMs = value;
+    }
 
     /// <summary>The former, Boolean form of <see cref="IsolationLevel"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -353,7 +389,9 @@ public sealed class ConsumerOptions : ClientOptions
         {
             throw new ArgumentException(
                 "enable.auto.offset.store=false is not supported with automatic commits, which cover a record once the "
-                + "next one is requested. Remove the key, or set enable.auto.commit=false and call CommitAsync with the processed offsets");
+                    + "next one is requested. Remove the key, "
+                    + "or set enable.auto.commit=false and call CommitAsync with the processed offsets"
+            );
         }
 
         if (GroupProtocol == GroupProtocol.Classic && HeartbeatIntervalMs >= SessionTimeoutMs)
@@ -361,7 +399,8 @@ public sealed class ConsumerOptions : ClientOptions
             throw new ArgumentException(
                 $"{nameof(HeartbeatIntervalMs)} (heartbeat.interval.ms) is {HeartbeatIntervalMs}: "
                     + $"it must be less than the {SessionTimeoutMs} ms of "
-                + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), preferably at most a third of it");
+                    + $"{nameof(SessionTimeoutMs)} (session.timeout.ms), preferably at most a third of it"
+            );
         }
 
         if (Assignors.Count == 0)
@@ -371,29 +410,47 @@ public sealed class ConsumerOptions : ClientOptions
 
         return new ConsumerSettings
         {
-            Member = GroupId is null ? null : new MemberSettings
-            {
-                GroupId = GroupId, InstanceId = GroupInstanceId, Rack = Rack, SessionTimeoutMs = SessionTimeoutMs,
-                HeartbeatIntervalMs = HeartbeatIntervalMs, RebalanceTimeoutMs = MaxPollIntervalMs, ServerAssignor = RemoteAssignor,
-                Assignors = [.. Assignors.Select(CreateAssignor)],
-            },
-            UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer, Reset = OffsetReset,
+            Member = GroupId is null
+                ? null
+                : new MemberSettings
+                {
+                    GroupId = GroupId,
+                    InstanceId = GroupInstanceId,
+                    Rack = Rack,
+                    SessionTimeoutMs = SessionTimeoutMs,
+                    HeartbeatIntervalMs = HeartbeatIntervalMs,
+                    RebalanceTimeoutMs = MaxPollIntervalMs,
+                    ServerAssignor = RemoteAssignor,
+                    Assignors = [.. Assignors.Select(CreateAssignor)],
+                },
+            UsesConsumerProtocol = GroupProtocol == GroupProtocol.Consumer,
+            Reset = OffsetReset,
             ResetDurationMs = (long)ResetDuration.TotalMilliseconds,
             AutoCommitIntervalMs = EnableAutoCommit ? Math.Max(AutoCommitIntervalMs, 1) : 0,
             ReadsCommitted = IsolationLevel != ConsumerIsolationLevel.ReadUncommitted,
-            CheckCrcs = CheckCrcs, MaxPollIntervalMs = MaxPollIntervalMs, MaxFetchWaitMs = MaxFetchWaitMs,
-            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, MaxPartitionFetchBytes = MaxPartitionFetchBytes,
+            CheckCrcs = CheckCrcs,
+            MaxPollIntervalMs = MaxPollIntervalMs,
+            MaxFetchWaitMs = MaxFetchWaitMs,
+            MinFetchBytes = MinFetchBytes,
+            MaxFetchBytes = MaxFetchBytes,
+            MaxPartitionFetchBytes = MaxPartitionFetchBytes,
             MaxBufferedBytes = BufferBytes,
-            Rack = Rack, CallTimeoutMs = CallTimeoutMs, CloseTimeoutMs = DisposeTimeoutMs, IsResetDefault = _offsetReset is null,
-            MaxPollRecords = MaxPollRecords, AllowAutoCreateTopics = AllowAutoCreateTopics, ExcludeInternalTopics = ExcludeInternalTopics,
+            Rack = Rack,
+            CallTimeoutMs = CallTimeoutMs,
+            CloseTimeoutMs = DisposeTimeoutMs,
+            IsResetDefault = _offsetReset is null,
+            MaxPollRecords = MaxPollRecords,
+            AllowAutoCreateTopics = AllowAutoCreateTopics,
+            ExcludeInternalTopics = ExcludeInternalTopics,
         };
     }
 
-    private static Assignor CreateAssignor(GroupAssignor assignor) => assignor switch
-    {
-        GroupAssignor.Range => new RangeAssignor(),
-        GroupAssignor.RoundRobin => new RoundRobinAssignor(),
-        GroupAssignor.Sticky => new StickyAssignor(),
-        _ => new CooperativeStickyAssignor(),
-    };
+    private static Assignor CreateAssignor(GroupAssignor assignor) =>
+        assignor switch
+        {
+            GroupAssignor.Range => new RangeAssignor(),
+            GroupAssignor.RoundRobin => new RoundRobinAssignor(),
+            GroupAssignor.Sticky => new StickyAssignor(),
+            _ => new CooperativeStickyAssignor(),
+        };
 }

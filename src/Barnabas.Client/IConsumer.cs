@@ -49,7 +49,9 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// </summary>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int maxCount = int.MaxValue, CancellationToken cancellationToken = default);
+        int maxCount = int.MaxValue,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Reads batches by count and time, from all assigned partitions. A batch counts as processed when the loop requests the next one or
@@ -63,20 +65,28 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <exception cref="RecordException">A record cannot be read. The records before it were delivered.</exception>
     /// <exception cref="BarnabasException">An error cannot be fixed by a retry, as for <see cref="ReadAsync"/>.</exception>
     IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int maxCount, TimeSpan maxWait, CancellationToken cancellationToken = default);
+        int maxCount,
+        TimeSpan maxWait,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Runs handlers concurrently, in order for each key. The first handler that throws ends the call.</summary>
     Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        CancellationToken cancellationToken = default);
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Runs handlers concurrently, in order for each key. After a failure, <paramref name="failed"/> returns the delay before the next
     /// attempt, or null to skip the record.
     /// </summary>
     Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, CancellationToken cancellationToken = default);
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Moves the position of a partition, and discards its fetched records.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The offset is negative.</exception>

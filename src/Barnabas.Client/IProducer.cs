@@ -31,5 +31,7 @@ public interface IProducer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">A real producer was given a substitute for a consumer.</exception>
     /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>
     Task<ITransaction> BeginTransactionAsync<TInKey, TInValue>(
-        IConsumer<TInKey, TInValue> input, CancellationToken cancellationToken = default);
+        IConsumer<TInKey, TInValue> input,
+        CancellationToken cancellationToken = default
+    );
 }

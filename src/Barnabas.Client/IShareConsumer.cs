@@ -33,7 +33,9 @@ public interface IShareConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// </summary>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int maxCount = int.MaxValue, CancellationToken cancellationToken = default);
+        int maxCount = int.MaxValue,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Processes records concurrently and in any order, until the consumer is disposed. A record is accepted when its handler returns,
@@ -45,8 +47,10 @@ public interface IShareConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
     /// <param name="cancellationToken">Stops with an <see cref="OperationCanceledException"/>, after the handlers have ended.</param>
     /// <inheritdoc cref="ReadAsync" path="/exception"/>
     Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        CancellationToken cancellationToken = default);
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>
     /// Acknowledges a record, from any thread and in either acknowledgement mode. The acknowledgement is sent in the background. A failure

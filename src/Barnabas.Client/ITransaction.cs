@@ -11,7 +11,10 @@ public interface ITransaction : IAsyncDisposable
     /// <summary>Adds a consumer group's next offsets to the transaction.</summary>
     /// <exception cref="BarnabasException">The offsets were rejected; the transaction can only be aborted.</exception>
     Task SendOffsetsAsync(
-        ConsumerGroup group, IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancellationToken = default);
+        ConsumerGroup group,
+        IEnumerable<KeyValuePair<TopicPartition, long>> offsets,
+        CancellationToken cancellationToken = default
+    );
 
     /// <summary>Waits until all records are written, then commits them.</summary>
     /// <exception cref="BarnabasException">The transaction can only be aborted, or <see cref="IsInDoubt"/> is true.</exception>

@@ -9,4 +9,8 @@ namespace Barnabas.Client;
 /// stands, so do not repeat the transaction: a checker sends the outcome later.
 /// </param>
 public sealed record LocalTransactionResult(
-    string Id, RecordPlace Place, LocalTransactionOutcome Outcome, Exception? OutcomeSendError = null);
+    string Id,
+    RecordPlace Place,
+    LocalTransactionOutcome Outcome,
+    Exception? OutcomeSendError = null
+);

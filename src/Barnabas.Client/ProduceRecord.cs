@@ -9,7 +9,8 @@ public readonly record struct ProduceRecord<TKey, TValue>
     private const long MinDeliverAtMs = 100_000_000_000;
 
     // Nullable fields would add 24 bytes to every copy of a record. Zero means unset, so the delay is stored as its complement.
-    private readonly long _delayTicksComplement, _deliverAtUtcTicks;
+    private readonly long _delayTicksComplement,
+        _deliverAtUtcTicks;
 
     /// <summary>Creates a record with a topic, a key and a value.</summary>
     public ProduceRecord(string topic, TKey key, TValue value) => (Topic, Key, Value) = (topic, key, value);
@@ -43,8 +44,11 @@ public readonly record struct ProduceRecord<TKey, TValue>
     public TimeSpan? Delay
     {
         get => _delayTicksComplement == 0 ? null : new TimeSpan(~_delayTicksComplement);
-        init => _delayTicksComplement = value is not { } delay ? 0 : delay >= TimeSpan.Zero ? ~delay.Ticks
-            : throw new ArgumentOutOfRangeException(nameof(Delay), value, "The delay must not be negative.");
+        init =>
+            _delayTicksComplement =
+                value is not { } delay ? 0
+                : delay >= TimeSpan.Zero ? ~delay.Ticks
+                : throw new ArgumentOutOfRangeException(nameof(Delay), value, "The delay must not be negative.");
     }
 
     /// <summary>
@@ -55,8 +59,15 @@ public readonly record struct ProduceRecord<TKey, TValue>
     public DateTimeOffset? DeliverAt
     {
         get => _deliverAtUtcTicks == 0 ? null : new DateTimeOffset(_deliverAtUtcTicks, TimeSpan.Zero);
-        init => _deliverAtUtcTicks = value is not { } time ? 0 : time.ToUnixTimeMilliseconds() >= MinDeliverAtMs ? time.UtcTicks
-            : throw new ArgumentOutOfRangeException(nameof(DeliverAt), value, "The time is before March 1973, so it is probably unset.");
+        init =>
+            _deliverAtUtcTicks =
+                value is not { } time ? 0
+                : time.ToUnixTimeMilliseconds() >= MinDeliverAtMs ? time.UtcTicks
+                : throw new ArgumentOutOfRangeException(
+                    nameof(DeliverAt),
+                    value,
+                    "The time is before March 1973, so it is probably unset."
+                );
     }
 
     /// <summary>
@@ -75,8 +86,10 @@ public readonly record struct ProduceRecord<TKey, TValue>
     public RecordAction Action
     {
         get;
-        init => field = value is >= RecordAction.None and <= RecordAction.Rollback ? value
-            : throw new ArgumentOutOfRangeException(nameof(Action), value, "The action is not defined.");
+        init =>
+            field = value is >= RecordAction.None and <= RecordAction.Rollback
+                ? value
+                : throw new ArgumentOutOfRangeException(nameof(Action), value, "The action is not defined.");
     }
 
     /// <summary>
@@ -95,6 +108,8 @@ public readonly record struct ProduceRecord<TKey, TValue>
     public override string ToString() =>
         $"{Topic}{(Partition is { } partition ? $"-{partition}" : "")}: key={RecordText.Format(Key)}, value={RecordText.Format(Value)}"
         + (Headers is { Count: > 0 } ? $", headers=[{string.Join(", ", Headers.Select(header => header.Key))}]" : "")
-        + (Id is null ? "" : $", id={RecordText.Format(Id)}") + (Action == RecordAction.None ? "" : $", action={Action}")
-        + (Delay is { } delay ? $", delay={delay}" : "") + (DeliverAt is { } time ? $", deliverAt={time:O}" : "");
+        + (Id is null ? "" : $", id={RecordText.Format(Id)}")
+        + (Action == RecordAction.None ? "" : $", action={Action}")
+        + (Delay is { } delay ? $", delay={delay}" : "")
+        + (DeliverAt is { } time ? $", deliverAt={time:O}" : "");
 }

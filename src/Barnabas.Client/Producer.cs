@@ -26,10 +26,11 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// <exception cref="ArgumentException">The options are inconsistent, or contain no bootstrap server.</exception>
     /// <exception cref="NotSupportedException">A type has no built-in serializer.</exception>
     public Producer(ProducerOptions options, ISerializer<TKey>? keys = null, ISerializer<TValue>? values = null)
-        : this(new ProducerCore(options.ToConnectionSettings(), options.ToSettings()), keys ?? Serdes.For<TKey>(),
-            values ?? Serdes.For<TValue>())
-    {
-    }
+        : this(
+            new ProducerCore(options.ToConnectionSettings(), options.ToSettings()),
+            keys ?? Serdes.For<TKey>(),
+            values ?? Serdes.For<TValue>()
+        ) { }
 
     internal Producer(ProducerCore core, ISerializer<TKey> keys, ISerializer<TValue> values)
     {
@@ -103,7 +104,8 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
                     NeedsScheduleTopic = needsScheduleTopic,
                 },
                 span,
-                cancel);
+                cancel
+            );
             return cancel.CanBeCanceled && !sent.IsCompleted ? new ValueTask<RecordPlace>(sent.AsTask().WaitAsync(cancel)) : sent;
         }
         catch (Exception error) when (span is not null)
@@ -131,8 +133,9 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
     /// </summary>
     /// <inheritdoc cref="BeginTransactionAsync(CancellationToken)"/>
     public Task<Transaction> BeginTransactionAsync<TInKey, TInValue>(
-        Consumer<TInKey, TInValue> input, CancellationToken cancel = default) =>
-        BeginAsync(new TransactionInput(input.Core), cancel);
+        Consumer<TInKey, TInValue> input,
+        CancellationToken cancel = default
+    ) => BeginAsync(new TransactionInput(input.Core), cancel);
 
     /// <summary>
     /// Sends buffered records without lingering, and waits until all previously sent records are acknowledged or have failed.
@@ -158,9 +161,12 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         await BeginTransactionAsync(cancellationToken).ConfigureAwait(false);
 
     async Task<ITransaction> IProducer<TKey, TValue>.BeginTransactionAsync<TInKey, TInValue>(
-        IConsumer<TInKey, TInValue> input, CancellationToken cancellationToken) => input is Consumer<TInKey, TInValue> consumer
-        ? await BeginTransactionAsync(consumer, cancellationToken).ConfigureAwait(false)
-        : throw new ArgumentException("A transaction cannot read the offsets of this IConsumer. Pass a Consumer.", nameof(input));
+        IConsumer<TInKey, TInValue> input,
+        CancellationToken cancellationToken
+    ) =>
+        input is Consumer<TInKey, TInValue> consumer
+            ? await BeginTransactionAsync(consumer, cancellationToken).ConfigureAwait(false)
+            : throw new ArgumentException("A transaction cannot read the offsets of this IConsumer. Pass a Consumer.", nameof(input));
 
     private static async Task<Transaction> WaitOrAbortAsync(Task<Transaction> beginning, CancellationToken cancellationToken)
     {
@@ -172,15 +178,19 @@ public sealed class Producer<TKey, TValue> : IProducer<TKey, TValue>
         {
             // The caller never receives the transaction, so abort it. Otherwise, it would stay open and block every later transaction.
             _ = beginning.ContinueWith(
-                static begun => begun.Result.DisposeAsync().AsTask(), CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion,
-                TaskScheduler.Default);
+                static begun => begun.Result.DisposeAsync().AsTask(),
+                CancellationToken.None,
+                TaskContinuationOptions.OnlyOnRanToCompletion,
+                TaskScheduler.Default
+            );
             throw;
         }
     }
 
     private Task<Transaction> BeginAsync(TransactionInput? input, CancellationToken cancellationToken) =>
         _core.Sender.Transactions is { } transactions
-        ? WaitOrAbortAsync(transactions.BeginAsync(input), cancellationToken)
-        : throw new InvalidOperationException(
-            $"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions.");
+            ? WaitOrAbortAsync(transactions.BeginAsync(input), cancellationToken)
+            : throw new InvalidOperationException(
+                $"Set {nameof(ProducerOptions)}.{nameof(ProducerOptions.TransactionalId)} to use transactions."
+            );
 }

@@ -30,15 +30,27 @@ public sealed class ProducerOptions : ClientOptions
 
     /// <summary>The former name of <see cref="MaxBlockMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int BlockMsMax { get => MaxBlockMs; set => MaxBlockMs = value; }
+    public int BlockMsMax
+    {
+        get => MaxBlockMs;
+        set => MaxBlockMs = value;
+    }
 
     /// <summary>The former name of <see cref="DisposeTimeoutMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int DisposeMsMax { get => DisposeTimeoutMs; set => DisposeTimeoutMs = value; }
+    public int DisposeMsMax
+    {
+        get => DisposeTimeoutMs;
+        set => DisposeTimeoutMs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxInFlight"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int InFlightMax { get => MaxInFlight; set => MaxInFlight = value; }
+    public int InFlightMax
+    {
+        get => MaxInFlight;
+        set => MaxInFlight = value;
+    }
 
     /// <summary>
     /// The required acknowledgements (<c>acks</c>). The default is <see cref="Acks.All"/>; any other value disables idempotence.
@@ -55,7 +67,11 @@ public sealed class ProducerOptions : ClientOptions
 
     /// <summary>The former name of <see cref="EnableIdempotence"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsIdempotent { get => EnableIdempotence; set => EnableIdempotence = value; }
+    public bool IsIdempotent
+    {
+        get => EnableIdempotence;
+        set => EnableIdempotence = value;
+    }
 
     /// <summary>
     /// Whether retries preserve order and write no duplicates (<c>enable.idempotence</c>). The default is true with <see cref="Acks.All"/>
@@ -222,46 +238,64 @@ public sealed class ProducerOptions : ClientOptions
         if (EnableIdempotence && Acks != Acks.All)
         {
             throw new ArgumentException(
-                $"{nameof(Acks)}.{Acks} conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs acks=all");
+                $"{nameof(Acks)}.{Acks} conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs acks=all"
+            );
         }
 
         if (MaxRetries < 0 || MaxRequestBytes < 1)
         {
-            throw new ArgumentException(MaxRetries < 0
-                ? $"{nameof(MaxRetries)} (retries) is {MaxRetries}; it must not be negative"
-                : $"{nameof(MaxRequestBytes)} (max.request.size) is {MaxRequestBytes}; it must be positive");
+            throw new ArgumentException(
+                MaxRetries < 0
+                    ? $"{nameof(MaxRetries)} (retries) is {MaxRetries}; it must not be negative"
+                    : $"{nameof(MaxRequestBytes)} (max.request.size) is {MaxRequestBytes}; it must be positive"
+            );
         }
 
         if (EnableIdempotence && MaxRetries == 0)
         {
             throw new ArgumentException(
-                $"{nameof(MaxRetries)} = 0 conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs retries");
+                $"{nameof(MaxRetries)} = 0 conflicts with {nameof(EnableIdempotence)} (enable.idempotence=true), which needs retries"
+            );
         }
 
         if (TransactionalId is not null && !EnableIdempotence)
         {
             throw new ArgumentException(
-                $"{nameof(TransactionalId)} needs {nameof(EnableIdempotence)} (enable.idempotence), acks=all and retries");
+                $"{nameof(TransactionalId)} needs {nameof(EnableIdempotence)} (enable.idempotence), acks=all and retries"
+            );
         }
 
         if (EnableIdempotence && MaxInFlight > 5)
         {
-            throw new ArgumentException($"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, "
-                + $"because brokers deduplicate only 5 batches");
+            throw new ArgumentException(
+                $"{nameof(MaxInFlight)} is {MaxInFlight}; it must be at most 5 with idempotence, "
+                    + $"because brokers deduplicate only 5 batches"
+            );
         }
 
         var batchBytes = Math.Clamp(BatchBytes, 1, MaxRequestBytes ?? int.MaxValue);
         return new ProducerSettings
         {
-            TransactionalId = TransactionalId, TransactionTimeoutMs = TransactionTimeoutMs, Acks = (short)Acks,
+            TransactionalId = TransactionalId,
+            TransactionTimeoutMs = TransactionTimeoutMs,
+            Acks = (short)Acks,
             IsIdempotent = EnableIdempotence,
-            MaxRetries = MaxRetries, LingerMs = LingerMs, BatchBytes = batchBytes, MemoryBytes = BufferBytes,
+            MaxRetries = MaxRetries,
+            LingerMs = LingerMs,
+            BatchBytes = batchBytes,
+            MemoryBytes = BufferBytes,
             MaxRecordBytes = MaxRequestBytes ?? int.MaxValue,
             RequestBytes = Math.Clamp((MaxRequestBytes ?? int.MaxValue) - batchBytes, 1, new ProducerSettings().RequestBytes),
-            MaxBlockMs = MaxBlockMs, EndTxnTimeoutMs = MaxBlockMs, DeliveryTimeoutMs = DeliveryTimeoutMs,
-            DisposeTimeoutMs = DisposeTimeoutMs, MaxInFlight = MaxInFlight,
-            Compression = Compression, CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel), KeyHash = KeyHash,
-            KeylessSpread = KeylessSpread, VerifiesScheduleTopics = VerifyScheduleTopics,
+            MaxBlockMs = MaxBlockMs,
+            EndTxnTimeoutMs = MaxBlockMs,
+            DeliveryTimeoutMs = DeliveryTimeoutMs,
+            DisposeTimeoutMs = DisposeTimeoutMs,
+            MaxInFlight = MaxInFlight,
+            Compression = Compression,
+            CompressionLevel = CodecLevels.GetValueOrDefault(Compression, CompressionLevel),
+            KeyHash = KeyHash,
+            KeylessSpread = KeylessSpread,
+            VerifiesScheduleTopics = VerifyScheduleTopics,
         };
     }
 

@@ -38,6 +38,7 @@ public sealed class RecordException : BarnabasException
     internal static RecordException FromDeserializer(TopicPartition partition, long offset, in Record record, Type type, Exception error) =>
         new(partition, offset, offset + 1, $"The {type.Name} cannot be deserialized: {error.Message}", error)
         {
-            Key = record.Key.ToArray(), Value = record.Value.ToArray(),
+            Key = record.Key.ToArray(),
+            Value = record.Value.ToArray(),
         };
 }

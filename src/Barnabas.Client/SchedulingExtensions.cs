@@ -14,8 +14,11 @@ public static class SchedulingExtensions
     /// <exception cref="ArgumentException">The key is null, or the producer's partitioner ignores it.</exception>
     /// <exception cref="BarnabasException">The cancellation was not written, or may not have been: the message states which.</exception>
     public static ValueTask<RecordPlace> CancelAsync<TKey, TValue>(
-        this IProducer<TKey, TValue> producer, string topic, TKey key, CancellationToken cancellationToken = default) =>
-        producer.CancelAsync(topic, key, id: null, partition: null, cancellationToken);
+        this IProducer<TKey, TValue> producer,
+        string topic,
+        TKey key,
+        CancellationToken cancellationToken = default
+    ) => producer.CancelAsync(topic, key, id: null, partition: null, cancellationToken);
 
     /// <summary>
     /// Drops the waiting records that were sent to a schedule topic with this name. Completes when the broker has acknowledged the
@@ -30,13 +33,24 @@ public static class SchedulingExtensions
     /// <exception cref="ArgumentException">The arguments determine no name or no partition.</exception>
     /// <exception cref="BarnabasException">The cancellation was not written, or may not have been: the message states which.</exception>
     public static ValueTask<RecordPlace> CancelAsync<TKey, TValue>(
-        this IProducer<TKey, TValue> producer, string topic, TKey key, string? id, int? partition = null,
-        CancellationToken cancellationToken = default)
+        this IProducer<TKey, TValue> producer,
+        string topic,
+        TKey key,
+        string? id,
+        int? partition = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(producer);
         return producer.SendAsync(
-            new ProduceRecord<TKey, TValue>(topic, key, default!) { Id = id, Partition = partition, Action = RecordAction.Cancel },
-            cancellationToken);
+            new ProduceRecord<TKey, TValue>(topic, key, default!)
+            {
+                Id = id,
+                Partition = partition,
+                Action = RecordAction.Cancel,
+            },
+            cancellationToken
+        );
     }
 
     /// <summary>
@@ -56,8 +70,11 @@ public static class SchedulingExtensions
     /// <exception cref="InvalidOperationException">The producer does not use <c>acks=all</c>, or is transactional.</exception>
     /// <exception cref="BarnabasException">The record could not be held, and the local transaction has not run.</exception>
     public static async Task<LocalTransactionResult> SendWithLocalTransactionAsync<TKey, TValue>(
-        this IProducer<TKey, TValue> producer, ProduceRecord<TKey, TValue> record,
-        Func<string, CancellationToken, Task<LocalTransactionOutcome>> transaction, CancellationToken cancellationToken = default)
+        this IProducer<TKey, TValue> producer,
+        ProduceRecord<TKey, TValue> record,
+        Func<string, CancellationToken, Task<LocalTransactionOutcome>> transaction,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(producer);
         ArgumentNullException.ThrowIfNull(transaction);
@@ -67,7 +84,8 @@ public static class SchedulingExtensions
         }
 
         var id = record.Id ?? Guid.CreateVersion7().ToString();
-        var place = await producer.SendAsync(record with { Id = id, Action = RecordAction.Hold, MustBeDurable = true }, cancellationToken)
+        var place = await producer
+            .SendAsync(record with { Id = id, Action = RecordAction.Hold, MustBeDurable = true }, cancellationToken)
             .ConfigureAwait(false);
         var result = new LocalTransactionResult(id, place, await transaction(id, cancellationToken).ConfigureAwait(false));
         if (OutcomeRecord.Create<TKey, TValue>(result.Outcome, record.Topic, place.Partition, record.Key, id) is not { } outcome)
@@ -104,9 +122,12 @@ public static class SchedulingExtensions
     /// <exception cref="InvalidOperationException">The producer does not use <c>acks=all</c>, or is transactional.</exception>
     /// <exception cref="BarnabasException">Reading or sending failed with an error that a retry cannot fix.</exception>
     public static Task ResolveChecksAsync<TKey, TValue>(
-        this IConsumer<TKey, TValue> consumer, IProducer<TKey, TValue> producer,
-        Func<TransactionCheck<TKey, TValue>, CancellationToken, Task<LocalTransactionOutcome>> checker, int concurrency = 16,
-        CancellationToken cancellationToken = default)
+        this IConsumer<TKey, TValue> consumer,
+        IProducer<TKey, TValue> producer,
+        Func<TransactionCheck<TKey, TValue>, CancellationToken, Task<LocalTransactionOutcome>> checker,
+        int concurrency = 16,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(consumer);
         ArgumentNullException.ThrowIfNull(producer);

@@ -57,7 +57,9 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
 
     /// <inheritdoc/>
     public async IAsyncEnumerable<IReadOnlyList<ConsumeRecord<TKey, TValue>>> ReadBatchesAsync(
-        int maxCount = int.MaxValue, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        int maxCount = int.MaxValue,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
         maxCount = Math.Min(maxCount, _core.Settings.Consumer.MaxPollRecords);
@@ -76,9 +78,10 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
 
     /// <inheritdoc/>
     public Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        CancellationToken cancellationToken = default) =>
-        HandleAsync(handle, concurrency, WarnAboutHandler, stop: cancellationToken, abort: cancellationToken);
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        CancellationToken cancellationToken = default
+    ) => HandleAsync(handle, concurrency, WarnAboutHandler, stop: cancellationToken, abort: cancellationToken);
 
     /// <inheritdoc/>
     public void Acknowledge(ConsumeRecord<TKey, TValue> record, AcknowledgeType type = AcknowledgeType.Accept)
@@ -98,7 +101,8 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
         {
             throw new InvalidOperationException(
                 $"{record.Partition} at offset {record.Offset} already has an acknowledgement. Disposal releases the records that have "
-                + "none. With implicit acknowledgement, the loop acknowledges a record when it continues or ends.");
+                    + "none. With implicit acknowledgement, the loop acknowledges a record when it continues or ends."
+            );
         }
 
         if (type == AcknowledgeType.Renew)
@@ -134,7 +138,9 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
 
     /// <summary>Reads a number of records, and acquires no more than that.</summary>
     internal async IAsyncEnumerable<ConsumeRecord<TKey, TValue>> ReadAsync(
-        long count, [EnumeratorCancellation] CancellationToken cancellationToken)
+        long count,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         using var reader = CreateReader(_core.Settings.AcknowledgementMode, cancellationToken);
         while (await reader.MoveNextAsync(int.CreateSaturating(count--), isPaced: true).ConfigureAwait(false))
@@ -145,8 +151,12 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
 
     /// <summary>Processes records concurrently, with separate tokens to stop reading and to cancel the running handlers.</summary>
     internal async Task HandleAsync(
-        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle, int concurrency,
-        Action<ConsumeRecord<TKey, TValue>, Exception, AcknowledgeType> onFailure, CancellationToken stop, CancellationToken abort)
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        int concurrency,
+        Action<ConsumeRecord<TKey, TValue>, Exception, AcknowledgeType> onFailure,
+        CancellationToken stop,
+        CancellationToken abort
+    )
     {
         ArgumentNullException.ThrowIfNull(handle);
         ArgumentOutOfRangeException.ThrowIfLessThan(concurrency, 1);
@@ -154,9 +164,11 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
         await new ShareDispatcher<TKey, TValue>(_core, handle, onFailure, abort).RunAsync(reader, concurrency, stop).ConfigureAwait(false);
     }
 
-    private void WarnAboutHandler(ConsumeRecord<TKey, TValue> record, Exception error, AcknowledgeType type) => Client.Settings.OnWarning(
-        $"{record.Partition} at offset {record.Offset} failed in delivery {record.DeliveryCount}, and is "
-        + $"{(type == AcknowledgeType.Reject ? "rejected" : "released")}: {error.GetType().Name}: {error.Message}");
+    private void WarnAboutHandler(ConsumeRecord<TKey, TValue> record, Exception error, AcknowledgeType type) =>
+        Client.Settings.OnWarning(
+            $"{record.Partition} at offset {record.Offset} failed in delivery {record.DeliveryCount}, and is "
+                + $"{(type == AcknowledgeType.Reject ? "rejected" : "released")}: {error.GetType().Name}: {error.Message}"
+        );
 
     private ShareReadLoop<TKey, TValue> CreateReader(ShareAcknowledgementMode mode, CancellationToken cancellationToken)
     {

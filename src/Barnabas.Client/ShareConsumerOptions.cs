@@ -156,14 +156,22 @@ public sealed class ShareConsumerOptions : ClientOptions
 
         var consumer = new ConsumerSettings
         {
-            MaxPollRecords = MaxPollRecords, MaxPollIntervalMs = MaxPollIntervalMs, MaxFetchWaitMs = MaxFetchWaitMs,
-            MinFetchBytes = MinFetchBytes, MaxFetchBytes = MaxFetchBytes, CheckCrcs = CheckCrcs, Rack = Rack,
+            MaxPollRecords = MaxPollRecords,
+            MaxPollIntervalMs = MaxPollIntervalMs,
+            MaxFetchWaitMs = MaxFetchWaitMs,
+            MinFetchBytes = MinFetchBytes,
+            MaxFetchBytes = MaxFetchBytes,
+            CheckCrcs = CheckCrcs,
+            Rack = Rack,
             CloseTimeoutMs = DisposeTimeoutMs,
         };
         return new ShareSettings(GroupId, consumer)
         {
-            AcknowledgementMode = AcknowledgementMode, AcquireMode = AcquireMode, EnableAutoRenew = EnableAutoRenew,
-            OnUnreadableRecord = OnUnreadableRecord, OnAcknowledgementFailed = OnAcknowledgementFailed,
+            AcknowledgementMode = AcknowledgementMode,
+            AcquireMode = AcquireMode,
+            EnableAutoRenew = EnableAutoRenew,
+            OnUnreadableRecord = OnUnreadableRecord,
+            OnAcknowledgementFailed = OnAcknowledgementFailed,
         };
     }
 }

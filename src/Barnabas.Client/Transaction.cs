@@ -20,8 +20,10 @@ public sealed class Transaction : ITransaction
     /// <param name="cancel">Cancels the wait, after which the transaction can only be aborted.</param>
     /// <exception cref="BarnabasException">The offsets were rejected, and the transaction can only be aborted.</exception>
     public Task SendOffsetsAsync(
-        ConsumerGroup group, IEnumerable<KeyValuePair<TopicPartition, long>> offsets, CancellationToken cancel = default) =>
-        _manager.SendOffsetsAsync(this, group, [.. offsets]).WaitAsync(cancel);
+        ConsumerGroup group,
+        IEnumerable<KeyValuePair<TopicPartition, long>> offsets,
+        CancellationToken cancel = default
+    ) => _manager.SendOffsetsAsync(this, group, [.. offsets]).WaitAsync(cancel);
 
     /// <summary>
     /// Waits until all records are written, then commits them. If no response arrives, the commit is in doubt, and calling this method

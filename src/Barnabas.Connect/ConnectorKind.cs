@@ -10,13 +10,16 @@ internal sealed record ConnectorKind(string Noun, string KeyPrefix, string Topic
     public static ConnectorKind Capture { get; } =
         new("capture", "kafka.", "Create, Write and DescribeConfigs", "over with barnabas capture delete")
         {
-            BufferBytes = 32 << 20, AllowsAutoCreation = true,
+            BufferBytes = 32 << 20,
+            AllowsAutoCreation = true,
         };
 
     public static ConnectorKind Mirror { get; } =
         new("mirror", "target.", "Create, Read, Write, Alter and DescribeConfigs", "over with another name and new target topics")
         {
-            BufferBytes = 16 << 20, AcceptsOversizedRecords = true, EndsWithStateTopic = true,
+            BufferBytes = 16 << 20,
+            AcceptsOversizedRecords = true,
+            EndsWithStateTopic = true,
         };
 
     public string StateTopicPrefix => $"_{Noun}.";

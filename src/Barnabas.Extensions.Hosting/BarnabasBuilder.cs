@@ -77,9 +77,11 @@ public sealed class BarnabasBuilder
     /// <param name="groupId">The consumer group.</param>
     /// <param name="topic">The topic, or a comma-separated list of topics.</param>
     /// <param name="configure">Sets the concurrency, retries and dead-letter topic.</param>
-    public BarnabasBuilder AddConsumer<TKey, TValue, [DynamicallyAccessedMembers(
-        DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        string groupId, string topic, Action<HandlingOptions>? configure = null)
+    public BarnabasBuilder AddConsumer<
+        TKey,
+        TValue,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(string groupId, string topic, Action<HandlingOptions>? configure = null)
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
@@ -92,8 +94,11 @@ public sealed class BarnabasBuilder
     /// <param name="handle">The handler, with the contract of <see cref="IRecordHandler{TKey,TValue}.HandleAsync"/>.</param>
     /// <param name="configure">Sets the concurrency, retries and dead-letter topic.</param>
     public BarnabasBuilder AddConsumer<TKey, TValue>(
-        string groupId, string topic, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-        Action<HandlingOptions>? configure = null) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
+        string groupId,
+        string topic,
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        Action<HandlingOptions>? configure = null
+    ) => AddRecordHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that passes batches to a handler class, one at a time and each in a new service scope. See
@@ -103,16 +108,18 @@ public sealed class BarnabasBuilder
     /// <param name="topic">The topic, or a comma-separated list of topics.</param>
     /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
     public BarnabasBuilder AddBatchConsumer<
-        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        string groupId, string topic, Action<HandlingOptions>? configure = null)
+        TKey,
+        TValue,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(string groupId, string topic, Action<HandlingOptions>? configure = null)
         where THandler : class, IBatchHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
         return AddBatchHandler<TKey, TValue>(groupId, topic, configure, services => async (records, cancellationToken) =>
-        {
-            await using var scope = services.CreateAsyncScope();
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(records, cancellationToken).ConfigureAwait(false);
-        });
+            {
+                await using var scope = services.CreateAsyncScope();
+                await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(records, cancellationToken).ConfigureAwait(false);
+            });
     }
 
     /// <summary>Registers a hosted consumer that passes batches to a delegate, one at a time.</summary>
@@ -121,8 +128,11 @@ public sealed class BarnabasBuilder
     /// <param name="handle">The handler, with the contract of <see cref="IBatchHandler{TKey,TValue}.HandleAsync"/>.</param>
     /// <param name="configure">Sets the batch limits, retries and dead-letter topic.</param>
     public BarnabasBuilder AddBatchConsumer<TKey, TValue>(
-        string groupId, string topic, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
-        Action<HandlingOptions>? configure = null) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
+        string groupId,
+        string topic,
+        Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask> handle,
+        Action<HandlingOptions>? configure = null
+    ) => AddBatchHandler<TKey, TValue>(groupId, topic, configure, _ => handle);
 
     /// <summary>
     /// Registers a hosted consumer that resolves the checks of half messages with a checker class, in a new service scope for each check.
@@ -132,8 +142,10 @@ public sealed class BarnabasBuilder
     /// <param name="checkTopic">The check topic, or a comma-separated list of check topics.</param>
     /// <param name="configure">Sets the concurrency and retries. <see cref="HandlingOptions.Backoff"/> is not supported.</param>
     public BarnabasBuilder AddTransactionChecker<
-        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TChecker>(
-        string groupId, string checkTopic, Action<HandlingOptions>? configure = null)
+        TKey,
+        TValue,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TChecker
+    >(string groupId, string checkTopic, Action<HandlingOptions>? configure = null)
         where TChecker : class, ITransactionChecker<TKey, TValue>
     {
         _services.TryAddScoped<TChecker>();
@@ -150,14 +162,20 @@ public sealed class BarnabasBuilder
             }
         }
 
-        static Handlers CreateHandlers(IServiceProvider services, FailedRecordForwarder forwarder) => new(new CheckHandler<TKey, TValue>(
-            async (check, cancellationToken) =>
-            {
-                await using var scope = services.CreateAsyncScope();
-                var checker = scope.ServiceProvider.GetRequiredService<TChecker>();
-                return await checker.CheckAsync(check, cancellationToken).ConfigureAwait(false);
-            },
-            CreateDeserializer<TKey, TValue>(services), forwarder, CreateLogger(services, "Barnabas.Consumer")).HandleAsync);
+        static Handlers CreateHandlers(IServiceProvider services, FailedRecordForwarder forwarder) =>
+            new(
+                new CheckHandler<TKey, TValue>(
+                    async (check, cancellationToken) =>
+                    {
+                        await using var scope = services.CreateAsyncScope();
+                        var checker = scope.ServiceProvider.GetRequiredService<TChecker>();
+                        return await checker.CheckAsync(check, cancellationToken).ConfigureAwait(false);
+                    },
+                    CreateDeserializer<TKey, TValue>(services),
+                    forwarder,
+                    CreateLogger(services, "Barnabas.Consumer")
+                ).HandleAsync
+            );
     }
 
     /// <summary>
@@ -190,8 +208,10 @@ public sealed class BarnabasBuilder
     /// <param name="topic">The topic, or a comma-separated list of topics.</param>
     /// <param name="configure">Sets the concurrency and the consumer's options.</param>
     public BarnabasBuilder AddShareConsumer<
-        TKey, TValue, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
-        string groupId, string topic, Action<ShareHandlingOptions>? configure = null)
+        TKey,
+        TValue,
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler
+    >(string groupId, string topic, Action<ShareHandlingOptions>? configure = null)
         where THandler : class, IRecordHandler<TKey, TValue>
     {
         _services.TryAddScoped<THandler>();
@@ -204,12 +224,17 @@ public sealed class BarnabasBuilder
     /// <param name="handle">The handler, with the contract of <see cref="IRecordHandler{TKey,TValue}.HandleAsync"/>.</param>
     /// <param name="configure">Sets the concurrency and the consumer's options.</param>
     public BarnabasBuilder AddShareConsumer<TKey, TValue>(
-        string groupId, string topic, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-        Action<ShareHandlingOptions>? configure = null) => AddShareHandler(groupId, topic, configure, _ => handle);
+        string groupId,
+        string topic,
+        Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+        Action<ShareHandlingOptions>? configure = null
+    ) => AddShareHandler(groupId, topic, configure, _ => handle);
 
     private static Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> CreateScopedHandler<TKey, TValue, THandler>(
-        IServiceProvider services)
-        where THandler : class, IRecordHandler<TKey, TValue> => async (record, cancellationToken) =>
+        IServiceProvider services
+    )
+        where THandler : class, IRecordHandler<TKey, TValue> =>
+        async (record, cancellationToken) =>
         {
             await using var scope = services.CreateAsyncScope();
             await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(record, cancellationToken).ConfigureAwait(false);
@@ -222,28 +247,36 @@ public sealed class BarnabasBuilder
         new(services.GetService<ISerde<TKey>>() ?? Serdes.For<TKey>(), services.GetService<ISerde<TValue>>() ?? Serdes.For<TValue>());
 
     private BarnabasBuilder AddRecordHandler<TKey, TValue>(
-        string groupId, string topic, Action<HandlingOptions>? configure,
-        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler) =>
-        AddHostedConsumer(groupId, topic, configure, (services, _) =>
+        string groupId,
+        string topic,
+        Action<HandlingOptions>? configure,
+        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
+    ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
             var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
             return new Handlers((record, cancellationToken) => handle(deserializer.Deserialize(record), cancellationToken));
         });
 
     private BarnabasBuilder AddBatchHandler<TKey, TValue>(
-        string groupId, string topic, Action<HandlingOptions>? configure,
-        Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler) =>
-        AddHostedConsumer(groupId, topic, configure, (services, _) =>
+        string groupId,
+        string topic,
+        Action<HandlingOptions>? configure,
+        Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
+    ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
             var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
             return new Handlers(
                 (record, cancellationToken) => handle([deserializer.Deserialize(record)], cancellationToken),
-                (records, cancellationToken) => handle(Array.ConvertAll(records, deserializer.Deserialize), cancellationToken));
+                (records, cancellationToken) => handle(Array.ConvertAll(records, deserializer.Deserialize), cancellationToken)
+            );
         });
 
     private BarnabasBuilder AddShareHandler<TKey, TValue>(
-        string groupId, string topic, Action<ShareHandlingOptions>? configure,
-        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler)
+        string groupId,
+        string topic,
+        Action<ShareHandlingOptions>? configure,
+        Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
+    )
     {
         _services.AddSingleton<IHostedService>(services =>
         {
@@ -252,15 +285,25 @@ public sealed class BarnabasBuilder
             options.Consumer.GroupId = groupId;
             configure?.Invoke(options);
             return new HostedShareConsumer<TKey, TValue>(
-                topic, options, createHandler(services), services.GetService<ISerde<TKey>>(), services.GetService<ISerde<TValue>>(),
-                services.GetRequiredService<BarnabasHealthCheck>(), logger);
+                topic,
+                options,
+                createHandler(services),
+                services.GetService<ISerde<TKey>>(),
+                services.GetService<ISerde<TValue>>(),
+                services.GetRequiredService<BarnabasHealthCheck>(),
+                logger
+            );
         });
         return this;
     }
 
     private BarnabasBuilder AddHostedConsumer(
-        string groupId, string topic, Action<HandlingOptions>? configure,
-        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers, Acks? forwardingAcks = null)
+        string groupId,
+        string topic,
+        Action<HandlingOptions>? configure,
+        Func<IServiceProvider, FailedRecordForwarder, Handlers> createHandlers,
+        Acks? forwardingAcks = null
+    )
     {
         // AddHostedService would deduplicate two consumers of the same class.
         _services.AddSingleton<IHostedService>(services =>

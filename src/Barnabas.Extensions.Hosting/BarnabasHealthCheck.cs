@@ -34,7 +34,9 @@ public sealed class BarnabasHealthCheck : IHealthCheck
             }
         }
 
-        var clients = _services.GetServices<RegisteredClient>().Select(client => client.Resolve(_services))
+        var clients = _services
+            .GetServices<RegisteredClient>()
+            .Select(client => client.Resolve(_services))
             .Concat(_consumers.Select(consumer => consumer.Client));
         var errors = await Task.WhenAll(clients.Select(client => ProbeAsync(client, cancellationToken))).ConfigureAwait(false);
         if (Array.Find(errors, error => error is not null) is { } unreachable)
@@ -54,9 +56,15 @@ public sealed class BarnabasHealthCheck : IHealthCheck
     {
         try
         {
-            await client.SendAsync<MetadataResponse>(
-                RequestTarget.Any, _ => new MetadataRequest { Topics = [] }, _ => ErrorCode.None,
-                Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs), cancellationToken).ConfigureAwait(false);
+            await client
+                .SendAsync<MetadataResponse>(
+                    RequestTarget.Any,
+                    _ => new MetadataRequest { Topics = [] },
+                    _ => ErrorCode.None,
+                    Math.Min(ProbeTimeoutMs, client.Settings.RequestTimeoutMs),
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
             return null;
         }
         catch (BarnabasException error)

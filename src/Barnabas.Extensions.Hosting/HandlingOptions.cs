@@ -16,19 +16,35 @@ public sealed class HandlingOptions
 
     /// <summary>The former name of <see cref="MinRetryDelayMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PauseMsMin { get => MinRetryDelayMs; set => MinRetryDelayMs = value; }
+    public int PauseMsMin
+    {
+        get => MinRetryDelayMs;
+        set => MinRetryDelayMs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxRetryDelayMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int PauseMsMax { get => MaxRetryDelayMs; set => MaxRetryDelayMs = value; }
+    public int PauseMsMax
+    {
+        get => MaxRetryDelayMs;
+        set => MaxRetryDelayMs = value;
+    }
 
     /// <summary>The former name of <see cref="MaxAttempts"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int AttemptsMax { get => MaxAttempts; set => MaxAttempts = value; }
+    public int AttemptsMax
+    {
+        get => MaxAttempts;
+        set => MaxAttempts = value;
+    }
 
     /// <summary>The former name of <see cref="AttemptTimeoutMs"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int AttemptMsMax { get => AttemptTimeoutMs; set => AttemptTimeoutMs = value; }
+    public int AttemptMsMax
+    {
+        get => AttemptTimeoutMs;
+        set => AttemptTimeoutMs = value;
+    }
 
     /// <summary>
     /// The options of the underlying consumer, initialized from configuration. Processed records are always committed, regardless of

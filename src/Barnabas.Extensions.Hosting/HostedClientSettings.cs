@@ -10,7 +10,9 @@ namespace Barnabas.Extensions.Hosting;
 /// </summary>
 internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, string?>> settings)
 {
-    private const string ProducerPrefix = "producer.", ConsumerPrefix = "consumer.", ShareConsumerPrefix = "shareconsumer.";
+    private const string ProducerPrefix = "producer.",
+        ConsumerPrefix = "consumer.",
+        ShareConsumerPrefix = "shareconsumer.";
 
     private static readonly string[] Prefixes = [ProducerPrefix, ConsumerPrefix, ShareConsumerPrefix];
 
@@ -25,27 +27,33 @@ internal sealed class HostedClientSettings(IEnumerable<KeyValuePair<string, stri
         path.LastIndexOf('.') is > 0 and var dot && int.TryParse(path.AsSpan(dot + 1), out var index) ? (path[..dot], index) : (path, -1);
 
     private TOptions Set<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
-        TOptions options, string ownPrefix, ILogger logger)
+        TOptions options,
+        string ownPrefix,
+        ILogger logger
+    )
         where TOptions : ClientOptions
     {
         options.OnWarning = warning => Log.Notice(logger, warning);
         options.OnInformation = text => Log.ClientEvent(logger, text);
-        var found = from setting in settings
-                    where setting.Value is not null
-                    let path = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal)
-                    let isOwn = path.StartsWith(ownPrefix, StringComparison.OrdinalIgnoreCase)
-                    where isOwn || !Array.Exists(Prefixes, prefix => path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
-                    let element = SplitIndex(isOwn ? path[ownPrefix.Length..] : path)
-                    orderby element.Index
-                    group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
+        var found =
+            from setting in settings
+            where setting.Value is not null
+            let path = setting.Key.Replace(ConfigurationPath.KeyDelimiter, ".", StringComparison.Ordinal)
+            let isOwn = path.StartsWith(ownPrefix, StringComparison.OrdinalIgnoreCase)
+            where isOwn || !Array.Exists(Prefixes, prefix => path.StartsWith(prefix, StringComparison.OrdinalIgnoreCase))
+            let element = SplitIndex(isOwn ? path[ownPrefix.Length..] : path)
+            orderby element.Index
+            group (element.Index, Text: setting.Value!) by (IsOwn: isOwn, element.Name) into values
 
-                    // Later settings override earlier ones. The client type's section overrides the common section. Within a
-                    // section, the order is: Kafka key, former property name, current property name.
-                    orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()),
-                        !OptionsBinder.IsAlias<TOptions>(values.Key.Name)
-                    select (values.Key.Name, Value: values.First().Index < 0
-                        ? values.First().Text
-                        : string.Join(',', values.Select(value => value.Text)));
+            // Later settings override earlier ones. The client type's section overrides the common section. Within a
+            // section, the order is: Kafka key, former property name, current property name.
+            orderby values.Key.IsOwn, !options.IsKnownKey(values.Key.Name.ToLowerInvariant()), !OptionsBinder.IsAlias<TOptions>(
+                values.Key.Name
+            )
+            select (
+                values.Key.Name,
+                Value: values.First().Index < 0 ? values.First().Text : string.Join(',', values.Select(value => value.Text))
+            );
         foreach (var (name, value) in found)
         {
             OptionsBinder.Set(options, name, value);

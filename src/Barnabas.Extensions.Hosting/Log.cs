@@ -11,8 +11,11 @@ internal static partial class Log
     [LoggerMessage(2, LogLevel.Critical, "The consumer {Name} has stopped after an unrecoverable error. Restart the application")]
     public static partial void Ended(ILogger logger, string name, Exception error);
 
-    [LoggerMessage(3, LogLevel.Warning,
-        "{Partition} at offset {Offset} has failed {Failures} times. Its key is paused, and the record is retried in {PauseMs} ms")]
+    [LoggerMessage(
+        3,
+        LogLevel.Warning,
+        "{Partition} at offset {Offset} has failed {Failures} times. Its key is paused, and the record is retried in {PauseMs} ms"
+    )]
     public static partial void Rests(ILogger logger, string partition, long offset, int failures, long pauseMs, Exception error);
 
     [LoggerMessage(4, LogLevel.Error, "{Partition} at offset {Offset} has failed {Failures} times, and was forwarded to {Topic}")]
@@ -22,7 +25,10 @@ internal static partial class Log
     public static partial void NotSentOn(ILogger logger, string partition, long offset, string topic, Exception error);
 
     [LoggerMessage(
-        6, LogLevel.Warning, "The shutdown timeout expired. The unfinished records of the consumer {Name} will be delivered again")]
+        6,
+        LogLevel.Warning,
+        "The shutdown timeout expired. The unfinished records of the consumer {Name} will be delivered again"
+    )]
     public static partial void CutOff(ILogger logger, string name);
 
     [LoggerMessage(7, LogLevel.Information, "{Event}")]
@@ -41,14 +47,30 @@ internal static partial class Log
     public static partial void ReadFailed(ILogger logger, string name, int delayMs, Exception error);
 
     [LoggerMessage(
-        12, LogLevel.Warning,
-        "A batch of {Count} records from {Partition} at offset {Offset} failed {Failures} times. Retrying in {DelayMs} ms")]
+        12,
+        LogLevel.Warning,
+        "A batch of {Count} records from {Partition} at offset {Offset} failed {Failures} times. Retrying in {DelayMs} ms"
+    )]
     public static partial void BatchFailed(
-        ILogger logger, int count, string partition, long offset, int failures, long delayMs, Exception error);
+        ILogger logger,
+        int count,
+        string partition,
+        long offset,
+        int failures,
+        long delayMs,
+        Exception error
+    );
 
     [LoggerMessage(13, LogLevel.Warning, "{Partition} at offset {Offset} has failed. Retry {Retry} is scheduled in {Topic} after {Delay}")]
     public static partial void RetryScheduled(
-        ILogger logger, string partition, long offset, int retry, string topic, TimeSpan delay, Exception error);
+        ILogger logger,
+        string partition,
+        long offset,
+        int retry,
+        string topic,
+        TimeSpan delay,
+        Exception error
+    );
 
     [LoggerMessage(14, LogLevel.Warning, "{Partition} at offset {Offset} is not a check, and is skipped. Subscribe only to check topics")]
     public static partial void NotACheck(ILogger logger, string partition, long offset);

@@ -17,7 +17,10 @@ internal static partial class OptionsBinder
 
     /// <exception cref="ArgumentException">The value is invalid, or the name is unknown and concerns security.</exception>
     public static void Set<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
-        TOptions options, string name, string value)
+        TOptions options,
+        string name,
+        string value
+    )
         where TOptions : ClientOptions
     {
         var isSecurity = name.StartsWith(SecurityPrefix, StringComparison.OrdinalIgnoreCase);
@@ -79,22 +82,27 @@ internal static partial class OptionsBinder
     }
 
     private static PropertyInfo? FindProperty<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
-        string name) =>
+        string name
+    ) =>
         name.StartsWith(SecurityPrefix, StringComparison.OrdinalIgnoreCase)
             ? FindProperty(typeof(ClientSecurity), name[SecurityPrefix.Length..])
             : FindProperty(typeof(TOptions), name);
 
     private static PropertyInfo? FindProperty(
-        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] Type type, string name) =>
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] Type type,
+        string name
+    ) =>
         Array.Find(type.GetProperties(), property =>
-            property.SetMethod is { IsPublic: true } && property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+            property.SetMethod is { IsPublic: true } && property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)
+        );
 
     private static void SetProperty(object target, PropertyInfo property, string text)
     {
         var type = Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
-        var value = type == typeof(IReadOnlyList<GroupAssignor>)
-            ? text.Split(',').Select(each => (GroupAssignor)Parse(property.Name, typeof(GroupAssignor), each)).ToArray()
-            : Parse(property.Name, type, text);
+        var value =
+            type == typeof(IReadOnlyList<GroupAssignor>)
+                ? text.Split(',').Select(each => (GroupAssignor)Parse(property.Name, typeof(GroupAssignor), each)).ToArray()
+                : Parse(property.Name, type, text);
         property.SetValue(target, value, BindingFlags.DoNotWrapExceptions, binder: null, index: null, CultureInfo.InvariantCulture);
     }
 
@@ -106,8 +114,11 @@ internal static partial class OptionsBinder
             // Kafka writes enum values with underscores, as in read_committed.
             _ when type.IsEnum => (
                 Enum.TryParse(type, text.Replace("_", "", StringComparison.Ordinal), ignoreCase: true, out var member)
-                    && Enum.IsDefined(type, member) ? member : null,
-                $"one of {string.Join(", ", Enum.GetNames(type))}"),
+                && Enum.IsDefined(type, member)
+                    ? member
+                    : null,
+                $"one of {string.Join(", ", Enum.GetNames(type))}"
+            ),
             TypeCode.String => (text, ""),
             TypeCode.Boolean => (bool.TryParse(text, out var flag) ? flag : null, "true or false"),
             TypeCode.Int32 => (int.TryParse(text, culture, out var number) ? number : null, "a whole number"),
@@ -117,7 +128,8 @@ internal static partial class OptionsBinder
             // TimeSpan would read a plain number as days.
             _ when type == typeof(TimeSpan) => (
                 text.Contains(':', StringComparison.Ordinal) && TimeSpan.TryParse(text, culture, out var time) ? time : null,
-                "a duration such as 00:00:30"),
+                "a duration such as 00:00:30"
+            ),
             _ => throw new ArgumentException($"{name} cannot be set from configuration. Set it in code"),
         };
         return parsed.Value ?? throw new ArgumentException($"{name}: '{text}' is not {parsed.Expected}");

@@ -46,15 +46,28 @@ public readonly struct AppendResult
     public bool IsDuplicate { get; init; }
 
     internal static AppendResult Rejected(ErrorCode error, long logStart) =>
-        new() { ErrorCode = error, BaseOffset = -1, LastOffset = -1, LogAppendTimeMs = -1, LogStartOffset = logStart };
-
-    internal static AppendResult Accepted(
-        long baseOffset, long lastOffset, long appendTimeMs, long logStart, long producerId = -1) => new()
+        new()
         {
-            BaseOffset = baseOffset, LastOffset = lastOffset, LogAppendTimeMs = appendTimeMs, LogStartOffset = logStart,
+            ErrorCode = error,
+            BaseOffset = -1,
+            LastOffset = -1,
+            LogAppendTimeMs = -1,
+            LogStartOffset = logStart,
+        };
+
+    internal static AppendResult Accepted(long baseOffset, long lastOffset, long appendTimeMs, long logStart, long producerId = -1) =>
+        new()
+        {
+            BaseOffset = baseOffset,
+            LastOffset = lastOffset,
+            LogAppendTimeMs = appendTimeMs,
+            LogStartOffset = logStart,
             ProducerId = producerId,
         };
 
     internal static AppendResult Duplicate(long baseOffset, long lastOffset, long originalTimestampMs, long logStart) =>
-        Accepted(baseOffset, lastOffset, originalTimestampMs, logStart) with { IsDuplicate = true };
+        Accepted(baseOffset, lastOffset, originalTimestampMs, logStart) with
+        {
+            IsDuplicate = true,
+        };
 }

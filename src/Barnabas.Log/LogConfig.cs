@@ -99,5 +99,8 @@ public sealed record LogConfig
     /// The maximum number of records that may be acknowledged without a flush, as with Kafka's <c>flush.messages</c>.
     /// <see cref="long.MaxValue"/> means unlimited.
     /// </summary>
-    public long MaxUnflushedRecords => FlushOnAck ? 0 : FlushMessages == long.MaxValue ? long.MaxValue : FlushMessages - 1;
+    public long MaxUnflushedRecords =>
+        FlushOnAck ? 0
+        : FlushMessages == long.MaxValue ? long.MaxValue
+        : FlushMessages - 1;
 }

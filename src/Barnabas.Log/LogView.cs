@@ -12,7 +12,9 @@ namespace Barnabas.Log;
 public sealed class LogView
 {
     // Positions in the active segment. -1 means that the position must be looked up.
-    private readonly int _endPosition, _highWatermarkPosition, _lastStablePosition;
+    private readonly int _endPosition,
+        _highWatermarkPosition,
+        _lastStablePosition;
 
     internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions, LogGeneration generation)
     {
@@ -36,7 +38,8 @@ public sealed class LogView
             new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset),
             open.Epochs,
             new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition),
-            open.Generation) => IsClosed = true;
+            open.Generation
+        ) => IsClosed = true;
 
     /// <summary>Whether this is the final view of a closed or abandoned log. Reads return KAFKA_STORAGE_ERROR.</summary>
     public bool IsClosed { get; }
@@ -122,12 +125,13 @@ public sealed class LogView
     public bool ContainsAllSegments(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
 
-    public long GetOffset(ReadLimit limit) => limit switch
-    {
-        ReadLimit.LogEnd => LogEndOffset,
-        ReadLimit.HighWatermark => HighWatermark,
-        _ => LastStableOffset,
-    };
+    public long GetOffset(ReadLimit limit) =>
+        limit switch
+        {
+            ReadLimit.LogEnd => LogEndOffset,
+            ReadLimit.HighWatermark => HighWatermark,
+            _ => LastStableOffset,
+        };
 
     /// <summary>
     /// Returns as many complete batches as fit in <paramref name="maxBytes"/>, starting with the batch that contains
@@ -305,8 +309,16 @@ public sealed class LogView
             var isLeaseTransferred = false;
             try
             {
-                if (!mayWait && !PageCacheResidency.IsResident(
-                    Segments[index], fetchOffset, GetEndPosition(index), maxBytes, index == Segments.Length - 1))
+                if (
+                    !mayWait
+                    && !PageCacheResidency.IsResident(
+                        Segments[index],
+                        fetchOffset,
+                        GetEndPosition(index),
+                        maxBytes,
+                        index == Segments.Length - 1
+                    )
+                )
                 {
                     return false;
                 }
@@ -342,7 +354,8 @@ public sealed class LogView
     // A follower or a move continues after the last batch that it receives. The checksum does not cover that batch's base offset, so a
     // corrupt one would make the new replica skip intact records. A reader at the end of the log has nothing to skip.
     private bool TryVerifyEnd(in Range range, in FileSlice bytes, bool mayWait) =>
-        bytes.IsEmpty || (bytes.End == range.End && range.Index == Segments.Length - 1)
+        bytes.IsEmpty
+        || (bytes.End == range.End && range.Index == Segments.Length - 1)
         || Segments[range.Index].TryVerifyLastBatch(bytes.Position, bytes.End, range.End, GetNextOffset(range.Index), mayWait);
 
     /// <summary>Returns the readable byte range within one segment.</summary>
@@ -416,12 +429,13 @@ public sealed class LogView
         return known >= 0 ? known : Segments[index].FindPosition(upper, _endPosition, mayRead: true);
     }
 
-    private int LimitPosition(ReadLimit limit) => limit switch
-    {
-        ReadLimit.LogEnd => _endPosition,
-        ReadLimit.HighWatermark => _highWatermarkPosition,
-        _ => _lastStablePosition,
-    };
+    private int LimitPosition(ReadLimit limit) =>
+        limit switch
+        {
+            ReadLimit.LogEnd => _endPosition,
+            ReadLimit.HighWatermark => _highWatermarkPosition,
+            _ => _lastStablePosition,
+        };
 
     private readonly record struct Range(int Index, int Start, int End, long EndOffset);
 }

@@ -28,12 +28,18 @@ public sealed class PartitionLog
     private ProducerStates _producers;
     private LeaderEpochs _epochs;
     private LogView _view;
-    private long _logStart, _logEnd, _writtenEnd, _highWatermark; // _logEnd includes staged batches; views do not.
+    private long _logStart,
+        _logEnd,
+        _writtenEnd,
+        _highWatermark; // _logEnd includes staged batches; views do not.
     private LogGeneration _generation = new();
-    private bool _hasFailedWrite, _hasFailedPermanently, _hasStaleProducers;
+    private bool _hasFailedWrite,
+        _hasFailedPermanently,
+        _hasStaleProducers;
 
     // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
-    private long _durableEntriesStart = long.MaxValue, _journalSyncedEnd;
+    private long _durableEntriesStart = long.MaxValue,
+        _journalSyncedEnd;
 
     // The offset at which a promoted mirror topic forgets the source's producers, or -1; and whether that is still to happen.
     private long _promotedEnd = -1;
@@ -225,8 +231,10 @@ public sealed class PartitionLog
     }
 
     /// <summary>Returns whether a client's batch is a retry of one that the log already has.</summary>
-    public bool IsDuplicate(in RecordBatchHeader header) => header.HasProducerId
-        && _producers.Validate(header, default, AppendOrigin.Client, out var duplicate) == ErrorCode.None && duplicate is not null;
+    public bool IsDuplicate(in RecordBatchHeader header) =>
+        header.HasProducerId
+        && _producers.Validate(header, default, AppendOrigin.Client, out var duplicate) == ErrorCode.None
+        && duplicate is not null;
 
     /// <summary>Returns whether the log has the state with which it validates the producer's sequence numbers.</summary>
     public bool HasProducer(long producerId) => _producers.Contains(producerId);
@@ -255,9 +263,12 @@ public sealed class PartitionLog
     /// log can end inside a batch when records were deleted up to the middle of the batch, which other replicas still store whole.
     /// </summary>
     public long FindOverlappingBatchStart(BytePiece batches) =>
-        _logEnd == _logStart && StoredBatch.TryRead(batches.Span, out var first) && first.BaseOffset < _logEnd
-            && first.LastOffset >= _logEnd
-            ? first.BaseOffset : -1;
+        _logEnd == _logStart
+        && StoredBatch.TryRead(batches.Span, out var first)
+        && first.BaseOffset < _logEnd
+        && first.LastOffset >= _logEnd
+            ? first.BaseOffset
+            : -1;
 
     /// <summary>Returns whether the first of these batches starts above the log end offset, in a leader epoch after this one.</summary>
     public bool HasGapBeforeNewEpoch(BytePiece batches, int epoch) =>
@@ -281,7 +292,7 @@ public sealed class PartitionLog
         }
 
         var baseOffset = -1L;
-        for (var at = 0; at < batches.Length;)
+        for (var at = 0; at < batches.Length; )
         {
             StoredBatch.TryRead(batches.Span[at..], out var batch);
             var piece = new BytePiece(batches.Pointer + at, (int)batch.SizeBytes);
@@ -308,7 +319,7 @@ public sealed class PartitionLog
     /// </summary>
     public AppendResult AppendMirrored(BytePiece batches, int leaderEpoch, long nowMs)
     {
-        for (var bytes = batches.Span; StoredBatch.TryRead(bytes, out var batch) && batch.SizeBytes <= bytes.Length;)
+        for (var bytes = batches.Span; StoredBatch.TryRead(bytes, out var batch) && batch.SizeBytes <= bytes.Length; )
         {
             if (batch.Magic != RecordBatchHeader.MagicV2)
             {

@@ -28,8 +28,10 @@ internal sealed class MessageEmitter
         _code.Summary("The highest supported version.").Line($"public const short HighestVersion = {_message.Versions.Highest};").Line();
         if (_message.Key >= 0)
         {
-            var number = _message.Side == MessageSide.Other ? "public const short RecordType = " + _message.Key
-                : $"public const ApiKey Api = ApiKey.{name.Substring(0, name.Length - _message.Side.ToString().Length)}";
+            var number =
+                _message.Side == MessageSide.Other
+                    ? "public const short RecordType = " + _message.Key
+                    : $"public const ApiKey Api = ApiKey.{name.Substring(0, name.Length - _message.Side.ToString().Length)}";
             _code.Line("/// <summary>The numeric identifier of this message type.</summary>").Line(number + ";").Line();
         }
 
@@ -95,7 +97,9 @@ internal sealed class MessageEmitter
     }
 
     private bool NeedsDefaultCheck(StructSchema owner) =>
-        _message.Structs.Append(_message.Body).SelectMany(other => other.Fields)
+        _message
+            .Structs.Append(_message.Body)
+            .SelectMany(other => other.Fields)
             .Any(field => field.Struct == owner && !field.IsArray && !field.DefaultsToNull);
 
     private static string GetInitializer(FieldSchema field)
@@ -111,6 +115,8 @@ internal sealed class MessageEmitter
         }
 
         var value = Names.Default(field);
-        return field.Kind == FieldKind.Struct ? " = new();" : value.Length == 0 ? "" : $" = {value};";
+        return field.Kind == FieldKind.Struct ? " = new();"
+            : value.Length == 0 ? ""
+            : $" = {value};";
     }
 }

@@ -17,34 +17,36 @@ internal static class Names
     public static bool IsLazy(FieldSchema field) => !IsNullable(field) && (field.IsArray || field.Kind == FieldKind.Struct);
 
     /// <summary>Returns the C# type of one element.</summary>
-    public static string Element(FieldSchema field) => field.Kind switch
-    {
-        FieldKind.Bool => "bool",
-        FieldKind.Int8 => "sbyte",
-        FieldKind.Int16 => "short",
-        FieldKind.UInt16 => "ushort",
-        FieldKind.Int32 => "int",
-        FieldKind.UInt32 => "uint",
-        FieldKind.Int64 => "long",
-        FieldKind.Float64 => "double",
-        FieldKind.Error => "ErrorCode",
-        FieldKind.Uuid => "Uuid",
-        FieldKind.String => "string",
-        FieldKind.Bytes or FieldKind.Records => "byte[]",
-        _ => field.StructName,
-    };
+    public static string Element(FieldSchema field) =>
+        field.Kind switch
+        {
+            FieldKind.Bool => "bool",
+            FieldKind.Int8 => "sbyte",
+            FieldKind.Int16 => "short",
+            FieldKind.UInt16 => "ushort",
+            FieldKind.Int32 => "int",
+            FieldKind.UInt32 => "uint",
+            FieldKind.Int64 => "long",
+            FieldKind.Float64 => "double",
+            FieldKind.Error => "ErrorCode",
+            FieldKind.Uuid => "Uuid",
+            FieldKind.String => "string",
+            FieldKind.Bytes or FieldKind.Records => "byte[]",
+            _ => field.StructName,
+        };
 
     /// <summary>Returns the C# type of the property.</summary>
     public static string Type(FieldSchema field) =>
         (field.IsArray ? $"List<{Element(field)}>" : Element(field)) + (IsNullable(field) ? "?" : "");
 
     /// <summary>Returns the suffix of the read and write methods for a fixed-size kind, or an empty string for other kinds.</summary>
-    public static string Primitive(FieldKind kind) => kind switch
-    {
-        FieldKind.Error => "Int16",
-        FieldKind.String or FieldKind.Bytes or FieldKind.Records or FieldKind.Struct => "",
-        _ => kind.ToString(),
-    };
+    public static string Primitive(FieldKind kind) =>
+        kind switch
+        {
+            FieldKind.Error => "Int16",
+            FieldKind.String or FieldKind.Bytes or FieldKind.Records or FieldKind.Struct => "",
+            _ => kind.ToString(),
+        };
 
     /// <summary>
     /// Returns a C# condition that tests whether the version <c>v</c> is in the range. Returns an empty string if the range covers every

@@ -21,7 +21,8 @@ internal static class ReadEmitter
         foreach (var field in owner.Fields)
         {
             var condition = Names.Condition(field.Versions, message.Versions);
-            var untagged = field.Tagged.IsEmpty ? ""
+            var untagged =
+                field.Tagged.IsEmpty ? ""
                 : field.Tagged.Covers(field.Versions.Intersect(message.Versions)) ? "false"
                 : "!(" + Names.Flag(field.Tagged, message.Versions) + ")";
             if (untagged != "false" && condition != "false")

@@ -16,13 +16,19 @@ public sealed class SchemaGenerator : IIncrementalGenerator
         + "using Barnabas.Messages.Schemas;\nusing Barnabas.Messages.Wire;\n\nnamespace Barnabas.Messages;\n\n";
 
     private static readonly DiagnosticDescriptor InvalidSchema = new DiagnosticDescriptor(
-        "BARNABAS001", "Invalid schema", "{0}", "Barnabas", DiagnosticSeverity.Error, isEnabledByDefault: true);
+        "BARNABAS001",
+        "Invalid schema",
+        "{0}",
+        "Barnabas",
+        DiagnosticSeverity.Error,
+        isEnabledByDefault: true
+    );
 
     /// <inheritdoc/>
     public void Initialize(IncrementalGeneratorInitializationContext context)
     {
-        var files = context.AdditionalTextsProvider
-            .Where(text => text.Path.EndsWith(".schema", StringComparison.Ordinal))
+        var files = context
+            .AdditionalTextsProvider.Where(text => text.Path.EndsWith(".schema", StringComparison.Ordinal))
             .Select((text, cancellationToken) => (text.Path, Text: text.GetText(cancellationToken)!.ToString()));
         context.RegisterSourceOutput(files, (output, file) => EmitMessages(output, file.Path, file.Text));
         context.RegisterSourceOutput(files.Collect(), EmitTables);

@@ -46,7 +46,8 @@ internal static class Sizes
         {
             if (field.Versions.Contains(version) && !field.Tagged.Contains(version))
             {
-                bytes += field.IsArray ? (flexible ? 1 : 4)
+                bytes +=
+                    field.IsArray ? (flexible ? 1 : 4)
                     : field.Kind == FieldKind.Struct && field.Nullable.Contains(version) ? 1
                     : GetMinValueBytes(field, message, version);
             }

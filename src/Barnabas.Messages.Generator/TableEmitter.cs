@@ -63,10 +63,12 @@ internal static class TableEmitter
         code.Line("public static ApiInfo? FindByIndex(int index) => ByKey[index];").Line();
         EmitSwitch(code, "MessageSchema RequestSchema(ApiKey key)", apis, api => $"{api.ApiName}Request.Schema");
         EmitSwitch(code, "MessageSchema ResponseSchema(ApiKey key)", apis, api => $"{api.ApiName}Response.Schema");
-        EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis,
-            api => $"{api.ApiName}Request.Read(ref r, v)");
-        EmitSwitch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis,
-            api => $"{api.ApiName}Response.Read(ref r, v)");
+        EmitSwitch(code, "IMessage ReadRequest(ApiKey key, ref ByteReader r, short v)", apis, api =>
+            $"{api.ApiName}Request.Read(ref r, v)"
+        );
+        EmitSwitch(code, "IMessage ReadResponse(ApiKey key, ref ByteReader r, short v)", apis, api =>
+            $"{api.ApiName}Response.Read(ref r, v)"
+        );
         code.Close().Line();
     }
 

@@ -18,8 +18,15 @@ public enum ApiListeners : byte
 /// <param name="Listeners">The listeners that serve the API.</param>
 /// <param name="FirstThrottled">The first version whose response starts with the throttle time, or 32767 if there is none.</param>
 public sealed record ApiInfo(
-    ApiKey Key, string Name, short Lowest, short Highest, short LatestStable, short FirstFlexible, ApiListeners Listeners,
-    short FirstThrottled)
+    ApiKey Key,
+    string Name,
+    short Lowest,
+    short Highest,
+    short LatestStable,
+    short FirstFlexible,
+    ApiListeners Listeners,
+    short FirstThrottled
+)
 {
     /// <summary>Whether only Barnabas has the API. See <see cref="PrivateApis"/>.</summary>
     public bool IsPrivate => (short)Key >= ApiTable.FirstPrivateKey;

@@ -4,10 +4,14 @@ namespace Barnabas.Messages;
 public readonly struct RequestHeaderView
 {
     /// <summary>The header to assume for a raw SASL token, which clients send without a header after SaslHandshake version 0.</summary>
-    public static RequestHeaderView RawSaslToken => new()
-    {
-        Api = ApiTable.Get(ApiKey.SaslAuthenticate), Key = (short)ApiKey.SaslAuthenticate, ClientIdLength = -1, IsMissing = true,
-    };
+    public static RequestHeaderView RawSaslToken =>
+        new()
+        {
+            Api = ApiTable.Get(ApiKey.SaslAuthenticate),
+            Key = (short)ApiKey.SaslAuthenticate,
+            ClientIdLength = -1,
+            IsMissing = true,
+        };
 
     /// <summary>The requested API, or null if the key is unknown. In that case only the key and the version are set.</summary>
     public ApiInfo? Api { get; init; }

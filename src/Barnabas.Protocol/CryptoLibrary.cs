@@ -12,7 +12,8 @@ public static class CryptoLibrary
     public const string Missing = "OpenSSL 3, which is not installed; install it (package openssl, libssl3 or openssl-libs)";
 
     private static readonly Lazy<bool> IsAvailable = new(() =>
-        !OperatingSystem.IsLinux() || Array.Exists(["libssl.so.3", "libssl.so.1.1"], name => NativeLibrary.TryLoad(name, out _)));
+        !OperatingSystem.IsLinux() || Array.Exists(["libssl.so.3", "libssl.so.1.1"], name => NativeLibrary.TryLoad(name, out _))
+    );
 
     /// <summary>Returns an error message if the library is missing, or null.</summary>
     /// <param name="use">The start of the message, such as <c>TLS needs</c>.</param>

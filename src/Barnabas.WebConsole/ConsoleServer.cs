@@ -24,8 +24,10 @@ internal sealed class ConsoleServer : IAsyncDisposable
         var isWildcard = bound.Address.Equals(IPAddress.Any) || bound.Address.Equals(IPAddress.IPv6Any);
 
         // A certificate is valid for the node's name, and often not for its address.
-        var name = options is { GetCertificate: not null, HostNames: [{ Length: > 0 } first, ..] } && (isWildcard || first == "localhost")
-            ? first : isWildcard ? "localhost" : $"{bound.Address}";
+        var name =
+            options is { GetCertificate: not null, HostNames: [{ Length: > 0 } first, ..] } && (isWildcard || first == "localhost") ? first
+            : isWildcard ? "localhost"
+            : $"{bound.Address}";
         Address = options.Url?.AbsoluteUri
             ?? new UriBuilder(options.GetCertificate is null ? "http" : "https", name, bound.Port).Uri.GetLeftPart(UriPartial.Authority);
         new Thread(() => WaitForConnection(options)) { Name = "console", IsBackground = true }.Start();

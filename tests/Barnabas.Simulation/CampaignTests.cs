@@ -10,7 +10,14 @@ public sealed class CampaignTests(ITestOutputHelper output)
 
     private static readonly string[] FaultKinds =
     [
-        "clean stop", "clock jump", "connection broken", "disk error", "leader change", "power loss", "process crash", "slow disk",
+        "clean stop",
+        "clock jump",
+        "connection broken",
+        "disk error",
+        "leader change",
+        "power loss",
+        "process crash",
+        "slow disk",
     ];
 
     [Fact]

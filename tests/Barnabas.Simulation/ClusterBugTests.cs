@@ -70,7 +70,8 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         BugSearch.AssertDetected(
             row.Expected,
             (seed, isPlanted) => ClusterTests.Run(seed, isPlanted ? row.Bug : ReplicationBug.None, GetDirectedScenario(row.Bug)),
-            output);
+            output
+        );
     }
 
     [Theory, MemberData(nameof(ControllerBugs))]
@@ -100,23 +101,43 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
         };
         return directedFault is null
             ? WholeClusterTests.Run(seed, bug: planted)
-            : WholeClusterTests.Run(seed, new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.DedicatedControllers, bug: planted)
-            {
-                IsElrEnabled = true,
-                DirectedFault = directedFault,
-            });
+            : WholeClusterTests.Run(
+                seed,
+                new WholeClusterWorld(seed, cutsPowerOfAll: false, ClusterKind.DedicatedControllers, bug: planted)
+                {
+                    IsElrEnabled = true,
+                    DirectedFault = directedFault,
+                }
+            );
     }
 
     /// <summary>Returns the fault mix that exposes a rare bug, or null to let the seed choose the mix.</summary>
-    private static ReplicationScenario? GetDirectedScenario(ReplicationBug bug) => bug switch
-    {
-        ReplicationBug.DeposedLeaderServes => new() { ElectionMean = 1000, PauseMean = 400, WrongNodeChance = 0.3, ListOffsetsChance = 1 },
-        ReplicationBug.LatestOffsetTooEarly =>
-            new() { ElectionMean = 200, KillMean = 400, LateResponsePercent = 15, ListOffsetsChance = 1 },
-        ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, BlockedLinkMean = 100 },
-        ReplicationBug.FollowerNotFlushed => new() { FlushesOnAck = true, ElectionMean = 500, PowerLossMean = 100 },
-        _ => null,
-    };
+    private static ReplicationScenario? GetDirectedScenario(ReplicationBug bug) =>
+        bug switch
+        {
+            ReplicationBug.DeposedLeaderServes => new()
+            {
+                ElectionMean = 1000,
+                PauseMean = 400,
+                WrongNodeChance = 0.3,
+                ListOffsetsChance = 1,
+            },
+            ReplicationBug.LatestOffsetTooEarly => new()
+            {
+                ElectionMean = 200,
+                KillMean = 400,
+                LateResponsePercent = 15,
+                ListOffsetsChance = 1,
+            },
+            ReplicationBug.IsrShrinkUnconfirmed => new() { ElectionMean = 100, BlockedLinkMean = 100 },
+            ReplicationBug.FollowerNotFlushed => new()
+            {
+                FlushesOnAck = true,
+                ElectionMean = 500,
+                PowerLossMean = 100,
+            },
+            _ => null,
+        };
 
     private static SeedResult RunQuorum(ulong seed, QuorumBug bug, bool isPlanted)
     {

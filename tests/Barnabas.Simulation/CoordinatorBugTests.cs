@@ -37,7 +37,8 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
         BugSearch.AssertDetected(
             row.Expected,
             (seed, isPlanted) => Campaign.Run(seed, Scenario.Get(row.Scenario), coordinatorBug: isPlanted ? row.Bug : CoordinatorBug.None),
-            output);
+            output
+        );
     }
 
     [Fact]

@@ -11,8 +11,18 @@ public sealed class CoordinatorTests(ITestOutputHelper output)
 
     private static readonly string[] FaultKinds =
     [
-        "clean stop", "clock jump", "connection broken", "leader change", "live group became classic", "live group became consumer",
-        "power loss", "process crash", "producer epochs exhausted", "request delayed", "request repeated", "slow disk",
+        "clean stop",
+        "clock jump",
+        "connection broken",
+        "leader change",
+        "live group became classic",
+        "live group became consumer",
+        "power loss",
+        "process crash",
+        "producer epochs exhausted",
+        "request delayed",
+        "request repeated",
+        "slow disk",
     ];
 
     [Fact]

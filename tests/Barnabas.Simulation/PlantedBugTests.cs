@@ -38,7 +38,8 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
         BugSearch.AssertDetected(
             row.Expected,
             (seed, isPlanted) => Campaign.Run(seed, Scenario.Get(row.Scenario), isPlanted ? row.Bug : PlantedBug.None),
-            output);
+            output
+        );
     }
 
     [Fact]

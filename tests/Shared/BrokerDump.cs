@@ -9,7 +9,8 @@ namespace Barnabas.Shared;
 /// </summary>
 public sealed class BrokerDump
 {
-    private const sbyte TopicResource = 2, TopicConfigSource = 1;
+    private const sbyte TopicResource = 2,
+        TopicConfigSource = 1;
 
     private readonly WireClient _client;
     private readonly List<string> _lines = [];
@@ -68,7 +69,9 @@ public sealed class BrokerDump
     {
         var resource = new DescribeConfigsRequest.DescribeConfigsResource
         {
-            ResourceType = TopicResource, ResourceName = topic, ConfigurationKeys = null,
+            ResourceType = TopicResource,
+            ResourceName = topic,
+            ConfigurationKeys = null,
         };
         var response = _client.Call<DescribeConfigsResponse>(new DescribeConfigsRequest { Resources = [resource] }, 4);
         var set = response.Results[0].Configs.Where(config => config.ConfigSource == TopicConfigSource);
@@ -82,7 +85,8 @@ public sealed class BrokerDump
     {
         var listed = Polling.Retry(
             () => _client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5),
-            response => response.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable);
+            response => response.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
+        );
         foreach (var group in listed.Groups.OrderBy(g => g.GroupId, StringComparer.Ordinal))
         {
             // A broker lists a group whose protocol it does not support, because it still has the group's offsets.
@@ -97,7 +101,8 @@ public sealed class BrokerDump
         var request = new OffsetFetchRequest { Groups = [requested] };
         var response = Polling.Retry(
             () => _client.Call<OffsetFetchResponse>(request, 10).Groups[0],
-            response => response.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator);
+            response => response.ErrorCode is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator
+        );
         if (response.ErrorCode != ErrorCode.None)
         {
             _lines.Add($"offset {group}: {response.ErrorCode}");

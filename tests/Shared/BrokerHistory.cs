@@ -18,9 +18,16 @@ public sealed record HistoryOptions(int Seed, long StartMs, bool HasTransactions
 /// </summary>
 public sealed class BrokerHistory(HistoryOptions options)
 {
-    private const long StepMs = 1000, FirstProducerId = 900_000;
+    private const long StepMs = 1000,
+        FirstProducerId = 900_000;
     private static readonly CompressionType[] Codecs =
-        [CompressionType.None, CompressionType.Gzip, CompressionType.Snappy, CompressionType.Lz4, CompressionType.Zstd];
+    [
+        CompressionType.None,
+        CompressionType.Gzip,
+        CompressionType.Snappy,
+        CompressionType.Lz4,
+        CompressionType.Zstd,
+    ];
 
     private readonly Random _random = new(options.Seed);
     private readonly List<HistoryTopic> _topics = [];
@@ -76,8 +83,10 @@ public sealed class BrokerHistory(HistoryOptions options)
                 if (topic.Partitions[i].LastIdempotent is { } last)
                 {
                     var baseOffset = brokers.Produce(topic.Name, i, last.Batch, transactionalId: null);
-                    Assert.True(baseOffset == last.BaseOffset,
-                        $"{topic.Name}-{i}: a retry returned offset {baseOffset} instead of {last.BaseOffset}");
+                    Assert.True(
+                        baseOffset == last.BaseOffset,
+                        $"{topic.Name}-{i}: a retry returned offset {baseOffset} instead of {last.BaseOffset}"
+                    );
                     retried++;
                 }
             }
@@ -137,17 +146,36 @@ public sealed class BrokerHistory(HistoryOptions options)
     {
         switch (_random.Next(100))
         {
-            case < 38: Count("plain", ProducePlain); break;
-            case < 60: Count("idempotent", ProduceIdempotent); break;
-            case < 76 when options.HasTransactions: Count("transaction", StepTransaction); break;
-            case < 84: Count("commit", Commit); break;
-            case < 87: Count(
-                "session", () => _brokers.RunGroupSession($"members-{_random.Next(3)}", PickTopic().Name, _random.Next(50))); break;
-            case < 90: Count("create", () => Create(HistoryTopic.Kinds.Keys.ElementAt(_random.Next(HistoryTopic.Kinds.Count)))); break;
-            case < 92: Count("delete", DeleteTopic); break;
-            case < 96: Count("delete records", DeleteRecords); break;
-            case < 98: Count("configure", Configure); break;
-            default: Count("partitions", AddPartition); break;
+            case < 38:
+                Count("plain", ProducePlain);
+                break;
+            case < 60:
+                Count("idempotent", ProduceIdempotent);
+                break;
+            case < 76 when options.HasTransactions:
+                Count("transaction", StepTransaction);
+                break;
+            case < 84:
+                Count("commit", Commit);
+                break;
+            case < 87:
+                Count("session", () => _brokers.RunGroupSession($"members-{_random.Next(3)}", PickTopic().Name, _random.Next(50)));
+                break;
+            case < 90:
+                Count("create", () => Create(HistoryTopic.Kinds.Keys.ElementAt(_random.Next(HistoryTopic.Kinds.Count))));
+                break;
+            case < 92:
+                Count("delete", DeleteTopic);
+                break;
+            case < 96:
+                Count("delete records", DeleteRecords);
+                break;
+            case < 98:
+                Count("configure", Configure);
+                break;
+            default:
+                Count("partitions", AddPartition);
+                break;
         }
     }
 
@@ -206,10 +234,15 @@ public sealed class BrokerHistory(HistoryOptions options)
             (epoch, sequence) = ((short)(epoch + 1), 0);
         }
 
-        var batch = CreateBatch(new BatchOptions
-        {
-            Compression = PickCodec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence,
-        });
+        var batch = CreateBatch(
+            new BatchOptions
+            {
+                Compression = PickCodec(),
+                ProducerId = id,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+            }
+        );
         state.LastIdempotent = (batch, Append(topic, partition, batch, null));
         state.Producers[id] = (epoch, sequence + GetRecordCount(batch));
     }
@@ -228,10 +261,16 @@ public sealed class BrokerHistory(HistoryOptions options)
             return;
         }
 
-        var batch = CreateBatch(new BatchOptions
-        {
-            Compression = PickCodec(), ProducerId = id, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true,
-        });
+        var batch = CreateBatch(
+            new BatchOptions
+            {
+                Compression = PickCodec(),
+                ProducerId = id,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+                IsTransactional = true,
+            }
+        );
         Append(topic, partition, batch, $"t-{id}");
         state.Producers[id] = (epoch, sequence + GetRecordCount(batch));
         state.OpenTransactions.Add(id);

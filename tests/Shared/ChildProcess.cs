@@ -25,13 +25,14 @@ internal sealed partial class ChildProcess : IDisposable
     private readonly StringBuilder output = new();
     private readonly StringBuilder errors = new();
 
-    static ChildProcess() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
-    {
-        foreach (var remaining in Running.Values)
+    static ChildProcess() =>
+        AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
-            KillTree(remaining);
-        }
-    };
+            foreach (var remaining in Running.Values)
+            {
+                KillTree(remaining);
+            }
+        };
 
     private ChildProcess(Process process) => this.process = process;
 
@@ -40,14 +41,36 @@ internal sealed partial class ChildProcess : IDisposable
     public bool HasExited => process.HasExited;
 
     /// <summary>Standard output so far.</summary>
-    public string Output { get { lock (output) { return output.ToString(); } } }
+    public string Output
+    {
+        get
+        {
+            lock (output)
+            {
+                return output.ToString();
+            }
+        }
+    }
 
     /// <summary>Standard error so far.</summary>
-    public string Errors { get { lock (errors) { return errors.ToString(); } } }
+    public string Errors
+    {
+        get
+        {
+            lock (errors)
+            {
+                return errors.ToString();
+            }
+        }
+    }
 
     /// <summary>Starts a program. <paramref name="environment"/> adds to the variables of the test process.</summary>
-    public static ChildProcess Start(string program, IEnumerable<string> arguments, string? folder = null,
-        IReadOnlyDictionary<string, string>? environment = null)
+    public static ChildProcess Start(
+        string program,
+        IEnumerable<string> arguments,
+        string? folder = null,
+        IReadOnlyDictionary<string, string>? environment = null
+    )
     {
         var start = new ProcessStartInfo(program, arguments)
         {

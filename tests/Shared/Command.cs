@@ -26,7 +26,11 @@ internal static class Command
     /// work.
     /// </summary>
     public static CommandResult Run(
-        string program, IEnumerable<string> arguments, ReadOnlyMemory<byte> input = default, TimeSpan? limit = null)
+        string program,
+        IEnumerable<string> arguments,
+        ReadOnlyMemory<byte> input = default,
+        TimeSpan? limit = null
+    )
     {
         var start = new ProcessStartInfo(program, arguments)
         {
@@ -45,7 +49,8 @@ internal static class Command
         {
             process.Kill(entireProcessTree: true);
             throw new TimeoutException(
-                $"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}");
+                $"{program} {string.Join(' ', start.ArgumentList)} did not exit within {limit.Value.TotalSeconds} s\n{errors.Result}"
+            );
         }
 
         Task.WaitAll(reading, errors, writing);

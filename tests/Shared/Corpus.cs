@@ -17,7 +17,9 @@ public static class Corpus
     /// <summary>Appears in the name of every archive with two clusters, which have the state of schedules, mirrors and captures.</summary>
     public const string FeatureNameMarker = "-features";
 
-    private const string Suffix = ".tar.br", Data = "data", DumpFile = "picture.txt";
+    private const string Suffix = ".tar.br",
+        Data = "data",
+        DumpFile = "picture.txt";
 
     private static string Folder => Checkout.At("tests/Corpus");
 
@@ -30,8 +32,11 @@ public static class Corpus
     /// <summary>The sorted names of the archives with two clusters.</summary>
     public static IEnumerable<string> FeatureNames => AllNames.Where(name => name.Contains(FeatureNameMarker, StringComparison.Ordinal));
 
-    private static IEnumerable<string> AllNames => Directory.EnumerateFiles(Folder, "*" + Suffix)
-        .Select(path => Path.GetFileName(path)[..^Suffix.Length]).Order(StringComparer.Ordinal);
+    private static IEnumerable<string> AllNames =>
+        Directory
+            .EnumerateFiles(Folder, "*" + Suffix)
+            .Select(path => Path.GetFileName(path)[..^Suffix.Length])
+            .Order(StringComparer.Ordinal);
 
     /// <summary>Unpacks an archive into an empty folder.</summary>
     public static CorpusEntry Unpack(string name, string folder)
@@ -41,8 +46,7 @@ public static class Corpus
         using var plain = new BrotliStream(file, CompressionMode.Decompress);
         TarFile.ExtractToDirectory(plain, folder, overwriteFiles: false);
         var lines = File.ReadAllLines(Path.Combine(folder, DumpFile));
-        return new CorpusEntry(
-            Path.Combine(folder, Data), long.Parse(lines[0], CultureInfo.InvariantCulture), [.. lines.Skip(1)]);
+        return new CorpusEntry(Path.Combine(folder, Data), long.Parse(lines[0], CultureInfo.InvariantCulture), [.. lines.Skip(1)]);
     }
 
     /// <summary>Creates an archive from the data directory of a stopped broker and the dump that was taken before the stop.</summary>
@@ -61,10 +65,12 @@ public static class Corpus
         }
 
         var text = string.Join('\n', dump.Prepend(nowMs.ToString(CultureInfo.InvariantCulture))) + "\n";
-        tar.WriteEntry(new UstarTarEntry(TarEntryType.RegularFile, DumpFile)
-        {
-            DataStream = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text)),
-        });
+        tar.WriteEntry(
+            new UstarTarEntry(TarEntryType.RegularFile, DumpFile)
+            {
+                DataStream = new MemoryStream(System.Text.Encoding.UTF8.GetBytes(text)),
+            }
+        );
     }
 }
 

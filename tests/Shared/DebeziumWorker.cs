@@ -24,7 +24,8 @@ internal sealed class DebeziumWorker : IDisposable
             RedirectStandardError = true,
             Environment =
             {
-                ["BARNABAS_KAFKA_CLASSPATH"] = ApacheKafka.ClassPath, ["BARNABAS_DEBEZIUM_CLASSPATH"] = Path.Join(FindJars(), "*"),
+                ["BARNABAS_KAFKA_CLASSPATH"] = ApacheKafka.ClassPath,
+                ["BARNABAS_DEBEZIUM_CLASSPATH"] = Path.Join(FindJars(), "*"),
                 ["KAFKA_JVM_OPTS"] = "-Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1",
             },
         };

@@ -35,16 +35,22 @@ public static partial class DumpComparison
     /// <param name="sinceMs">When the brokers started. Later timestamps come from a broker's clock and are ignored.</param>
     /// <param name="isIgnored">Selects the lines that may differ.</param>
     public static string BetweenBrokers(
-        IReadOnlyList<string> first, IReadOnlyList<string> second, long sinceMs, Func<string, bool> isIgnored)
+        IReadOnlyList<string> first,
+        IReadOnlyList<string> second,
+        long sinceMs,
+        Func<string, bool> isIgnored
+    )
     {
         IEnumerable<string> Filter(IEnumerable<string> lines) =>
             lines.Where(line => !isIgnored(line)).Select(line => Normalize(line, sinceMs));
         return Between(Filter(first), Filter(second), "one", "other");
     }
 
-    private static Dictionary<string, int> GetLeaderEpochs(IEnumerable<string> lines) => lines
-        .Where(line => line.StartsWith("leader ", StringComparison.Ordinal)).Select(line => line.Split(' ', '='))
-        .ToDictionary(parts => parts[1], parts => int.Parse(parts[3], CultureInfo.InvariantCulture));
+    private static Dictionary<string, int> GetLeaderEpochs(IEnumerable<string> lines) =>
+        lines
+            .Where(line => line.StartsWith("leader ", StringComparison.Ordinal))
+            .Select(line => line.Split(' ', '='))
+            .ToDictionary(parts => parts[1], parts => int.Parse(parts[3], CultureInfo.InvariantCulture));
 
     /// <summary>Whether a line describes the current leader, or an epoch that started after the stop.</summary>
     private static bool IsNewEpochLine(string line, Dictionary<string, int> epochs)
@@ -58,9 +64,11 @@ public static partial class DumpComparison
         return parts[0] == "epoch" && int.Parse(parts[2], CultureInfo.InvariantCulture) > epochs.GetValueOrDefault(parts[1], -1);
     }
 
-    private static Dictionary<string, string> GetEndOffsets(IEnumerable<string> lines) => lines
-        .Where(line => line.StartsWith("partition ", StringComparison.Ordinal)).Select(line => line.Split(' '))
-        .ToDictionary(parts => parts[1], parts => parts[3]["end=".Length..]);
+    private static Dictionary<string, string> GetEndOffsets(IEnumerable<string> lines) =>
+        lines
+            .Where(line => line.StartsWith("partition ", StringComparison.Ordinal))
+            .Select(line => line.Split(' '))
+            .ToDictionary(parts => parts[1], parts => parts[3]["end=".Length..]);
 
     /// <summary>Masks epochs without records, which are removed when the next epoch starts at the same offset.</summary>
     private static string WithoutEmptyEpoch(string line, Dictionary<string, string> ends)
@@ -70,8 +78,11 @@ public static partial class DumpComparison
         {
             parts[4] = "?";
         }
-        else if (parts[0] is "partition" or "lookup" && ends.GetValueOrDefault(parts[1]) is { } end
-            && (line.Contains($" start={end} end=", StringComparison.Ordinal) || line.Contains($" local {end} ", StringComparison.Ordinal)))
+        else if (
+            parts[0] is "partition" or "lookup"
+            && ends.GetValueOrDefault(parts[1]) is { } end
+            && (line.Contains($" start={end} end=", StringComparison.Ordinal) || line.Contains($" local {end} ", StringComparison.Ordinal))
+        )
         {
             parts[^1] = "?";
         }

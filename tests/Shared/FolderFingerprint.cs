@@ -8,9 +8,16 @@ public static class FolderFingerprint
     /// <summary>
     /// Returns a line for each directory and file, with the file's length and hash. Returns no lines if the folder does not exist.
     /// </summary>
-    public static IReadOnlyList<string> Compute(string folder) => !Directory.Exists(folder) ? [] :
-        LiveFolder.Read(() => Directory.EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
-            .Select(path => Directory.Exists(path) ? $"{path}/" : $"{path} {GetLengthAndHash(path)}").ToList());
+    public static IReadOnlyList<string> Compute(string folder) =>
+        !Directory.Exists(folder)
+            ? []
+            : LiveFolder.Read(() =>
+                Directory
+                    .EnumerateFileSystemEntries(folder, "*", SearchOption.AllDirectories)
+                    .Order(StringComparer.Ordinal)
+                    .Select(path => Directory.Exists(path) ? $"{path}/" : $"{path} {GetLengthAndHash(path)}")
+                    .ToList()
+            );
 
     private static string GetLengthAndHash(string path)
     {

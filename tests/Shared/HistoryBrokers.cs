@@ -38,7 +38,12 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
 
     public void SetPartitions(string name, int count)
     {
-        var topic = new CreatePartitionsRequest.CreatePartitionsTopic { Name = name, Count = count, Assignments = null };
+        var topic = new CreatePartitionsRequest.CreatePartitionsTopic
+        {
+            Name = name,
+            Count = count,
+            Assignments = null,
+        };
         var request = new CreatePartitionsRequest { Topics = [topic], TimeoutMs = 30_000 };
         SendToAll(client => client.Call<CreatePartitionsResponse>(request, 3).Results[0].ErrorCode);
     }
@@ -49,10 +54,22 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         {
             ResourceType = 2,
             ResourceName = topic,
-            Configs = [new IncrementalAlterConfigsRequest.AlterableConfig { Name = key, ConfigOperation = 0, Value = value }],
+            Configs =
+            [
+                new IncrementalAlterConfigsRequest.AlterableConfig
+                {
+                    Name = key,
+                    ConfigOperation = 0,
+                    Value = value,
+                },
+            ],
         };
-        SendToAll(client => client.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest { Resources = [resource] }, 1).Responses[0].ErrorCode);
+        SendToAll(client =>
+            client
+                .Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [resource] }, 1)
+                .Responses[0]
+                .ErrorCode
+        );
     }
 
     public long Produce(string topic, int partition, byte[] batch, string? transactionalId)
@@ -94,8 +111,14 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
             TransactionResult = isCommit,
             Topics = [new WriteTxnMarkersRequest.WritableTxnMarkerTopic { Name = topic, PartitionIndexes = [partition] }],
         };
-        SendToAll(client => client.Call<WriteTxnMarkersResponse>(new WriteTxnMarkersRequest { Markers = [marker] }, 1)
-            .Markers[0].Topics[0].Partitions[0].ErrorCode);
+        SendToAll(client =>
+            client
+                .Call<WriteTxnMarkersResponse>(new WriteTxnMarkersRequest { Markers = [marker] }, 1)
+                .Markers[0]
+                .Topics[0]
+                .Partitions[0]
+                .ErrorCode
+        );
     }
 
     public void DeleteRecords(string topic, int partition, long offset)
@@ -103,7 +126,8 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         var requested = new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = partition, Offset = offset };
         var request = new DeleteRecordsRequest
         {
-            Topics = [new DeleteRecordsRequest.DeleteRecordsTopic { Name = topic, Partitions = [requested] }], TimeoutMs = 30_000,
+            Topics = [new DeleteRecordsRequest.DeleteRecordsTopic { Name = topic, Partitions = [requested] }],
+            TimeoutMs = 30_000,
         };
         SendToAll(client => client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
     }
@@ -114,7 +138,8 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         var requested = new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = partition, Timestamp = -2 };
         var request = new ListOffsetsRequest
         {
-            ReplicaId = -1, Topics = [new ListOffsetsRequest.ListOffsetsTopic { Name = topic, Partitions = [requested] }],
+            ReplicaId = -1,
+            Topics = [new ListOffsetsRequest.ListOffsetsTopic { Name = topic, Partitions = [requested] }],
         };
         return [.. _clients.Select(client => client.Call<ListOffsetsResponse>(request, 9).Topics[0].Partitions[0].Offset)];
     }
@@ -124,47 +149,73 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         SendToAll(client => Commit(client, group, (-1, ""), topic, partition, offset, metadata));
 
     /// <summary>Joins a group, commits an offset and leaves.</summary>
-    public void RunGroupSession(string group, string topic, long offset) => SendToAll(client =>
-    {
-        var joined = Join(client, group, "");
-        if (joined.ErrorCode == ErrorCode.MemberIdRequired)
+    public void RunGroupSession(string group, string topic, long offset) =>
+        SendToAll(client =>
         {
-            joined = Join(client, group, joined.MemberId);
-        }
-
-        if (joined.ErrorCode != ErrorCode.None)
-        {
-            return joined.ErrorCode;
-        }
-
-        var assignment = new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = joined.MemberId, Assignment = EmptyConsumerPayload };
-        var synced = client.Call<SyncGroupResponse>(
-            new SyncGroupRequest
+            var joined = Join(client, group, "");
+            if (joined.ErrorCode == ErrorCode.MemberIdRequired)
             {
-                GroupId = group, GenerationId = joined.GenerationId, MemberId = joined.MemberId, ProtocolType = "consumer",
-                ProtocolName = "range", Assignments = [assignment],
-            },
-            5);
-        Assert.Equal(ErrorCode.None, synced.ErrorCode);
-        Assert.Equal(ErrorCode.None, Commit(client, group, (joined.GenerationId, joined.MemberId), topic, 0, offset, "member"));
-        var leaver = new LeaveGroupRequest.MemberIdentity { MemberId = joined.MemberId };
-        return client.Call<LeaveGroupResponse>(new LeaveGroupRequest { GroupId = group, Members = [leaver] }, 5).ErrorCode;
-    });
+                joined = Join(client, group, joined.MemberId);
+            }
 
-    private static JoinGroupResponse Join(WireClient client, string group, string member) => client.Call<JoinGroupResponse>(
-        new JoinGroupRequest
-        {
-            GroupId = group, SessionTimeoutMs = 30_000, RebalanceTimeoutMs = 30_000, MemberId = member, ProtocolType = "consumer",
-            Protocols = [new JoinGroupRequest.JoinGroupRequestProtocol { Name = "range", Metadata = EmptyConsumerPayload }],
-        },
-        9);
+            if (joined.ErrorCode != ErrorCode.None)
+            {
+                return joined.ErrorCode;
+            }
+
+            var assignment = new SyncGroupRequest.SyncGroupRequestAssignment
+            {
+                MemberId = joined.MemberId,
+                Assignment = EmptyConsumerPayload,
+            };
+            var synced = client.Call<SyncGroupResponse>(
+                new SyncGroupRequest
+                {
+                    GroupId = group,
+                    GenerationId = joined.GenerationId,
+                    MemberId = joined.MemberId,
+                    ProtocolType = "consumer",
+                    ProtocolName = "range",
+                    Assignments = [assignment],
+                },
+                5
+            );
+            Assert.Equal(ErrorCode.None, synced.ErrorCode);
+            Assert.Equal(ErrorCode.None, Commit(client, group, (joined.GenerationId, joined.MemberId), topic, 0, offset, "member"));
+            var leaver = new LeaveGroupRequest.MemberIdentity { MemberId = joined.MemberId };
+            return client.Call<LeaveGroupResponse>(new LeaveGroupRequest { GroupId = group, Members = [leaver] }, 5).ErrorCode;
+        });
+
+    private static JoinGroupResponse Join(WireClient client, string group, string member) =>
+        client.Call<JoinGroupResponse>(
+            new JoinGroupRequest
+            {
+                GroupId = group,
+                SessionTimeoutMs = 30_000,
+                RebalanceTimeoutMs = 30_000,
+                MemberId = member,
+                ProtocolType = "consumer",
+                Protocols = [new JoinGroupRequest.JoinGroupRequestProtocol { Name = "range", Metadata = EmptyConsumerPayload }],
+            },
+            9
+        );
 
     private static ErrorCode Commit(
-        WireClient client, string group, (int Generation, string Id) member, string topic, int partition, long offset, string metadata)
+        WireClient client,
+        string group,
+        (int Generation, string Id) member,
+        string topic,
+        int partition,
+        long offset,
+        string metadata
+    )
     {
         var committed = new OffsetCommitRequest.OffsetCommitRequestPartition
         {
-            PartitionIndex = partition, CommittedOffset = offset, CommittedLeaderEpoch = -1, CommittedMetadata = metadata,
+            PartitionIndex = partition,
+            CommittedOffset = offset,
+            CommittedLeaderEpoch = -1,
+            CommittedMetadata = metadata,
         };
         var request = new OffsetCommitRequest
         {
@@ -182,8 +233,15 @@ internal sealed class HistoryBrokers(int[] ports) : IDisposable
         {
             var watch = Stopwatch.StartNew();
             ErrorCode error;
-            while ((error = send(client)) is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower or ErrorCode.NotCoordinator
-                or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress && watch.Elapsed < Polling.Limit)
+            while (
+                (error = send(client))
+                    is ErrorCode.UnknownTopicOrPartition
+                        or ErrorCode.NotLeaderOrFollower
+                        or ErrorCode.NotCoordinator
+                        or ErrorCode.CoordinatorNotAvailable
+                        or ErrorCode.CoordinatorLoadInProgress
+                && watch.Elapsed < Polling.Limit
+            )
             {
                 FindCoordinator(client);
             }

@@ -23,17 +23,19 @@ internal sealed class HistoryPartition
 internal sealed class HistoryTopic(string name, string kind, int partitions)
 {
     /// <summary>The configuration of each kind of topic. Every history has at least one topic of each kind.</summary>
-    public static readonly IReadOnlyDictionary<string, (string Key, string Value)[]> Kinds =
-        new SortedDictionary<string, (string, string)[]>(StringComparer.Ordinal)
-        {
-            ["plain"] = [],
-            ["rolling"] = [("segment.ms", "20000"), ("index.interval.bytes", "100")],
-            ["stamped"] = [("message.timestamp.type", "LogAppendTime"), ("index.interval.bytes", "300")],
-            ["retained"] = [("retention.bytes", "6000"), ("segment.ms", "20000")],
-            ["recoded"] = [("compression.type", "gzip")],
-            ["tight"] = [("segment.index.bytes", "60"), ("index.interval.bytes", "0")],
-            ["compacted"] = [("cleanup.policy", "compact"), ("segment.ms", "20000")],
-        };
+    public static readonly IReadOnlyDictionary<string, (string Key, string Value)[]> Kinds = new SortedDictionary<
+        string,
+        (string, string)[]
+    >(StringComparer.Ordinal)
+    {
+        ["plain"] = [],
+        ["rolling"] = [("segment.ms", "20000"), ("index.interval.bytes", "100")],
+        ["stamped"] = [("message.timestamp.type", "LogAppendTime"), ("index.interval.bytes", "300")],
+        ["retained"] = [("retention.bytes", "6000"), ("segment.ms", "20000")],
+        ["recoded"] = [("compression.type", "gzip")],
+        ["tight"] = [("segment.index.bytes", "60"), ("index.interval.bytes", "0")],
+        ["compacted"] = [("cleanup.policy", "compact"), ("segment.ms", "20000")],
+    };
 
     public string Name => name;
 

@@ -11,7 +11,9 @@ namespace Barnabas.Shared;
 /// </summary>
 public sealed class KafkaOnlyHistory(int port) : IDisposable
 {
-    private const string Topic = "transactional", Group = "transactional-group", ConsumerProtocolGroup = "newer-group";
+    private const string Topic = "transactional",
+        Group = "transactional-group",
+        ConsumerProtocolGroup = "newer-group";
     private readonly WireClient _client = new(port);
     private long _nowMs = DateTimeOffset.UtcNow.AddMinutes(-20).ToUnixTimeMilliseconds();
 
@@ -39,9 +41,19 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private void RunTransaction(string id, bool? isCommit)
     {
         var producer = Polling.Retry(
-            () => _client.Call<InitProducerIdResponse>(
-                new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 600_000, ProducerId = -1, ProducerEpoch = -1 }, 4),
-            response => IsRetriable(response.ErrorCode) && RequestCoordinator(id, 1));
+            () =>
+                _client.Call<InitProducerIdResponse>(
+                    new InitProducerIdRequest
+                    {
+                        TransactionalId = id,
+                        TransactionTimeoutMs = 600_000,
+                        ProducerId = -1,
+                        ProducerEpoch = -1,
+                    },
+                    4
+                ),
+            response => IsRetriable(response.ErrorCode) && RequestCoordinator(id, 1)
+        );
         Assert.Equal(ErrorCode.None, producer.ErrorCode);
         for (var i = 0; i < 4; i++)
         {
@@ -54,7 +66,10 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         {
             var request = new EndTxnRequest
             {
-                TransactionalId = id, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, Committed = committed,
+                TransactionalId = id,
+                ProducerId = producer.ProducerId,
+                ProducerEpoch = producer.ProducerEpoch,
+                Committed = committed,
             };
             var ended = Polling.Retry(() => _client.Call<EndTxnResponse>(request, 4), response => IsRetriable(response.ErrorCode));
             Assert.Equal(ErrorCode.None, ended.ErrorCode);
@@ -72,12 +87,16 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         };
         var response = Polling.Retry(
             () => _client.Call<AddPartitionsToTxnResponse>(added, 3).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode,
-            IsRetriable);
+            IsRetriable
+        );
         Assert.Equal(ErrorCode.None, response);
         using var brokers = new HistoryBrokers([port]);
         var options = new BatchOptions
         {
-            ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, BaseSequence = sequence * 3, IsTransactional = true,
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.ProducerEpoch,
+            BaseSequence = sequence * 3,
+            IsTransactional = true,
             Compression = (CompressionType)(sequence % 5),
         };
         brokers.Produce(Topic, partition, CreateBatch(options), id);
@@ -86,26 +105,39 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     private void CommitOffset(string id, InitProducerIdResponse producer)
     {
         var added = Polling.Retry(
-            () => _client.Call<AddOffsetsToTxnResponse>(
-                new AddOffsetsToTxnRequest
-                {
-                    TransactionalId = id, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, GroupId = Group,
-                },
-                3),
-            response => IsRetriable(response.ErrorCode) && RequestCoordinator(Group, 0));
+            () =>
+                _client.Call<AddOffsetsToTxnResponse>(
+                    new AddOffsetsToTxnRequest
+                    {
+                        TransactionalId = id,
+                        ProducerId = producer.ProducerId,
+                        ProducerEpoch = producer.ProducerEpoch,
+                        GroupId = Group,
+                    },
+                    3
+                ),
+            response => IsRetriable(response.ErrorCode) && RequestCoordinator(Group, 0)
+        );
         Assert.Equal(ErrorCode.None, added.ErrorCode);
         var offset = new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
         {
-            PartitionIndex = 0, CommittedOffset = _nowMs % 97, CommittedMetadata = id,
+            PartitionIndex = 0,
+            CommittedOffset = _nowMs % 97,
+            CommittedMetadata = id,
         };
         var request = new TxnOffsetCommitRequest
         {
-            TransactionalId = id, GroupId = Group, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, MemberId = "",
+            TransactionalId = id,
+            GroupId = Group,
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.ProducerEpoch,
+            MemberId = "",
             Topics = [new TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic { Name = Topic, Partitions = [offset] }],
         };
         var committed = Polling.Retry(
             () => _client.Call<TxnOffsetCommitResponse>(request, 3).Topics[0].Partitions[0].ErrorCode,
-            error => IsRetriable(error) && RequestCoordinator(Group, 0));
+            error => IsRetriable(error) && RequestCoordinator(Group, 0)
+        );
         Assert.Equal(ErrorCode.None, committed);
     }
 
@@ -114,29 +146,41 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
     {
         var member = "AAAAAAAAAAAAAAAAAAAAAw";
         var joined = Polling.Retry(
-            () => Heartbeat(member, 0), response => IsRetriable(response.ErrorCode) && RequestCoordinator(ConsumerProtocolGroup, 0));
+            () => Heartbeat(member, 0),
+            response => IsRetriable(response.ErrorCode) && RequestCoordinator(ConsumerProtocolGroup, 0)
+        );
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         var offset = new OffsetCommitRequest.OffsetCommitRequestPartition
         {
-            PartitionIndex = 1, CommittedOffset = 3, CommittedLeaderEpoch = 0, CommittedMetadata = "newer",
+            PartitionIndex = 1,
+            CommittedOffset = 3,
+            CommittedLeaderEpoch = 0,
+            CommittedMetadata = "newer",
         };
         var request = new OffsetCommitRequest
         {
-            GroupId = ConsumerProtocolGroup, MemberId = member, GenerationIdOrMemberEpoch = joined.MemberEpoch,
+            GroupId = ConsumerProtocolGroup,
+            MemberId = member,
+            GenerationIdOrMemberEpoch = joined.MemberEpoch,
             Topics = [new OffsetCommitRequest.OffsetCommitRequestTopic { Name = Topic, Partitions = [offset] }],
         };
         Assert.Equal(ErrorCode.None, _client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(ErrorCode.None, Heartbeat(member, -1).ErrorCode);
     }
 
-    private ConsumerGroupHeartbeatResponse Heartbeat(string member, int epoch) => _client.Call<ConsumerGroupHeartbeatResponse>(
-        new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = ConsumerProtocolGroup, MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 60_000,
-            SubscribedTopicNames = [Topic],
-            TopicPartitions = [],
-        },
-        1);
+    private ConsumerGroupHeartbeatResponse Heartbeat(string member, int epoch) =>
+        _client.Call<ConsumerGroupHeartbeatResponse>(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = ConsumerProtocolGroup,
+                MemberId = member,
+                MemberEpoch = epoch,
+                RebalanceTimeoutMs = 60_000,
+                SubscribedTopicNames = [Topic],
+                TopicPartitions = [],
+            },
+            1
+        );
 
     private bool RequestCoordinator(string key, sbyte kind)
     {
@@ -144,8 +188,13 @@ public sealed class KafkaOnlyHistory(int port) : IDisposable
         return true;
     }
 
-    private static bool IsRetriable(ErrorCode error) => error is ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator
-        or ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions or ErrorCode.UnknownTopicOrPartition;
+    private static bool IsRetriable(ErrorCode error) =>
+        error
+            is ErrorCode.CoordinatorNotAvailable
+                or ErrorCode.NotCoordinator
+                or ErrorCode.CoordinatorLoadInProgress
+                or ErrorCode.ConcurrentTransactions
+                or ErrorCode.UnknownTopicOrPartition;
 
     private byte[] CreateBatch(BatchOptions options)
     {

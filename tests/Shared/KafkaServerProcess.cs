@@ -19,7 +19,9 @@ internal sealed class KafkaServerProcess : IDisposable
     public static string WriteProperties(string root, int port, int controllerPort, params string[] settings)
     {
         var path = Path.Join(root, "server.properties");
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             process.roles=broker,controller
             node.id=1
             listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controllerPort}
@@ -30,7 +32,8 @@ internal sealed class KafkaServerProcess : IDisposable
             log.dirs={Path.Join(root, "data")}
             offsets.topic.replication.factor=1
             {string.Join('\n', settings)}
-            """);
+            """
+        );
         return path;
     }
 
@@ -49,8 +52,12 @@ internal sealed class KafkaServerProcess : IDisposable
 
     /// <summary>Starts a server, and waits until its log contains the given text.</summary>
     public static KafkaServerProcess Start(
-        string properties, int port, string readyText = "Kafka Server started", Dictionary<string, string>? environment = null,
-        string version = "4.3.1")
+        string properties,
+        int port,
+        string readyText = "Kafka Server started",
+        Dictionary<string, string>? environment = null,
+        string version = "4.3.1"
+    )
     {
         environment = new(environment ?? []) { ["KAFKA_VERSION"] = version };
         var server = ChildProcess.Start(ApacheKafka.GetLauncher(version), ["server", properties], environment: environment);
@@ -58,7 +65,8 @@ internal sealed class KafkaServerProcess : IDisposable
         {
             Polling.Until(
                 () => server.HasExited || (server.Output + server.Errors).Contains(readyText, StringComparison.Ordinal),
-                limit: StartTimeout);
+                limit: StartTimeout
+            );
         }
         catch (TimeoutException)
         {

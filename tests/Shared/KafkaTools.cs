@@ -10,24 +10,26 @@ namespace Barnabas.Shared;
 /// </summary>
 public sealed class KafkaTools : IDisposable
 {
-    private static readonly Dictionary<string, string> Classes =
-        File.ReadLines(Checkout.At("tests/kafka/programs.properties")).Select(line => line.Split('='))
-            .ToDictionary(line => line[0], line => line[1]);
+    private static readonly Dictionary<string, string> Classes = File.ReadLines(Checkout.At("tests/kafka/programs.properties"))
+        .Select(line => line.Split('='))
+        .ToDictionary(line => line[0], line => line[1]);
 
     /// <summary>The timeout is long because, under parallel tests, a tool may get only a tenth of a core.</summary>
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
-    private static readonly ConcurrentStack<Process> Idle43 = new(), Idle44 = new();
+    private static readonly ConcurrentStack<Process> Idle43 = new(),
+        Idle44 = new();
 
     private Process? host;
 
-    static KafkaTools() => AppDomain.CurrentDomain.ProcessExit += (_, _) =>
-    {
-        while (Idle43.TryPop(out var remaining) || Idle44.TryPop(out remaining))
+    static KafkaTools() =>
+        AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
-            KillHost(remaining);
-        }
-    };
+            while (Idle43.TryPop(out var remaining) || Idle44.TryPop(out remaining))
+            {
+                KillHost(remaining);
+            }
+        };
 
     /// <summary>True for the tools of Kafka 4.4, false for those of Kafka 4.3.</summary>
     internal bool IsKafka44 { get; init; }
@@ -52,8 +54,12 @@ public sealed class KafkaTools : IDisposable
         }
 
         var response = reading.Result.Split(' ');
-        return new CommandResult($"{name} {string.Join(' ', arguments)}", int.Parse(response[0]), Convert.FromBase64String(response[1]),
-            Encoding.UTF8.GetString(Convert.FromBase64String(response[2])));
+        return new CommandResult(
+            $"{name} {string.Join(' ', arguments)}",
+            int.Parse(response[0]),
+            Convert.FromBase64String(response[1]),
+            Encoding.UTF8.GetString(Convert.FromBase64String(response[2]))
+        );
     }
 
     /// <summary>Runs a tool that must succeed, and returns its output.</summary>
@@ -77,13 +83,18 @@ public sealed class KafkaTools : IDisposable
 
     private Process StartHost()
     {
-        var start = new ProcessStartInfo("java",
-        [
-            "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-            ApacheKafka.LogOption,
-            "-cp", IsKafka44 ? ApacheKafka.ClassPath44 : ApacheKafka.ClassPath,
-            Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
-        ])
+        var start = new ProcessStartInfo(
+            "java",
+            [
+                "-Xmx512m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                ApacheKafka.LogOption,
+                "-cp",
+                IsKafka44 ? ApacheKafka.ClassPath44 : ApacheKafka.ClassPath,
+                Checkout.At("tests/Barnabas.Conformance/clients/java/ToolHost.java"),
+            ]
+        )
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,

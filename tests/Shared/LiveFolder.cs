@@ -22,11 +22,14 @@ public static class LiveFolder
     }
 
     /// <summary>Lists files with their attributes loaded, so that their lengths stay readable after a deletion.</summary>
-    public static FileInfo[] GetFiles(string folder, string pattern) => Read(() =>
-    {
-        var files = new DirectoryInfo(folder).GetFiles(pattern);
-        return Array.TrueForAll(files, file => file.Exists) ? files : throw new FileNotFoundException($"A file in {folder} disappeared.");
-    });
+    public static FileInfo[] GetFiles(string folder, string pattern) =>
+        Read(() =>
+        {
+            var files = new DirectoryInfo(folder).GetFiles(pattern);
+            return Array.TrueForAll(files, file => file.Exists)
+                ? files
+                : throw new FileNotFoundException($"A file in {folder} disappeared.");
+        });
 
     /// <summary>Copies the files of a folder and its subfolders. The copy is not an atomic snapshot.</summary>
     public static void Copy(string from, string to, params string[] skippedExtensions)
@@ -37,8 +40,11 @@ public static class LiveFolder
         {
             copies.ForEach(File.Delete);
             copies.Clear();
-            foreach (var file in Directory.GetFiles(from, "*", SearchOption.AllDirectories)
-                .Where(file => !skippedExtensions.Contains(Path.GetExtension(file))))
+            foreach (
+                var file in Directory
+                    .GetFiles(from, "*", SearchOption.AllDirectories)
+                    .Where(file => !skippedExtensions.Contains(Path.GetExtension(file)))
+            )
             {
                 var copy = Path.Join(to, Path.GetRelativePath(from, file));
                 Directory.CreateDirectory(Path.GetDirectoryName(copy)!);

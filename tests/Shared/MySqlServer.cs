@@ -19,11 +19,15 @@ public enum MySqlFlavor
 internal sealed class MySqlServer : IDisposable
 {
     /// <summary>An account with all privileges, and with the server's default password plug-in.</summary>
-    public const string User = "tester", Password = "test-password";
+    public const string User = "tester",
+        Password = "test-password";
 
     private static readonly Lazy<MySqlServer>[] Shared = [new(() => new(MySqlFlavor.MariaDb)), new(() => new(MySqlFlavor.MySql))];
     private static readonly Lazy<string>[] Templates =
-        [new(() => Initialize(MySqlFlavor.MariaDb)), new(() => Initialize(MySqlFlavor.MySql))];
+    [
+        new(() => Initialize(MySqlFlavor.MariaDb)),
+        new(() => Initialize(MySqlFlavor.MySql)),
+    ];
     private static int _databases;
 
     private readonly string _folder;
@@ -90,7 +94,8 @@ internal sealed class MySqlServer : IDisposable
         var mysql = Path.Join(Environment.GetEnvironmentVariable("MYSQL_HOME") ?? Checkout.At("artifacts/mysql"), "bin", "mysqld");
         return FindOnPath("mariadb") is null ? null
             : flavor == MySqlFlavor.MySql ? (File.Exists(mysql) ? mysql : null)
-            : FindOnPath("mariadb-install-db") is null ? null : FindOnPath("mariadbd");
+            : FindOnPath("mariadb-install-db") is null ? null
+            : FindOnPath("mariadbd");
     }
 
     /// <summary>Creates a database with a new name and the character set utf8mb4, and returns the name.</summary>
@@ -103,12 +108,25 @@ internal sealed class MySqlServer : IDisposable
 
     /// <summary>Runs statements in one new session, and returns the rows of their results, with a <c>|</c> between columns.</summary>
     public string[] Query(string sql, string? database = null) =>
-        Run("mariadb",
-            [
-                "--no-defaults", "--user=root", $"--socket={SocketFile}", "--skip-ssl", "--default-character-set=utf8mb4", "--batch",
-                "--raw", "--skip-column-names", "--comments", "--max-allowed-packet=1G", .. database is null ? (string[])[] : [database],
-            ],
-            sql).Replace('\t', '|').Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Run(
+                "mariadb",
+                [
+                    "--no-defaults",
+                    "--user=root",
+                    $"--socket={SocketFile}",
+                    "--skip-ssl",
+                    "--default-character-set=utf8mb4",
+                    "--batch",
+                    "--raw",
+                    "--skip-column-names",
+                    "--comments",
+                    "--max-allowed-packet=1G",
+                    .. database is null ? (string[])[] : [database],
+                ],
+                sql
+            )
+            .Replace('\t', '|')
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Starts the server after <see cref="Kill"/>, on the same port and folder, and waits until it accepts queries.</summary>
     public void Start()
@@ -119,19 +137,44 @@ internal sealed class MySqlServer : IDisposable
             : ["--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--loose-mysql-native-password=ON"];
         File.Delete(SocketFile);
         File.Delete(SocketFile + ".lock");
-        _process = Programs.Start(new ProcessStartInfo(FindProgram(Flavor)!,
-        [
-            .. GetStorageSettings(Flavor, DataFolder), "--bind-address=127.0.0.1", $"--port={Port}", $"--socket={SocketFile}",
-            $"--server-id={Port}", $"--log-error={log}", $"--tmpdir={_folder}", "--log-bin=binlog", "--relay-log=relay", "--sync-binlog=0",
-            "--binlog-format=ROW", "--binlog-row-metadata=FULL", "--log-slave-updates", "--max-allowed-packet=128M",
-            $"--ssl-cert={_folder}/cert.pem", $"--ssl-key={_folder}/key.pem", "--skip-name-resolve", "--connect-timeout=300",
-            "--max-connections=500", .. specific, .. _settings,
-        ]) { RedirectStandardOutput = true, RedirectStandardError = true });
+        _process = Programs.Start(
+            new ProcessStartInfo(
+                FindProgram(Flavor)!,
+                [
+                    .. GetStorageSettings(Flavor, DataFolder),
+                    "--bind-address=127.0.0.1",
+                    $"--port={Port}",
+                    $"--socket={SocketFile}",
+                    $"--server-id={Port}",
+                    $"--log-error={log}",
+                    $"--tmpdir={_folder}",
+                    "--log-bin=binlog",
+                    "--relay-log=relay",
+                    "--sync-binlog=0",
+                    "--binlog-format=ROW",
+                    "--binlog-row-metadata=FULL",
+                    "--log-slave-updates",
+                    "--max-allowed-packet=128M",
+                    $"--ssl-cert={_folder}/cert.pem",
+                    $"--ssl-key={_folder}/key.pem",
+                    "--skip-name-resolve",
+                    "--connect-timeout=300",
+                    "--max-connections=500",
+                    .. specific,
+                    .. _settings,
+                ]
+            )
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        );
         Polling.Until(() => _process.HasExited || File.Exists(SocketFile));
         if (_process.HasExited)
         {
             throw new InvalidOperationException(
-                $"{Flavor} did not start: {_process.StandardError.ReadToEnd()}{(File.Exists(log) ? File.ReadAllText(log) : "")}");
+                $"{Flavor} did not start: {_process.StandardError.ReadToEnd()}{(File.Exists(log) ? File.ReadAllText(log) : "")}"
+            );
         }
 
         // The socket file appears just before the server listens.
@@ -190,17 +233,27 @@ internal sealed class MySqlServer : IDisposable
     }
 
     // Debian installs the server in /usr/sbin, which is not on the PATH of an ordinary user.
-    private static string? FindOnPath(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
-        .Append("/usr/sbin").Select(folder => Path.Join(folder, program)).FirstOrDefault(File.Exists);
+    private static string? FindOnPath(string program) =>
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(Path.PathSeparator)
+            .Append("/usr/sbin")
+            .Select(folder => Path.Join(folder, program))
+            .FirstOrDefault(File.Exists);
 
     // Small files and no fsync. The log is written at each commit, so that a killed server loses nothing.
     private static string[] GetStorageSettings(MySqlFlavor flavor, string folder) =>
-    [
-        "--no-defaults", .. Environment.IsPrivilegedProcess ? ["--user=root"] : (string[])[], $"--datadir={folder}",
-        "--innodb-buffer-pool-size=64M", "--innodb-flush-log-at-trx-commit=2", "--innodb-doublewrite=0", "--innodb-use-native-aio=0",
-        "--innodb-flush-method=nosync", "--performance-schema=OFF",
-        flavor == MySqlFlavor.MariaDb ? "--innodb-log-file-size=16M" : "--loose-innodb-redo-log-capacity=32M",
-    ];
+        [
+            "--no-defaults",
+            .. Environment.IsPrivilegedProcess ? ["--user=root"] : (string[])[],
+            $"--datadir={folder}",
+            "--innodb-buffer-pool-size=64M",
+            "--innodb-flush-log-at-trx-commit=2",
+            "--innodb-doublewrite=0",
+            "--innodb-use-native-aio=0",
+            "--innodb-flush-method=nosync",
+            "--performance-schema=OFF",
+            flavor == MySqlFlavor.MariaDb ? "--innodb-log-file-size=16M" : "--loose-innodb-redo-log-capacity=32M",
+        ];
 
     /// <summary>Creates the data folder that every server of this process copies, which is faster than initializing each.</summary>
     private static string Initialize(MySqlFlavor flavor)
@@ -226,11 +279,15 @@ internal sealed class MySqlServer : IDisposable
 
     private static string Run(string program, string[] arguments, string input = "")
     {
-        using var process = Programs.Start(new ProcessStartInfo(program, arguments)
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-            StandardOutputEncoding = Encoding.UTF8,
-        });
+        using var process = Programs.Start(
+            new ProcessStartInfo(program, arguments)
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                StandardOutputEncoding = Encoding.UTF8,
+            }
+        );
         var (output, errors) = (Drain(process.StandardOutput), Drain(process.StandardError));
         try
         {
@@ -249,8 +306,8 @@ internal sealed class MySqlServer : IDisposable
     }
 
     // Dedicated threads, because tests that block on the thread pool can starve it.
-    private static Task<string> Drain(StreamReader reader) => Task.Factory.StartNew(
-        reader.ReadToEnd, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    private static Task<string> Drain(StreamReader reader) =>
+        Task.Factory.StartNew(reader.ReadToEnd, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private void OnProcessExit(object? sender, EventArgs arguments) => Dispose();
 }

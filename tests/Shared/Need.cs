@@ -118,8 +118,9 @@ public static class Needs
     private const string DebianModules = "/usr/lib/python3/dist-packages";
     private static readonly bool IsSdkOnly = Environment.GetEnvironmentVariable("BARNABAS_SDK_ONLY") == "1";
     private static readonly Lazy<bool> CanOverlay = new(TryOverlay);
-    private static readonly Lazy<bool> HasReleaseHistory =
-        new(() => IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{CommitBeforeJournal}^{{commit}}"));
+    private static readonly Lazy<bool> HasReleaseHistory = new(() =>
+        IsOnPath("git") && Succeeds("git", "-C", Checkout.Root, "cat-file", "-e", $"{CommitBeforeJournal}^{{commit}}")
+    );
 
     /// <summary>
     /// Returns the reason to skip a test, or null if all its needs are met. With BARNABAS_REQUIRE_CLIENTS=1, an installable client counts
@@ -164,79 +165,94 @@ public static class Needs
         need is Need.Linux or Need.Unix or Need.LinuxX64 or Need.TimeSlices or Need.SchedulerStatistics or Need.PrivateNetwork;
 
     private static bool IsInstallable(Need need) =>
-        need is Need.Kcat or Need.ConfluentPython or Need.KafkaPython or Need.Node or Need.Strace or Need.OldProcessor
-            or Need.Prometheus or Need.ShellCheck or Need.PythonCheckers or Need.PostgreSql or Need.MariaDb or Need.Browser;
+        need
+            is Need.Kcat
+                or Need.ConfluentPython
+                or Need.KafkaPython
+                or Need.Node
+                or Need.Strace
+                or Need.OldProcessor
+                or Need.Prometheus
+                or Need.ShellCheck
+                or Need.PythonCheckers
+                or Need.PostgreSql
+                or Need.MariaDb
+                or Need.Browser;
 
-    private static bool IsMet(Need need) => need switch
-    {
-        Need.Linux => OperatingSystem.IsLinux(),
-        Need.Unix => !OperatingSystem.IsWindows(),
-        Need.LinuxX64 => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64,
-        Need.TimeSlices => IsMet(Need.LinuxX64) && Environment.OSVersion.Version >= new Version(6, 12),
-        Need.SchedulerStatistics => File.Exists("/proc/thread-self/schedstat"),
-        Need.PrivateNetwork => Environment.GetEnvironmentVariable("BARNABAS_PRIVATE_NETWORK") == "1",
-        Need.Root => Environment.IsPrivilegedProcess,
-        Need.Overlay => CanOverlay.Value,
-        Need.NativeProgram => File.Exists(Checkout.ProgramPath) && !File.Exists(Checkout.ProgramPath + ".dll"),
-        Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
-        Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
-        Need.KafkaStreams => IsMet(Need.Kafka) && ApacheKafka.HasStreams,
-        Need.Kbench => File.Exists(Kbench.Find()),
-        Need.Kcat => IsOnPath("kcat"),
-        Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
-        Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
-        Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
-        Need.Browser => IsOnPath("node") && IsOnPath("chromium") && Directory.Exists(Checkout.At("tests/Browser/node_modules")),
-        Need.Strace => IsOnPath("strace"),
-        Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
-        Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),
-        Need.DpkgQuery => IsOnPath("dpkg-query"),
-        Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
-            && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
-            && IsOnPath("qemu-aarch64") && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
-        Need.ShellCheck => IsOnPath("shellcheck"),
-        Need.Actionlint => IsOnPath("actionlint"),
-        Need.PythonCheckers => IsOnPath("flake8") && IsOnPath("mypy"),
-        Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
-        Need.ReleaseHistory => HasReleaseHistory.Value,
-        Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
-        Need.MariaDb => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MariaDb) is not null,
-        Need.MySql => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MySql) is not null,
-        Need.Debezium => IsMet(Need.Unix) && IsMet(Need.Kafka) && DebeziumWorker.FindJars() is not null,
-        Need.LongRun => Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1",
-        _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
-    };
+    private static bool IsMet(Need need) =>
+        need switch
+        {
+            Need.Linux => OperatingSystem.IsLinux(),
+            Need.Unix => !OperatingSystem.IsWindows(),
+            Need.LinuxX64 => OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64,
+            Need.TimeSlices => IsMet(Need.LinuxX64) && Environment.OSVersion.Version >= new Version(6, 12),
+            Need.SchedulerStatistics => File.Exists("/proc/thread-self/schedstat"),
+            Need.PrivateNetwork => Environment.GetEnvironmentVariable("BARNABAS_PRIVATE_NETWORK") == "1",
+            Need.Root => Environment.IsPrivilegedProcess,
+            Need.Overlay => CanOverlay.Value,
+            Need.NativeProgram => File.Exists(Checkout.ProgramPath) && !File.Exists(Checkout.ProgramPath + ".dll"),
+            Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
+            Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
+            Need.KafkaStreams => IsMet(Need.Kafka) && ApacheKafka.HasStreams,
+            Need.Kbench => File.Exists(Kbench.Find()),
+            Need.Kcat => IsOnPath("kcat"),
+            Need.ConfluentPython => Directory.Exists(Path.Combine(DebianModules, "confluent_kafka")),
+            Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
+            Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
+            Need.Browser => IsOnPath("node") && IsOnPath("chromium") && Directory.Exists(Checkout.At("tests/Browser/node_modules")),
+            Need.Strace => IsOnPath("strace"),
+            Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
+            Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),
+            Need.DpkgQuery => IsOnPath("dpkg-query"),
+            Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
+                && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
+                && IsOnPath("qemu-aarch64")
+                && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
+            Need.ShellCheck => IsOnPath("shellcheck"),
+            Need.Actionlint => IsOnPath("actionlint"),
+            Need.PythonCheckers => IsOnPath("flake8") && IsOnPath("mypy"),
+            Need.SystemCallFilter => IsOnPath("systemd-analyze") && NativeLibrary.TryLoad("libseccomp.so.2", out _),
+            Need.ReleaseHistory => HasReleaseHistory.Value,
+            Need.PostgreSql => IsMet(Need.Unix) && PostgreSqlServer.FindPrograms() is not null,
+            Need.MariaDb => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MariaDb) is not null,
+            Need.MySql => IsMet(Need.Unix) && MySqlServer.FindProgram(MySqlFlavor.MySql) is not null,
+            Need.Debezium => IsMet(Need.Unix) && IsMet(Need.Kafka) && DebeziumWorker.FindJars() is not null,
+            Need.LongRun => Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1",
+            _ => throw new ArgumentOutOfRangeException(nameof(need), need, "unknown need"),
+        };
 
     // Each reason includes the command that enables its tests. ./test prints each reason once, with the number of skipped tests.
-    private static string DescribeNeed(Need need) => need switch
-    {
-        Need.Linux => "runs on Linux only",
-        Need.Unix => "needs Unix file permissions",
-        Need.LinuxX64 => "runs on Linux on x64 only",
-        Need.TimeSlices => "needs Linux 6.12 or later on x64",
-        Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
-        Need.PrivateNetwork => "needs a network namespace: ./test on Linux with iproute2, as root or with user namespaces",
-        Need.Actionlint => "needs actionlint: sudo ./test --install-clients with micromamba",
-        Need.Root => "needs root: sudo ./test --full",
-        Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test --full",
-        Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
-        Need.Kafka or Need.KafkaStreams =>
-            "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test --full",
-        Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test --full",
-        Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test --full",
-        Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
-        Need.DpkgQuery => "runs on Debian and its derivatives only",
-        Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
-        Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
-        Need.ReleaseHistory => $"needs the git history back to the released commit {CommitBeforeJournal}: git fetch --unshallow",
-        Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
-        Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
-        Need.MySql =>
-            "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, or MYSQL_HOME=DIRECTORY ./test --full",
-        Need.Debezium => "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test --full",
-        Need.LongRun => "builds the NuGet packages or an old release: ./test --long",
-        _ => "needs third-party clients or tools: sudo ./test --install-clients",
-    };
+    private static string DescribeNeed(Need need) =>
+        need switch
+        {
+            Need.Linux => "runs on Linux only",
+            Need.Unix => "needs Unix file permissions",
+            Need.LinuxX64 => "runs on Linux on x64 only",
+            Need.TimeSlices => "needs Linux 6.12 or later on x64",
+            Need.SchedulerStatistics => "needs a Linux kernel that provides /proc/thread-self/schedstat",
+            Need.PrivateNetwork => "needs a network namespace: ./test on Linux with iproute2, as root or with user namespaces",
+            Need.Actionlint => "needs actionlint: sudo ./test --install-clients with micromamba",
+            Need.Root => "needs root: sudo ./test --full",
+            Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test --full",
+            Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
+            Need.Kafka or Need.KafkaStreams =>
+                "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.3: KAFKA_HOME=DIRECTORY ./test --full",
+            Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test --full",
+            Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test --full",
+            Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
+            Need.DpkgQuery => "runs on Debian and its derivatives only",
+            Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
+            Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",
+            Need.ReleaseHistory => $"needs the git history back to the released commit {CommitBeforeJournal}: git fetch --unshallow",
+            Need.PostgreSql => "needs PostgreSQL: sudo ./test --install-clients",
+            Need.MariaDb => "needs MariaDB: sudo ./test --install-clients",
+            Need.MySql => "needs MySQL 8.4 and MariaDB's client: sudo ./test --install-clients with micromamba, "
+                + "or MYSQL_HOME=DIRECTORY ./test --full",
+            Need.Debezium =>
+                "needs Kafka 4.3 and the jars of Debezium 3.3 for MariaDB and PostgreSQL: DEBEZIUM_HOME=DIRECTORY ./test --full",
+            Need.LongRun => "builds the NuGet packages or an old release: ./test --long",
+            _ => "needs third-party clients or tools: sudo ./test --install-clients",
+        };
 
     private static bool Succeeds(string program, params string[] arguments)
     {
@@ -262,6 +278,7 @@ public static class Needs
     }
 
     private static bool IsOnPath(string command) =>
-        (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
+        (Environment.GetEnvironmentVariable("PATH") ?? "")
+            .Split(Path.PathSeparator)
             .Any(folder => folder.Length > 0 && File.Exists(Path.Combine(folder, command)));
 }

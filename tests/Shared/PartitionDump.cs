@@ -13,8 +13,12 @@ namespace Barnabas.Shared;
 /// </summary>
 internal sealed class PartitionDump(WireClient client, string topic, Uuid topicId, int partition, List<string> lines)
 {
-    private const long Latest = -1, Earliest = -2, MaxTimestamp = -3, EarliestLocal = -4;
-    private const int FetchBytes = 1 << 20, MaxUncompressedBytes = 1 << 24;
+    private const long Latest = -1,
+        Earliest = -2,
+        MaxTimestamp = -3,
+        EarliestLocal = -4;
+    private const int FetchBytes = 1 << 20,
+        MaxUncompressedBytes = 1 << 24;
 
     private readonly SortedSet<long> _timestamps = [];
     private bool _isTransactional;
@@ -70,19 +74,21 @@ internal sealed class PartitionDump(WireClient client, string topic, Uuid topicI
         };
         return Polling.Retry(
             () => client.Call<ListOffsetsResponse>(request, 11).Topics[0].Partitions[0],
-            response => retries && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
+            response => retries && response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
+        );
     }
 
     private static string Format(ListOffsetsResponse.ListOffsetsPartitionResponse found) =>
-        found.ErrorCode == ErrorCode.None
-            ? $"{found.Offset} time={found.Timestamp} epoch={found.LeaderEpoch}"
-            : found.ErrorCode.ToString();
+        found.ErrorCode == ErrorCode.None ? $"{found.Offset} time={found.Timestamp} epoch={found.LeaderEpoch}" : found.ErrorCode.ToString();
 
     private FetchResponse.PartitionData Fetch(long offset, sbyte isolation)
     {
         var requested = new FetchRequest.FetchPartition
         {
-            Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes, CurrentLeaderEpoch = -1,
+            Partition = partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = FetchBytes,
+            CurrentLeaderEpoch = -1,
         };
         var request = new FetchRequest
         {
@@ -97,7 +103,7 @@ internal sealed class PartitionDump(WireClient client, string topic, Uuid topicI
 
     private void AddRecords(long start, long end)
     {
-        for (var offset = start; offset < end;)
+        for (var offset = start; offset < end; )
         {
             var data = Fetch(offset, isolation: 0);
             if (data.ErrorCode != ErrorCode.None || data.Records is not { Length: > 0 } bytes)
@@ -134,9 +140,11 @@ internal sealed class PartitionDump(WireClient client, string topic, Uuid topicI
         }
 
         _isTransactional |= header.IsTransactional;
-        lines.Add($"batch {Name} {header.BaseOffset}-{header.LastOffset} attributes={header.Attributes} "
-            + $"epoch={header.PartitionLeaderEpoch} producer={header.ProducerId}/{header.ProducerEpoch}/{header.BaseSequence} "
-            + $"time={header.BaseTimestamp}-{header.MaxTimestamp}");
+        lines.Add(
+            $"batch {Name} {header.BaseOffset}-{header.LastOffset} attributes={header.Attributes} "
+                + $"epoch={header.PartitionLeaderEpoch} producer={header.ProducerId}/{header.ProducerEpoch}/{header.BaseSequence} "
+                + $"time={header.BaseTimestamp}-{header.MaxTimestamp}"
+        );
         using var plain = new ByteWriter();
         var records = batch[RecordBatchHeader.HeaderBytes..];
         if (header.Compression != CompressionType.None)
@@ -202,8 +210,10 @@ internal sealed class PartitionDump(WireClient client, string topic, Uuid topicI
         var response = client.Call<DescribeProducersResponse>(request, 0).Topics[0].Partitions[0];
         foreach (var producer in response.ActiveProducers.OrderBy(p => p.ProducerId))
         {
-            lines.Add($"producer {Name} {producer.ProducerId}/{producer.ProducerEpoch} last={producer.LastSequence} "
-                + $"time={producer.LastTimestamp} coordinator={producer.CoordinatorEpoch} open={producer.CurrentTxnStartOffset}");
+            lines.Add(
+                $"producer {Name} {producer.ProducerId}/{producer.ProducerEpoch} last={producer.LastSequence} "
+                    + $"time={producer.LastTimestamp} coordinator={producer.CoordinatorEpoch} open={producer.CurrentTxnStartOffset}"
+            );
         }
     }
 

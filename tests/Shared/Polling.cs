@@ -16,7 +16,10 @@ internal static class Polling
 
     /// <summary>Blocks until a condition is true. Pass a limit only for unusually long work.</summary>
     public static void Until(
-        Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string description = "", TimeSpan? limit = null)
+        Func<bool> condition,
+        [CallerArgumentExpression(nameof(condition))] string description = "",
+        TimeSpan? limit = null
+    )
     {
         var watch = Stopwatch.StartNew();
         for (var attempts = 0; !condition(); attempts++)
@@ -28,7 +31,10 @@ internal static class Polling
 
     /// <summary>Waits until a condition is true, and runs <paramref name="between"/> between the checks.</summary>
     public static async Task Until(
-        Func<bool> condition, Func<Task> between, [CallerArgumentExpression(nameof(condition))] string description = "")
+        Func<bool> condition,
+        Func<Task> between,
+        [CallerArgumentExpression(nameof(condition))] string description = ""
+    )
     {
         var watch = Stopwatch.StartNew();
         while (!condition())
@@ -39,15 +45,16 @@ internal static class Polling
     }
 
     /// <summary>Waits until a condition is true, and advances a test clock by one step between the checks.</summary>
-    public static Task Until(
-        Func<bool> condition, Action step, [CallerArgumentExpression(nameof(condition))] string description = "") => Until(
+    public static Task Until(Func<bool> condition, Action step, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Until(
             condition,
             async () =>
             {
                 step();
                 await Task.Yield();
             },
-            description);
+            description
+        );
 
     /// <summary>Repeats a call while its result is retriable. Returns the last result on timeout.</summary>
     public static T Retry<T>(Func<T> call, Func<T, bool> shouldRetry)

@@ -10,14 +10,17 @@ namespace Barnabas.Shared;
 /// </summary>
 public static class Ports
 {
-    private const int First = 20300, BlockSize = 100, BlockCount = 117;
+    private const int First = 20300,
+        BlockSize = 100,
+        BlockCount = 117;
 
     /// <summary>Beyond this many blocks, the oldest reservation is released, because the tests that used its ports have ended.</summary>
     private const int MaxReservedBlocks = 20;
 
     // A UDP socket on the first port of a block marks the block as reserved. The system releases it when the process ends.
     private static readonly Queue<Socket> Reservations = [];
-    private static int _block = Environment.ProcessId % BlockCount, _used = BlockSize;
+    private static int _block = Environment.ProcessId % BlockCount,
+        _used = BlockSize;
 
     /// <summary>
     /// Returns a free port that no other test has received recently. The caller also owns the next port, which <c>--listen</c> assigns to
@@ -33,7 +36,8 @@ public static class Ports
                 {
                     var port = First + (_block * BlockSize) + _used;
                     _used += 2;
-                    using Socket? probe = TryBind(SocketType.Stream, port), next = TryBind(SocketType.Stream, port + 1);
+                    using Socket? probe = TryBind(SocketType.Stream, port),
+                        next = TryBind(SocketType.Stream, port + 1);
                     if (probe is not null && next is not null)
                     {
                         return port;

@@ -8,7 +8,8 @@ namespace Barnabas.Shared;
 /// </summary>
 internal sealed class PostgreSqlServer : IDisposable
 {
-    public const string User = "postgres", Password = "test-password";
+    public const string User = "postgres",
+        Password = "test-password";
 
     private const string DebianVersions = "/usr/lib/postgresql";
 
@@ -22,9 +23,7 @@ internal sealed class PostgreSqlServer : IDisposable
     /// <summary>Creates and starts a server.</summary>
     /// <param name="settings">Settings without spaces, such as <c>wal_level=logical</c>.</param>
     public PostgreSqlServer(params string[] settings)
-        : this(settings, primary: null)
-    {
-    }
+        : this(settings, primary: null) { }
 
     private PostgreSqlServer(string[] settings, PostgreSqlServer? primary)
     {
@@ -34,15 +33,34 @@ internal sealed class PostgreSqlServer : IDisposable
         {
             if (primary is null)
             {
-                Run("initdb", "-D", _folder, "-U", User, "-E", "UTF8", "--locale=C", "--no-sync",
-                    "--auth-local=trust", "--auth-host=scram-sha-256");
+                Run(
+                    "initdb",
+                    "-D",
+                    _folder,
+                    "-U",
+                    User,
+                    "-E",
+                    "UTF8",
+                    "--locale=C",
+                    "--no-sync",
+                    "--auth-local=trust",
+                    "--auth-host=scram-sha-256"
+                );
                 Start();
                 Query($"ALTER ROLE {User} PASSWORD '{Password}'");
             }
             else
             {
-                Run("pg_basebackup", "-D", _folder, "-d", $"host={primary._folder} port={primary.Port} user={User} dbname=postgres",
-                    "--write-recovery-conf", "--checkpoint=fast", "--no-sync");
+                Run(
+                    "pg_basebackup",
+                    "-D",
+                    _folder,
+                    "-d",
+                    $"host={primary._folder} port={primary.Port} user={User} dbname=postgres",
+                    "--write-recovery-conf",
+                    "--checkpoint=fast",
+                    "--no-sync"
+                );
                 Start();
             }
         }
@@ -63,10 +81,12 @@ internal sealed class PostgreSqlServer : IDisposable
     /// </summary>
     public static string? FindPrograms() =>
         (Directory.Exists(DebianVersions) ? Directory.GetDirectories(DebianVersions) : [])
-        .OrderDescending(StringComparer.Ordinal).Prepend(Environment.GetEnvironmentVariable("POSTGRESQL_HOME")).OfType<string>()
-        .Select(version => Path.Join(version, "bin"))
-        .Concat((Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator))
-        .FirstOrDefault(folder => File.Exists(Path.Join(folder, "initdb")) && File.Exists(Path.Join(folder, "psql")));
+            .OrderDescending(StringComparer.Ordinal)
+            .Prepend(Environment.GetEnvironmentVariable("POSTGRESQL_HOME"))
+            .OfType<string>()
+            .Select(version => Path.Join(version, "bin"))
+            .Concat((Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator))
+            .FirstOrDefault(folder => File.Exists(Path.Join(folder, "initdb")) && File.Exists(Path.Join(folder, "psql")));
 
     /// <summary>Creates a database, and returns its connection string for Npgsql.</summary>
     public string CreateDatabase(string name)
@@ -133,18 +153,33 @@ internal sealed class PostgreSqlServer : IDisposable
     private void Start()
     {
         string[] all = ["listen_addresses=127.0.0.1", $"port={Port}", $"unix_socket_directories={_folder}", "fsync=off", .. _settings];
-        Run("pg_ctl", "start", "-D", _folder, "-w", "-t", $"{Polling.Limit.TotalSeconds}", "-l", Path.Join(_folder, "log"),
-            "-o", string.Join(' ', all.Select(setting => $"-c {setting}")));
+        Run(
+            "pg_ctl",
+            "start",
+            "-D",
+            _folder,
+            "-w",
+            "-t",
+            $"{Polling.Limit.TotalSeconds}",
+            "-l",
+            Path.Join(_folder, "log"),
+            "-o",
+            string.Join(' ', all.Select(setting => $"-c {setting}"))
+        );
     }
 
     private string Run(string program, params string[] arguments)
     {
-        using var process = Programs.Start(new ProcessStartInfo(Path.Combine(_programs, program), arguments)
-        {
-            // PostgreSQL does not run as root. Its package creates this account, which may be unable to enter the current folder.
-            UserName = Environment.IsPrivilegedProcess ? User : "", WorkingDirectory = Path.GetTempPath(),
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        });
+        using var process = Programs.Start(
+            new ProcessStartInfo(Path.Combine(_programs, program), arguments)
+            {
+                // PostgreSQL does not run as root. Its package creates this account, which may be unable to enter the current folder.
+                UserName = Environment.IsPrivilegedProcess ? User : "",
+                WorkingDirectory = Path.GetTempPath(),
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        );
         var errors = process.StandardError.ReadToEndAsync();
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();

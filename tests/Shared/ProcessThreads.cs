@@ -29,9 +29,16 @@ internal static class ProcessThreads
     public static int[] WaitForChildren(int processId, int count)
     {
         int[] children = [];
-        Polling.Until(() => (children = [.. Read(processId, "children")
-            .SelectMany(thread => thread.Text.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Select(int.Parse).Distinct()])
-            .Length == count);
+        Polling.Until(() =>
+            (
+                children = [
+                    .. Read(processId, "children")
+                        .SelectMany(thread => thread.Text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+                        .Select(int.Parse)
+                        .Distinct(),
+                ]
+            ).Length == count
+        );
         return children;
     }
 }

@@ -7,10 +7,20 @@ public static class Programs
 {
     private static readonly Dictionary<string, Need> ThirdPartyPrograms = new()
     {
-        ["java"] = Need.Kafka, ["kcat"] = Need.Kcat, ["node"] = Need.Node, ["strace"] = Need.Strace, ["prometheus"] = Need.Prometheus,
-        ["promtool"] = Need.Prometheus, ["qemu-x86_64"] = Need.OldProcessor, ["qemu-aarch64"] = Need.Arm64, ["dpkg-query"] = Need.DpkgQuery,
-        ["shellcheck"] = Need.ShellCheck, ["systemd-analyze"] = Need.SystemCallFilter, ["python3"] = Need.ConfluentPython,
-        ["flake8"] = Need.PythonCheckers, ["mypy"] = Need.PythonCheckers,
+        ["java"] = Need.Kafka,
+        ["kcat"] = Need.Kcat,
+        ["node"] = Need.Node,
+        ["strace"] = Need.Strace,
+        ["prometheus"] = Need.Prometheus,
+        ["promtool"] = Need.Prometheus,
+        ["qemu-x86_64"] = Need.OldProcessor,
+        ["qemu-aarch64"] = Need.Arm64,
+        ["dpkg-query"] = Need.DpkgQuery,
+        ["shellcheck"] = Need.ShellCheck,
+        ["systemd-analyze"] = Need.SystemCallFilter,
+        ["python3"] = Need.ConfluentPython,
+        ["flake8"] = Need.PythonCheckers,
+        ["mypy"] = Need.PythonCheckers,
     };
 
     /// <summary>Starts a process.</summary>

@@ -81,7 +81,7 @@ internal sealed class RawConnection : IDisposable
     private byte[] Receive(int count)
     {
         var bytes = new byte[count];
-        for (var at = 0; at < count;)
+        for (var at = 0; at < count; )
         {
             var received = socket.Receive(bytes.AsSpan(at));
             at += received > 0 ? received : throw new EndOfStreamException("the broker closed the connection");

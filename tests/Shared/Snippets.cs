@@ -14,7 +14,8 @@ internal static partial class Snippets
     /// <summary>Returns the only block of a page that contains the text.</summary>
     public static string With(string page, string text) =>
         ReadAll(page).Where(block => block.Text.Contains(text, StringComparison.Ordinal)).ToList() is [var match]
-        ? match.Text : throw new InvalidOperationException($"{page} must have exactly one code block that contains '{text}'");
+            ? match.Text
+            : throw new InvalidOperationException($"{page} must have exactly one code block that contains '{text}'");
 
     /// <summary>Returns the blocks of a page that have the given language. Shell commands have an empty language.</summary>
     public static string[] In(string page, string language) =>
@@ -26,8 +27,10 @@ internal static partial class Snippets
         var lines = File.ReadAllLines(Checkout.At(page));
         var first = Array.IndexOf(lines, $"## {title}") + 1;
         var count = lines.Skip(first).TakeWhile(line => !line.StartsWith("## ", StringComparison.Ordinal)).Count();
-        return [.. ReadAll(page).Where(block => first > 0 && block.Line > first && block.Line <= first + count)
-            .Select(block => block.Text)];
+        return
+        [
+            .. ReadAll(page).Where(block => first > 0 && block.Line > first && block.Line <= first + count).Select(block => block.Text),
+        ];
     }
 
     /// <summary>Splits a block into commands, joining continuation lines.</summary>
@@ -37,12 +40,19 @@ internal static partial class Snippets
     public static IEnumerable<Snippet> ReadAll(string page)
     {
         var text = File.ReadAllText(Checkout.At(page));
-        return Block().Matches(text).Select(
-            block => new Snippet(
-                page, text.AsSpan(0, block.Index).Count('\n') + 1, block.Groups["language"].Value, block.Groups["text"].Value));
+        return Block()
+            .Matches(text)
+            .Select(block => new Snippet(
+                page,
+                text.AsSpan(0, block.Index).Count('\n') + 1,
+                block.Groups["language"].Value,
+                block.Groups["text"].Value
+            ));
     }
 
-    [GeneratedRegex(@"^ *(?<fence>```|~~~)(?<language>.*)\n(?<text>(.*\n)*?) *\k<fence>|(?<=\n\n)(?<text>    .*\n(\n?    .*\n)*)",
-        RegexOptions.Multiline)]
+    [GeneratedRegex(
+        @"^ *(?<fence>```|~~~)(?<language>.*)\n(?<text>(.*\n)*?) *\k<fence>|(?<=\n\n)(?<text>    .*\n(\n?    .*\n)*)",
+        RegexOptions.Multiline
+    )]
     private static partial Regex Block();
 }

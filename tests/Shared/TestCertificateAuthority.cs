@@ -105,8 +105,12 @@ public sealed class TestCertificateAuthority
     public static AsymmetricAlgorithm GetPrivateKey(X509Certificate2 certificate) =>
         (AsymmetricAlgorithm?)certificate.GetRSAPrivateKey() ?? certificate.GetECDsaPrivateKey()!;
 
-    private X509Certificate2 Sign(CertificateRequest request, TimeSpan validity) => request.Create(
-        _certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(_certificate.GetECDsaPrivateKey()!), Start,
-        DateTimeOffset.UtcNow + validity,
-        BitConverter.GetBytes(Interlocked.Increment(ref _serial)).Reverse().ToArray());
+    private X509Certificate2 Sign(CertificateRequest request, TimeSpan validity) =>
+        request.Create(
+            _certificate.SubjectName,
+            X509SignatureGenerator.CreateForECDsa(_certificate.GetECDsaPrivateKey()!),
+            Start,
+            DateTimeOffset.UtcNow + validity,
+            BitConverter.GetBytes(Interlocked.Increment(ref _serial)).Reverse().ToArray()
+        );
 }

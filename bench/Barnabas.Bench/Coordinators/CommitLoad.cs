@@ -9,7 +9,10 @@ internal static class CommitLoad
     public const string CompactionSettings = "offsets.topic.segment.bytes=1048576 log.cleaner.backoff.ms=1000";
 
     private const short Version = 9;
-    private const int Groups = 1000, Connections = 16, InFlightRequests = 16, CompactedCommits = 1_000_000;
+    private const int Groups = 1000,
+        Connections = 16,
+        InFlightRequests = 16,
+        CompactedCommits = 1_000_000;
     private const long MiB = 1 << 20;
 
     public static WorkloadResult Run(CoordinatorLoad load)
@@ -25,7 +28,8 @@ internal static class CommitLoad
                     counter.Add(InFlightRequests);
                 }
             },
-            () => $"{Groups} groups, {Connections} connections with {InFlightRequests} requests in flight");
+            () => $"{Groups} groups, {Connections} connections with {InFlightRequests} requests in flight"
+        );
     }
 
     /// <summary>Sends a million commits, and measures their size on disk before and after compaction.</summary>
@@ -55,7 +59,8 @@ internal static class CommitLoad
 
                 return (long)windows * Connections * InFlightRequests;
             },
-            () => $"__consumer_offsets: {before / MiB} MiB before compaction, {after / MiB} MiB after");
+            () => $"__consumer_offsets: {before / MiB} MiB before compaction, {after / MiB} MiB after"
+        );
     }
 
     private static void CommitWindow(LoadClient client, int connection, long window)
@@ -65,9 +70,23 @@ internal static class CommitLoad
             var group = ((((window * InFlightRequests) + k) * Connections) + connection) % Groups;
             var topic = new OffsetCommitRequest.OffsetCommitRequestTopic
             {
-                Name = "t", Partitions = [new() { PartitionIndex = 0, CommittedOffset = window, CommittedMetadata = "" }],
+                Name = "t",
+                Partitions =
+                [
+                    new()
+                    {
+                        PartitionIndex = 0,
+                        CommittedOffset = window,
+                        CommittedMetadata = "",
+                    },
+                ],
             };
-            var request = new OffsetCommitRequest { GroupId = $"g-{group}", GenerationIdOrMemberEpoch = -1, Topics = [topic] };
+            var request = new OffsetCommitRequest
+            {
+                GroupId = $"g-{group}",
+                GenerationIdOrMemberEpoch = -1,
+                Topics = [topic],
+            };
             client.Send(request, Version);
         }
 
@@ -79,6 +98,9 @@ internal static class CommitLoad
     }
 
     // A segment may be deleted during the enumeration.
-    private static long GetOffsetsTopicBytes(string data) => Directory.GetDirectories(data, "__consumer_offsets-*")
-        .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log")).Sum(file => file.Exists ? file.Length : 0);
+    private static long GetOffsetsTopicBytes(string data) =>
+        Directory
+            .GetDirectories(data, "__consumer_offsets-*")
+            .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log"))
+            .Sum(file => file.Exists ? file.Length : 0);
 }

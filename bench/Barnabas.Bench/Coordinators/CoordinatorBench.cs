@@ -29,7 +29,10 @@ internal static class CoordinatorBench
         {
             ["--only"] = "members,rebalance,commits,transactions",
             ["--brokers"] = BrokerProgram.KafkaHome is null ? "barnabas" : "barnabas,kafka",
-            ["--seconds"] = "20", ["--warm-up"] = "10", ["--scale"] = "1", ["--settings"] = "",
+            ["--seconds"] = "20",
+            ["--warm-up"] = "10",
+            ["--scale"] = "1",
+            ["--settings"] = "",
         };
         if (options.Length % 2 != 0 || !options.Where((_, i) => i % 2 == 0).All(values.ContainsKey))
         {
@@ -58,8 +61,12 @@ internal static class CoordinatorBench
 
             if (costs.Count == 2)
             {
-                Console.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture, $"{name}: {kinds[1]} uses {costs[1] / costs[0]:F1} times the CPU of {kinds[0]}"));
+                Console.WriteLine(
+                    string.Create(
+                        CultureInfo.InvariantCulture,
+                        $"{name}: {kinds[1]} uses {costs[1] / costs[0]:F1} times the CPU of {kinds[0]}"
+                    )
+                );
             }
         }
 
@@ -67,8 +74,11 @@ internal static class CoordinatorBench
     }
 
     private static double Measure(
-        (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run) workload, BenchKind kind, LoadTimes times,
-        string settings)
+        (string Name, string Settings, Func<CoordinatorLoad, WorkloadResult> Run) workload,
+        BenchKind kind,
+        LoadTimes times,
+        string settings
+    )
     {
         var folder = Directory.CreateTempSubdirectory("barnabas-coordinators-").FullName;
         try
@@ -79,11 +89,14 @@ internal static class CoordinatorBench
             broker.Start();
             var result = workload.Run(new CoordinatorLoad(broker, times, data));
             var item = result.CpuSeconds * 1e6 / result.Operations;
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"| {workload.Name} | {kind} | {result.Operations} | {result.Operations / result.Seconds:F0} | {result.Seconds:F1} | "
-                + $"{result.CpuSeconds:F2} | {item:F1} | {result.CpuSeconds / result.Seconds:F3} | {broker.ResidentMiB()} | "
-                + $"{result.Note} |"));
+            Console.WriteLine(
+                string.Create(
+                    CultureInfo.InvariantCulture,
+                    $"| {workload.Name} | {kind} | {result.Operations} | {result.Operations / result.Seconds:F0} | {result.Seconds:F1} | "
+                        + $"{result.CpuSeconds:F2} | {item:F1} | {result.CpuSeconds / result.Seconds:F3} | {broker.ResidentMiB()} | "
+                        + $"{result.Note} |"
+                )
+            );
             return item;
         }
         finally

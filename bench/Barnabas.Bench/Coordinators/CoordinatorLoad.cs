@@ -63,7 +63,11 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
         var (cpu, from, count) = (broker.CpuSeconds(), NowMs, counters.Sum(c => c.Count));
         Wait(times.Measured);
         var result = new WorkloadResult(
-            counters.Sum(c => c.Count) - count, (NowMs - from) / 1000, broker.CpuSeconds() - cpu, note?.Invoke() ?? "");
+            counters.Sum(c => c.Count) - count,
+            (NowMs - from) / 1000,
+            broker.CpuSeconds() - cpu,
+            note?.Invoke() ?? ""
+        );
         _isStopping = true;
         Join(threads);
         return result;
@@ -79,19 +83,22 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
 
     private Thread[] StartThreads(int count, Action<int, LoadClient> run)
     {
-        var threads = Enumerable.Range(0, count).Select(i => new Thread(() =>
-        {
-            try
+        var threads = Enumerable
+            .Range(0, count)
+            .Select(i => new Thread(() =>
             {
-                using var client = new LoadClient(broker.Port);
-                run(i, client);
-            }
-            catch (Exception e)
-            {
-                _failure ??= e;
-                _isStopping = true;
-            }
-        })).ToArray();
+                try
+                {
+                    using var client = new LoadClient(broker.Port);
+                    run(i, client);
+                }
+                catch (Exception e)
+                {
+                    _failure ??= e;
+                    _isStopping = true;
+                }
+            }))
+            .ToArray();
         Array.ForEach(threads, thread => thread.Start());
         return threads;
     }
@@ -108,7 +115,7 @@ internal sealed class CoordinatorLoad(BenchBroker broker, LoadTimes times, strin
     // Returns early if a thread fails.
     private void Wait(TimeSpan time)
     {
-        for (var end = NowMs + time.TotalMilliseconds; NowMs < end && !_isStopping;)
+        for (var end = NowMs + time.TotalMilliseconds; NowMs < end && !_isStopping; )
         {
             Thread.Sleep(20);
         }

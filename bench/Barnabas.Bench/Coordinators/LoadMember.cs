@@ -13,7 +13,8 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
 
     private readonly SortedSet<(Uuid Topic, int Partition)> _owned = [];
     private int _epoch;
-    private bool _isJoined, _needsAcknowledgement;
+    private bool _isJoined,
+        _needsAcknowledgement;
 
     /// <summary>The time of the next heartbeat, in milliseconds since the workload started.</summary>
     public double DueMs { get; set; }
@@ -32,7 +33,12 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     /// <summary>Queues the next heartbeat.</summary>
     public void SendHeartbeat(LoadClient client)
     {
-        var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = _epoch };
+        var request = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = groupId,
+            MemberId = memberId,
+            MemberEpoch = _epoch,
+        };
         if (!_isJoined)
         {
             request.RebalanceTimeoutMs = 300_000;
@@ -74,15 +80,20 @@ internal sealed class LoadMember(string groupId, string memberId, string[] topic
     /// <summary>Leaves the group.</summary>
     public void Leave(LoadClient client)
     {
-        var request = new ConsumerGroupHeartbeatRequest { GroupId = groupId, MemberId = memberId, MemberEpoch = -1 };
+        var request = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = groupId,
+            MemberId = memberId,
+            MemberEpoch = -1,
+        };
         LoadClient.EnsureSuccess(client.Call<ConsumerGroupHeartbeatResponse>(request, Version).ErrorCode);
         _owned.Clear();
         (_epoch, _isJoined, _needsAcknowledgement) = (0, false, false);
     }
 
     private static ConsumerGroupHeartbeatRequest.TopicPartitionsData ToTopicPartitions(
-        IGrouping<Uuid, (Uuid Topic, int Partition)> topic) =>
-        new() { TopicId = topic.Key, Partitions = [.. topic.Select(owned => owned.Partition)] };
+        IGrouping<Uuid, (Uuid Topic, int Partition)> topic
+    ) => new() { TopicId = topic.Key, Partitions = [.. topic.Select(owned => owned.Partition)] };
 
     /// <summary>Sends the heartbeats that are due, and returns their number. Sleeps briefly if none is due.</summary>
     public static int SendDueHeartbeats(CoordinatorLoad load, LoadClient client, IReadOnlyList<LoadMember> members, List<LoadMember> due)

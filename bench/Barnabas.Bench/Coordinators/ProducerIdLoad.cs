@@ -11,8 +11,12 @@ internal static class ProducerIdLoad
     /// <summary>Producer IDs expire quickly, so that they are removed during the benchmark.</summary>
     public const string Settings = "producer.id.expiration.ms=5000 producer.id.expiration.check.interval.ms=1000";
 
-    private const int ProducerIds = 1_000_000, Connections = 16, InFlightRequests = 16, Partitions = 16;
-    private const short InitVersion = 4, ProduceVersion = 9;
+    private const int ProducerIds = 1_000_000,
+        Connections = 16,
+        InFlightRequests = 16,
+        Partitions = 16;
+    private const short InitVersion = 4,
+        ProduceVersion = 9;
 
     public static WorkloadResult Run(CoordinatorLoad load)
     {
@@ -41,8 +45,10 @@ internal static class ProducerIdLoad
                 residentMiB.Add(load.Broker.ResidentMiB());
                 return (long)rounds * Connections * InFlightRequests;
             },
-            () => "resident MiB before, during and after expiry: "
-                + string.Join(' ', residentMiB.Select(each => each.ToString(CultureInfo.InvariantCulture))));
+            () =>
+                "resident MiB before, during and after expiry: "
+                + string.Join(' ', residentMiB.Select(each => each.ToString(CultureInfo.InvariantCulture)))
+        );
     }
 
     private static void ProduceWithNewIds(LoadClient client, int partition)
@@ -64,7 +70,8 @@ internal static class ProducerIdLoad
                     TimeoutMs = 60_000,
                     TopicData = [new() { Name = "t", PartitionData = [new() { Index = partition, Records = CreateBatch(id.ProducerId) }] }],
                 },
-                ProduceVersion);
+                ProduceVersion
+            );
         }
 
         client.Flush();
@@ -78,7 +85,14 @@ internal static class ProducerIdLoad
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
-        batch.Begin(new BatchOptions { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0 });
+        batch.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            }
+        );
         batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, "v"u8);
         batch.End();
         return bytes.Written.ToArray();

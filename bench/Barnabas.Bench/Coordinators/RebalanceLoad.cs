@@ -11,7 +11,10 @@ internal static class RebalanceLoad
     /// </summary>
     public const string Settings = "group.consumer.heartbeat.interval.ms=1000 group.consumer.min.heartbeat.interval.ms=1000";
 
-    private const int Members = 1000, Partitions = 10_000, Topics = 10, Connections = 20;
+    private const int Members = 1000,
+        Partitions = 10_000,
+        Topics = 10,
+        Connections = 20;
 
     public static WorkloadResult Run(CoordinatorLoad load)
     {
@@ -33,8 +36,10 @@ internal static class RebalanceLoad
                 seconds.Add(group.Rebalance(members, []));
                 return 3;
             },
-            () => $"{count} members, {partitions * Topics} partitions: all join {seconds[0]:F2} s, a tenth leaves {seconds[1]:F2} s, "
-                + $"rejoins {seconds[2]:F2} s");
+            () =>
+                $"{count} members, {partitions * Topics} partitions: all join {seconds[0]:F2} s, a tenth leaves {seconds[1]:F2} s, "
+                + $"rejoins {seconds[2]:F2} s"
+        );
     }
 }
 
@@ -75,7 +80,9 @@ internal sealed class RebalancedGroup(CoordinatorLoad load, int connections, int
         var owners = members.SelectMany(m => m.Owned).ToHashSet();
         return owners.Count == partitions ? (endMs - fromMs) / 1000 : throw new InvalidOperationException("a partition has two owners");
 
-        bool IsBalanced(LoadMember member) => member.IsStable
-            && member.Owned.Count >= partitions / members.Count && member.Owned.Count <= (partitions + members.Count - 1) / members.Count;
+        bool IsBalanced(LoadMember member) =>
+            member.IsStable
+            && member.Owned.Count >= partitions / members.Count
+            && member.Owned.Count <= (partitions + members.Count - 1) / members.Count;
     }
 }

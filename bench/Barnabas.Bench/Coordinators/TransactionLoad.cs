@@ -10,8 +10,14 @@ namespace Barnabas.Bench.Coordinators;
 /// </summary>
 internal static class TransactionLoad
 {
-    private const short ProduceVersion = 12, EndVersion = 5, InitVersion = 5;
-    private const int Producers = 32, PartitionsEach = 5, RecordsPerPartition = 2, Partitions = 100, BackoffMs = 20;
+    private const short ProduceVersion = 12,
+        EndVersion = 5,
+        InitVersion = 5;
+    private const int Producers = 32,
+        PartitionsEach = 5,
+        RecordsPerPartition = 2,
+        Partitions = 100,
+        BackoffMs = 20;
 
     public static WorkloadResult Run(CoordinatorLoad load)
     {
@@ -28,7 +34,8 @@ internal static class TransactionLoad
                     counter.Add(1);
                 }
             },
-            () => $"{Producers} producers, {PartitionsEach * RecordsPerPartition} records over {PartitionsEach} partitions each");
+            () => $"{Producers} producers, {PartitionsEach * RecordsPerPartition} records over {PartitionsEach} partitions each"
+        );
     }
 
     /// <summary>The producer of one transactional ID. Owned by the thread of its connection.</summary>
@@ -54,10 +61,19 @@ internal static class TransactionLoad
         public void Run()
         {
             var request = CreateRequest();
-            Retry(() => _client.Call<ProduceResponse>(request, ProduceVersion), response => response.Responses[0].PartitionResponses
-                .Select(part => part.ErrorCode).FirstOrDefault(error => error != ErrorCode.None));
+            Retry(
+                () => _client.Call<ProduceResponse>(request, ProduceVersion),
+                response =>
+                    response.Responses[0].PartitionResponses.Select(part => part.ErrorCode).FirstOrDefault(error => error != ErrorCode.None)
+            );
             _sequence += RecordsPerPartition;
-            var end = new EndTxnRequest { TransactionalId = _id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = true };
+            var end = new EndTxnRequest
+            {
+                TransactionalId = _id,
+                ProducerId = _producerId,
+                ProducerEpoch = _epoch,
+                Committed = true,
+            };
             var ended = Retry(() => _client.Call<EndTxnResponse>(end, EndVersion), response => response.ErrorCode);
             if (ended.ProducerEpoch != _epoch || ended.ProducerId != _producerId)
             {
@@ -69,10 +85,15 @@ internal static class TransactionLoad
         {
             using var bytes = new ByteWriter();
             using var batch = new RecordBatchBuilder(bytes);
-            batch.Begin(new BatchOptions
-            {
-                ProducerId = _producerId, ProducerEpoch = _epoch, BaseSequence = _sequence, IsTransactional = true,
-            });
+            batch.Begin(
+                new BatchOptions
+                {
+                    ProducerId = _producerId,
+                    ProducerEpoch = _epoch,
+                    BaseSequence = _sequence,
+                    IsTransactional = true,
+                }
+            );
             for (var i = 0; i < RecordsPerPartition; i++)
             {
                 batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, new byte[100]);
@@ -102,8 +123,10 @@ internal static class TransactionLoad
                 {
                     case ErrorCode.None:
                         return response;
-                    case ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator
-                        or ErrorCode.CoordinatorNotAvailable:
+                    case ErrorCode.ConcurrentTransactions
+                    or ErrorCode.CoordinatorLoadInProgress
+                    or ErrorCode.NotCoordinator
+                    or ErrorCode.CoordinatorNotAvailable:
                         Thread.Sleep(BackoffMs);
                         break;
                     case var error:

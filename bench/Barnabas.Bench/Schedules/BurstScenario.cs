@@ -6,7 +6,8 @@ internal static class BurstScenario
     private const int Records = 1_000_000;
 
     // The records must be stored before they are due. These values leave time for a broker that stores only 100,000 records a second.
-    private const int LoadMs = 3_000, LoadedPerMs = 100;
+    private const int LoadMs = 3_000,
+        LoadedPerMs = 100;
 
     /// <summary>Runs the scenario with due times that are random within <paramref name="spreadMs"/> milliseconds.</summary>
     public static void Run(ScheduleRun run, int spreadMs)
@@ -37,7 +38,8 @@ internal static class BurstScenario
         reader.ReadUntil(count);
         Console.WriteLine(
             $"{(spreadMs == 1 ? "burst" : "spread")}: {count:N0} records due within {spreadMs:N0} ms: the first after {firstMs:F0} ms, "
-            + $"all after {(reader.ArrivedMs - dueMs) / 1000:F2} s; broker CPU {run.Broker.CpuSeconds() - cpu:F2} s; "
-            + $"peak {run.Broker.PeakResidentMiB()} MiB; stored in {(storedMs - startMs) / 1000:F2} s");
+                + $"all after {(reader.ArrivedMs - dueMs) / 1000:F2} s; broker CPU {run.Broker.CpuSeconds() - cpu:F2} s; "
+                + $"peak {run.Broker.PeakResidentMiB()} MiB; stored in {(storedMs - startMs) / 1000:F2} s"
+        );
     }
 }

@@ -3,10 +3,16 @@ namespace Barnabas.Bench.Schedules;
 /// <summary>Measures the time from a record's due time to its arrival at a consumer, under a steady load. Stateless.</summary>
 internal static class LatenessScenario
 {
-    private const int PerSecond = 5_000, Seconds = 30, BatchIntervalMs = 5, PerBatch = PerSecond * BatchIntervalMs / 1000;
+    private const int PerSecond = 5_000,
+        Seconds = 30,
+        BatchIntervalMs = 5,
+        PerBatch = PerSecond * BatchIntervalMs / 1000;
 
     // The delays are random between 1 and 2 s, so the release rate is lower in the first and in the last second. Neither is measured.
-    private const int MinDelayMs = 1_000, MaxDelayMs = 2_000, WarmUpRecords = 3 * PerSecond, CoolDownRecords = PerSecond;
+    private const int MinDelayMs = 1_000,
+        MaxDelayMs = 2_000,
+        WarmUpRecords = 3 * PerSecond,
+        CoolDownRecords = PerSecond;
 
     public static void Run(ScheduleRun run)
     {
@@ -20,7 +26,7 @@ internal static class LatenessScenario
         var reading = Task.Factory.StartNew(() => reader.ReadUntil(total), TaskCreationOptions.LongRunning);
         using var writer = new NumberedWriter(run.Broker.Port, ScheduleRun.Schedule, run.Partitions);
         var (random, startMs, cpu) = (new Random(1), ScheduleRun.NowMs, run.Broker.CpuSeconds());
-        for (var number = 0; number < total;)
+        for (var number = 0; number < total; )
         {
             // Due times follow the plan instead of the clock, so a stall of the producer counts as lateness.
             var plannedMs = startMs + (number * 1000.0 / PerSecond);
@@ -39,6 +45,7 @@ internal static class LatenessScenario
         double Percentile(double share) => sorted[(int)((sorted.Length - 1) * share)];
         Console.WriteLine(
             $"lateness: {measured:N0} records at {PerSecond:N0}/s: p50 {Percentile(0.5):F1} ms, p99 {Percentile(0.99):F1} ms, "
-            + $"max {sorted[^1]:F1} ms; broker CPU {cores:F2} cores");
+                + $"max {sorted[^1]:F1} ms; broker CPU {cores:F2} cores"
+        );
     }
 }

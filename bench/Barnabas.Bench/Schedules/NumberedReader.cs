@@ -18,7 +18,8 @@ namespace Barnabas.Bench.Schedules;
 internal sealed class NumberedReader(int port, string topic, int partitions, int numbers) : IDisposable
 {
     private const short Version = 4;
-    private const int PartitionBytes = 1 << 20, MaxSilenceMs = 300_000;
+    private const int PartitionBytes = 1 << 20,
+        MaxSilenceMs = 300_000;
 
     private readonly LoadClient _client = new(port);
     private readonly long[] _offsets = new long[partitions];
@@ -54,10 +55,25 @@ internal sealed class NumberedReader(int port, string topic, int partitions, int
 
     private void Fetch()
     {
-        var request = new FetchRequest { MaxWaitMs = 500, MinBytes = 1, MaxBytes = int.MaxValue, Topics = [new() { Topic = topic }] };
+        var request = new FetchRequest
+        {
+            MaxWaitMs = 500,
+            MinBytes = 1,
+            MaxBytes = int.MaxValue,
+            Topics = [new() { Topic = topic }],
+        };
         request.Topics[0].Partitions =
-            [.. _offsets.Select((offset, index) =>
-                new FetchRequest.FetchPartition { Partition = index, FetchOffset = offset, PartitionMaxBytes = PartitionBytes })];
+        [
+            .. _offsets.Select(
+                (offset, index) =>
+                    new FetchRequest.FetchPartition
+                    {
+                        Partition = index,
+                        FetchOffset = offset,
+                        PartitionMaxBytes = PartitionBytes,
+                    }
+            ),
+        ];
         _client.Send(request, Version);
         _client.Flush();
         var response = new ByteReader(_client.ReceiveFrame());

@@ -16,18 +16,22 @@ namespace Barnabas.Bench.Schedules;
 internal sealed class NumberedWriter : IDisposable
 {
     private const short Version = 9;
-    private const int BatchBytes = 64 * 1024, MaxInFlight = 5;
+    private const int BatchBytes = 64 * 1024,
+        MaxInFlight = 5;
     private static readonly byte[] DeliverAt = Encoding.UTF8.GetBytes(ScheduleHeaders.DeliverAt);
 
     private readonly LoadClient _client;
-    private readonly ByteWriter _batch = new(2 * BatchBytes), _headers = new();
+    private readonly ByteWriter _batch = new(2 * BatchBytes),
+        _headers = new();
     private readonly RecordBatchBuilder _builder;
     private readonly string _topic;
     private readonly byte[] _value;
     private readonly int[] _sequences;
     private readonly long _producerId;
     private long _timestampMs;
-    private int _partition, _inFlight, _batched;
+    private int _partition,
+        _inFlight,
+        _batched;
 
     public NumberedWriter(int port, string topic, int partitions, int valueBytes = 100)
     {
@@ -35,8 +39,10 @@ internal sealed class NumberedWriter : IDisposable
         _builder = new RecordBatchBuilder(_batch);
         new Random(1).NextBytes(_value);
         InitProducerIdResponse response;
-        while ((response = _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4)).ErrorCode
-            == ErrorCode.CoordinatorLoadInProgress)
+        while (
+            (response = _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4)).ErrorCode
+            == ErrorCode.CoordinatorLoadInProgress
+        )
         {
             Thread.Sleep(10);
         }
@@ -79,7 +85,14 @@ internal sealed class NumberedWriter : IDisposable
         if (_batched == 0)
         {
             _batch.Reset();
-            _builder.Begin(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequences[_partition] });
+            _builder.Begin(
+                new BatchOptions
+                {
+                    ProducerId = _producerId,
+                    ProducerEpoch = 0,
+                    BaseSequence = _sequences[_partition],
+                }
+            );
             _timestampMs = (long)ScheduleRun.NowMs;
         }
 
@@ -104,10 +117,12 @@ internal sealed class NumberedWriter : IDisposable
         _client.Send(
             new ProduceRequest
             {
-                Acks = -1, TimeoutMs = 60_000,
+                Acks = -1,
+                TimeoutMs = 60_000,
                 TopicData = [new() { Name = _topic, PartitionData = [new() { Index = _partition, Records = _batch.Written.ToArray() }] }],
             },
-            Version);
+            Version
+        );
         _client.Flush();
         _sequences[_partition] += _batched;
         (_partition, _batched) = ((_partition + 1) % _sequences.Length, 0);

@@ -5,7 +5,8 @@ namespace Barnabas.Bench.Schedules;
 /// <summary>Compares the write and read throughput of one partition, which gives a total order, with that of six. Stateless.</summary>
 internal static class PartitionScenario
 {
-    private const int TopicBytes = 1_000_000_000, Writers = 2;
+    private const int TopicBytes = 1_000_000_000,
+        Writers = 2;
 
     public static void Run(ScheduleRun run)
     {
@@ -31,16 +32,26 @@ internal static class PartitionScenario
             client.CreateTopic(ScheduleRun.Target, partitions);
         }
 
-        var write = Time(() => Task.WhenAll(Enumerable.Range(0, Writers).Select(first => Task.Run(() =>
-        {
-            using var writer = new NumberedWriter(port, ScheduleRun.Target, partitions, valueBytes);
-            for (var number = first; number < count; number += Writers)
-            {
-                writer.Add(number);
-            }
+        var write = Time(() =>
+            Task.WhenAll(
+                    Enumerable
+                        .Range(0, Writers)
+                        .Select(first =>
+                            Task.Run(() =>
+                            {
+                                using var writer = new NumberedWriter(port, ScheduleRun.Target, partitions, valueBytes);
+                                for (var number = first; number < count; number += Writers)
+                                {
+                                    writer.Add(number);
+                                }
 
-            writer.Flush();
-        }))).GetAwaiter().GetResult());
+                                writer.Flush();
+                            })
+                        )
+                )
+                .GetAwaiter()
+                .GetResult()
+        );
         using var reader = new NumberedReader(port, ScheduleRun.Target, partitions, count);
         var read = Time(() => reader.ReadUntil(count));
         run.Reset();

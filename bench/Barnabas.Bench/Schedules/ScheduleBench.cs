@@ -33,7 +33,10 @@ internal static class ScheduleBench
     {
         var values = new Dictionary<string, string>
         {
-            ["--only"] = string.Join(',', Scenarios.Keys), ["--scale"] = "1", ["--rounds"] = "1", ["--partitions"] = "1",
+            ["--only"] = string.Join(',', Scenarios.Keys),
+            ["--scale"] = "1",
+            ["--rounds"] = "1",
+            ["--partitions"] = "1",
             ["--settings"] = "",
         };
         var isValid = options.Length % 2 == 0 && options.Where((_, i) => i % 2 == 0).All(values.ContainsKey);
@@ -44,10 +47,16 @@ internal static class ScheduleBench
 
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         var names = values["--only"].Split(',');
-        if (!isValid || !names.All(Scenarios.ContainsKey)
-            || !double.TryParse(values["--scale"], out var scale) || scale is not (> 0 and <= 100)
-            || !int.TryParse(values["--rounds"], out var rounds) || rounds < 1
-            || !int.TryParse(values["--partitions"], out var partitions) || partitions < 1)
+        if (
+            !isValid
+            || !names.All(Scenarios.ContainsKey)
+            || !double.TryParse(values["--scale"], out var scale)
+            || scale is not (> 0 and <= 100)
+            || !int.TryParse(values["--rounds"], out var rounds)
+            || rounds < 1
+            || !int.TryParse(values["--partitions"], out var partitions)
+            || partitions < 1
+        )
         {
             Console.Error.WriteLine(Usage);
             return 2;

@@ -5,7 +5,8 @@ namespace Barnabas.Bench.Schedules;
 /// <summary>The broker, the data directory and the options of one scenario. Owned by the benchmark.</summary>
 internal sealed class ScheduleRun : IDisposable
 {
-    public const string Schedule = "orders.later", Target = "orders";
+    public const string Schedule = "orders.later",
+        Target = "orders";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("barnabas-schedule-").FullName;
     private readonly double _scale;

@@ -3,8 +3,11 @@ namespace Barnabas.Bench.Schedules;
 /// <summary>Measures the memory of many waiting records, and the time from a restart to the first release. Stateless.</summary>
 internal static class WaitingScenario
 {
-    private const int Records = 10_000_000, Probes = 3, ProbeDelayMs = 3_000;
-    private const long HourMs = 3_600_000, MaxDelayMs = 30 * 24 * HourMs;
+    private const int Records = 10_000_000,
+        Probes = 3,
+        ProbeDelayMs = 3_000;
+    private const long HourMs = 3_600_000,
+        MaxDelayMs = 30 * 24 * HourMs;
 
     public static void Run(ScheduleRun run)
     {

@@ -19,7 +19,8 @@ internal sealed class BulkProducer : IDisposable
     private readonly LoadClient _client;
     private readonly ProduceShape _shape;
     private readonly (byte[] Frame, List<int> BatchPositions)[] _requests;
-    private readonly int _batchBytes, _firstRequest;
+    private readonly int _batchBytes,
+        _firstRequest;
 
     /// <param name="port">The broker's port.</param>
     /// <param name="topics">The partitions, which the requests cover in turn.</param>
@@ -31,14 +32,17 @@ internal sealed class BulkProducer : IDisposable
         var batch = CreateBatch(shape.IsIdempotent ? GetProducerId() : -1);
         _batchBytes = batch.Length;
         _requests =
-            [.. Enumerable.Range(0, topics.Partitions).Chunk(shape.BatchesPerRequest).Select(chunk => Encode(topics, chunk, batch))];
+        [
+            .. Enumerable.Range(0, topics.Partitions).Chunk(shape.BatchesPerRequest).Select(chunk => Encode(topics, chunk, batch)),
+        ];
     }
 
     /// <summary>Sends requests until there are this many or the deadline passes, and waits for their responses. Call it once.</summary>
     /// <returns>The number of acknowledged records.</returns>
     public long Run(long maxRequests, long deadlineNs)
     {
-        long sent = 0, acknowledged = 0;
+        long sent = 0,
+            acknowledged = 0;
         do
         {
             if (sent < maxRequests && sent - acknowledged < _shape.InFlight && (sent == 0 || Linux.NowNs < deadlineNs))
@@ -52,8 +56,7 @@ internal sealed class BulkProducer : IDisposable
                 Frames.CheckProduceResponse(_client.ReceiveFrame());
                 acknowledged++;
             }
-        }
-        while (acknowledged < sent || (sent < maxRequests && Linux.NowNs < deadlineNs));
+        } while (acknowledged < sent || (sent < maxRequests && Linux.NowNs < deadlineNs));
         return acknowledged * _shape.RecordsPerRequest;
     }
 
@@ -101,9 +104,17 @@ internal sealed class BulkProducer : IDisposable
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(producerId < 0
-            ? new BatchOptions { Compression = _shape.Compression }
-            : new BatchOptions { Compression = _shape.Compression, ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0 });
+        builder.Begin(
+            producerId < 0
+                ? new BatchOptions { Compression = _shape.Compression }
+                : new BatchOptions
+                {
+                    Compression = _shape.Compression,
+                    ProducerId = producerId,
+                    ProducerEpoch = 0,
+                    BaseSequence = 0,
+                }
+        );
         var random = new Random(1);
         for (var i = 0; i < _shape.RecordsPerBatch; i++)
         {

@@ -11,7 +11,9 @@ namespace Barnabas.Compare.Load;
 /// </summary>
 internal sealed class Consumer(int port, TopicSet topics) : IDisposable
 {
-    private const int MaxWaitMs = 500, MaxBytes = 50 << 20, MaxPartitionBytes = 1 << 20;
+    private const int MaxWaitMs = 500,
+        MaxBytes = 50 << 20,
+        MaxPartitionBytes = 1 << 20;
     private const long MaxSilenceNs = 120_000_000_000;
 
     private readonly LoadClient _client = new(port);
@@ -21,7 +23,8 @@ internal sealed class Consumer(int port, TopicSet topics) : IDisposable
 
     // The partitions whose fetch offsets the session does not know yet.
     private readonly List<int> _changed = [.. Enumerable.Range(0, topics.Partitions)];
-    private int _sessionId, _sessionEpoch;
+    private int _sessionId,
+        _sessionEpoch;
     private long _progressNs = Linux.NowNs;
 
     /// <summary>The number of records read.</summary>
@@ -127,7 +130,7 @@ internal sealed class Consumer(int port, TopicSet topics) : IDisposable
 
             if (LatenciesMs is not null)
             {
-                for (var records = new RecordReader(batch, header); records.TryRead(out var record);)
+                for (var records = new RecordReader(batch, header); records.TryRead(out var record); )
                 {
                     LatenciesMs.Add((arrivedNs - BinaryPrimitives.ReadInt64LittleEndian(record.Value.Span)) / 1e6);
                 }

@@ -11,7 +11,8 @@ namespace Barnabas.Compare.Load;
 /// </summary>
 internal static class Frames
 {
-    private const short ProduceVersion = 8, FetchVersion = 11;
+    private const short ProduceVersion = 8,
+        FetchVersion = 11;
     private const int TimeoutMs = 120_000;
 
     /// <summary>Starts a Produce request. The topics follow.</summary>

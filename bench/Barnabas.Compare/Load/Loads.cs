@@ -16,35 +16,55 @@ internal static class Loads
     public static Usage Produce(BenchBroker broker, TopicSet topics, ProduceShape shape, long bytes, double maxSeconds = 86_400)
     {
         var requests = Math.Max(1, bytes / shape.ValueBytes / shape.RecordsPerRequest / shape.Producers);
-        return WithClients(shape.Producers, number => new BulkProducer(broker.Port, topics, shape, number), producers =>
-        {
-            var deadlineNs = Linux.NowNs + (long)(maxSeconds * 1e9);
-            return Measure(broker, shape.ValueBytes, [.. producers.Select(p => new Func<long>(() => p.Run(requests, deadlineNs)))]);
-        });
+        return WithClients(
+            shape.Producers,
+            number => new BulkProducer(broker.Port, topics, shape, number),
+            producers =>
+            {
+                var deadlineNs = Linux.NowNs + (long)(maxSeconds * 1e9);
+                return Measure(broker, shape.ValueBytes, [.. producers.Select(p => new Func<long>(() => p.Run(requests, deadlineNs)))]);
+            }
+        );
     }
 
     /// <summary>Reads all records of the topics with each of several consumers.</summary>
     public static Usage Consume(BenchBroker broker, TopicSet topics, int valueBytes, long records, int consumers) =>
-        WithClients(consumers, _ => new Consumer(broker.Port, topics), readers => Measure(broker, valueBytes,
-        [
-            .. readers.Select(reader => new Func<long>(() =>
-            {
-                reader.ReadUntil(records);
-                return reader.Records;
-            })),
-        ]));
+        WithClients(
+            consumers,
+            _ => new Consumer(broker.Port, topics),
+            readers =>
+                Measure(
+                    broker,
+                    valueBytes,
+                    [
+                        .. readers.Select(reader => new Func<long>(() =>
+                        {
+                            reader.ReadUntil(records);
+                            return reader.Records;
+                        })),
+                    ]
+                )
+        );
 
     /// <summary>Accepts all records of a topic with the consumers of a new share group.</summary>
     public static Usage ConsumeShared(BenchBroker broker, TopicSet topic, string groupId, int valueBytes, long records, int consumers)
     {
         var topicId = ShareConsumer.InitializeGroup(broker.Port, groupId, topic);
-        return WithClients(consumers, number => new ShareConsumer(broker.Port, groupId, number, topicId, topic.Partitions), members =>
-            Measure(broker, valueBytes, [.. members.Select(member => new Func<long>(() => member.Run(ref records)))]));
+        return WithClients(
+            consumers,
+            number => new ShareConsumer(broker.Port, groupId, number, topicId, topic.Partitions),
+            members => Measure(broker, valueBytes, [.. members.Select(member => new Func<long>(() => member.Run(ref records)))])
+        );
     }
 
     /// <summary>Produces to a topic at a fixed rate while one consumer reads its tail. Returns the sorted end-to-end latencies.</summary>
     public static (Usage Usage, List<double> LatenciesMs) Stream(
-        BenchBroker broker, TopicSet topic, int valueBytes, int recordsPerSecond, long records)
+        BenchBroker broker,
+        TopicSet topic,
+        int valueBytes,
+        int recordsPerSecond,
+        long records
+    )
     {
         using var consumer = new Consumer(broker.Port, topic) { LatenciesMs = new List<double>((int)records) };
         consumer.SeekToEnd();
@@ -77,7 +97,7 @@ internal static class Loads
     private static Usage Measure(BenchBroker broker, int valueBytes, Func<long>[] clients)
     {
         var (cpuSeconds, startNs, records) = (broker.CpuSeconds(), Linux.NowNs, 0L);
-        for (var running = clients.Select(Start).ToList(); running.Count > 0;)
+        for (var running = clients.Select(Start).ToList(); running.Count > 0; )
         {
             var done = running[Task.WaitAny([.. running])];
             running.Remove(done);

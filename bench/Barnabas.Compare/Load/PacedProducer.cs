@@ -11,8 +11,10 @@ namespace Barnabas.Compare.Load;
 /// </summary>
 internal sealed class PacedProducer(int port, TopicSet topic, int valueBytes, int recordsPerSecond) : IDisposable
 {
-    private const int MaxInFlight = 5, MaxBatchBytes = 900_000;
-    private const long LingerNs = 1_000_000, StartDelayNs = 20_000_000;
+    private const int MaxInFlight = 5,
+        MaxBatchBytes = 900_000;
+    private const long LingerNs = 1_000_000,
+        StartDelayNs = 20_000_000;
 
     private readonly LoadClient _client = new(port);
 

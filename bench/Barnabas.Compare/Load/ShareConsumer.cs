@@ -13,7 +13,9 @@ namespace Barnabas.Compare.Load;
 internal sealed class ShareConsumer(int port, string groupId, int number, Uuid topicId, int partitions) : IDisposable
 {
     // The wait is short, so that the consumers notice the end of the run.
-    private const int MaxWaitMs = 10, MaxRecords = 500, MaxBytes = 50 << 20;
+    private const int MaxWaitMs = 10,
+        MaxRecords = 500,
+        MaxBytes = 50 << 20;
     private const long MaxSilenceNs = 120_000_000_000;
     private const sbyte Accept = 1;
 
@@ -25,17 +27,28 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
     public static Uuid InitializeGroup(int port, string groupId, TopicSet topic)
     {
         using var client = new LoadClient(port);
-        var topicId =
-            client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic.GetName(0) }] }, 12).Topics[0].TopicId;
+        var topicId = client
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic.GetName(0) }] }, 12)
+            .Topics[0]
+            .TopicId;
         var request = new InitializeShareGroupStateRequest { GroupId = groupId, Topics = [new() { TopicId = topicId }] };
-        request.Topics[0].Partitions.AddRange(Enumerable.Range(0, topic.Partitions)
-            .Select(partition => new InitializeShareGroupStateRequest.PartitionData { Partition = partition, StateEpoch = 1 }));
+        request
+            .Topics[0]
+            .Partitions.AddRange(
+                Enumerable
+                    .Range(0, topic.Partitions)
+                    .Select(partition => new InitializeShareGroupStateRequest.PartitionData { Partition = partition, StateEpoch = 1 })
+            );
         TopicSet.Poll("initialize the share group", () =>
         {
             client.Call<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"{groupId}:{topicId}:0"] }, 6);
-            return client.Call<InitializeShareGroupStateResponse>(request, 0).Results[0].Partitions
-                .TrueForAll(partition => partition.ErrorCode == ErrorCode.None);
+                new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"{groupId}:{topicId}:0"] },
+                6
+            );
+            return client
+                .Call<InitializeShareGroupStateResponse>(request, 0)
+                .Results[0]
+                .Partitions.TrueForAll(partition => partition.ErrorCode == ErrorCode.None);
         });
         return topicId;
     }
@@ -47,8 +60,14 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
     {
         var request = new ShareFetchRequest
         {
-            GroupId = groupId, MemberId = $"member-{number}", MaxWaitMs = MaxWaitMs, MinBytes = 1, MaxBytes = MaxBytes,
-            MaxRecords = MaxRecords, BatchSize = MaxRecords, Topics = [new() { TopicId = topicId }],
+            GroupId = groupId,
+            MemberId = $"member-{number}",
+            MaxWaitMs = MaxWaitMs,
+            MinBytes = 1,
+            MaxBytes = MaxBytes,
+            MaxRecords = MaxRecords,
+            BatchSize = MaxRecords,
+            Topics = [new() { TopicId = topicId }],
         };
         var next = request.Topics[0].Partitions;
         next.AddRange(Enumerable.Range(0, partitions).Select(index => new ShareFetchRequest.FetchPartition { PartitionIndex = index }));
@@ -65,14 +84,18 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
                 LoadClient.EnsureSuccess(partition.ErrorCode);
                 LoadClient.EnsureSuccess(partition.AcknowledgeErrorCode);
                 held += Verify(partition);
-                next.Add(new()
-                {
-                    PartitionIndex = partition.PartitionIndex,
-                    AcknowledgementBatches = partition.AcquiredRecords.ConvertAll(range => new ShareFetchRequest.AcknowledgementBatch
+                next.Add(
+                    new()
                     {
-                        FirstOffset = range.FirstOffset, LastOffset = range.LastOffset, AcknowledgeTypes = [Accept],
-                    }),
-                });
+                        PartitionIndex = partition.PartitionIndex,
+                        AcknowledgementBatches = partition.AcquiredRecords.ConvertAll(range => new ShareFetchRequest.AcknowledgementBatch
+                        {
+                            FirstOffset = range.FirstOffset,
+                            LastOffset = range.LastOffset,
+                            AcknowledgeTypes = [Accept],
+                        }),
+                    }
+                );
             }
 
             progressNs = held > 0 ? Linux.NowNs : progressNs;
@@ -104,6 +127,7 @@ internal sealed class ShareConsumer(int port, string groupId, int number, Uuid t
         return found == partition.AcquiredRecords.Sum(range => range.LastOffset - range.FirstOffset + 1)
             ? found
             : throw new InvalidOperationException(
-                $"records at offset {partition.AcquiredRecords[0].FirstOffset} are missing, corrupt or repeated");
+                $"records at offset {partition.AcquiredRecords[0].FirstOffset} are missing, corrupt or repeated"
+            );
     }
 }

@@ -10,7 +10,9 @@ namespace Barnabas.Compare.Load;
 /// <param name="PartitionsPerTopic">The number of partitions in each topic.</param>
 internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopic)
 {
-    private const int MaxPartitionsPerRequest = 5000, TimeoutMs = 120_000, PollMs = 20;
+    private const int MaxPartitionsPerRequest = 5000,
+        TimeoutMs = 120_000,
+        PollMs = 20;
 
     /// <summary>The number of partitions in all topics.</summary>
     public int Partitions => Topics * PartitionsPerTopic;
@@ -26,13 +28,22 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
             var request = new CreateTopicsRequest
             {
                 TimeoutMs = TimeoutMs,
-                Topics = [.. names.Select(name => new CreateTopicsRequest.CreatableTopic
-                {
-                    Name = name, NumPartitions = PartitionsPerTopic, ReplicationFactor = 1,
-                })],
+                Topics =
+                [
+                    .. names.Select(name => new CreateTopicsRequest.CreatableTopic
+                    {
+                        Name = name,
+                        NumPartitions = PartitionsPerTopic,
+                        ReplicationFactor = 1,
+                    }),
+                ],
             };
-            if (client.Call<CreateTopicsResponse>(request, 7).Topics
-                .FirstOrDefault(topic => topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)) is { } failed)
+            if (
+                client
+                    .Call<CreateTopicsResponse>(request, 7)
+                    .Topics.FirstOrDefault(topic => topic.ErrorCode is not (ErrorCode.None or ErrorCode.TopicAlreadyExists)) is
+                { } failed
+            )
             {
                 throw new InvalidOperationException($"cannot create topic {failed.Name}: {failed.ErrorCode}: {failed.ErrorMessage}");
             }
@@ -51,12 +62,19 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
             var request = new ListOffsetsRequest
             {
                 ReplicaId = -1,
-                Topics = [.. names.Select(name => new ListOffsetsRequest.ListOffsetsTopic
-                {
-                    Name = name,
-                    Partitions = [.. Enumerable.Range(0, PartitionsPerTopic)
-                        .Select(index => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = index, Timestamp = -1 })],
-                })],
+                Topics =
+                [
+                    .. names.Select(name => new ListOffsetsRequest.ListOffsetsTopic
+                    {
+                        Name = name,
+                        Partitions =
+                        [
+                            .. Enumerable
+                                .Range(0, PartitionsPerTopic)
+                                .Select(index => new ListOffsetsRequest.ListOffsetsPartition { PartitionIndex = index, Timestamp = -1 }),
+                        ],
+                    }),
+                ],
             };
             Poll($"serve topic {names[^1]}", () => client.Call<ListOffsetsResponse>(request, 5).Topics.All(Store));
         }

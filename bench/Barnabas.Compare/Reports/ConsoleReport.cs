@@ -16,9 +16,10 @@ internal static class ConsoleReport
                     from name in Others
                     let other = result.Find(name, metric)
                     where other is not null
-                    select $"{name} {metric.FormatWithRange(other),-35} ratio {metric.FormatRatio(ours, other),-7}";
+                    select $"{name} {metric.FormatWithRange(other), -35} ratio {metric.FormatRatio(ours, other), -7}";
                 Console.WriteLine(
-                    $"{workload,-13}{metric.Title,-30}barnabas {metric.FormatWithRange(ours),-35} {string.Concat(others)}".TrimEnd());
+                    $"{workload, -13}{metric.Title, -30}barnabas {metric.FormatWithRange(ours), -35} {string.Concat(others)}".TrimEnd()
+                );
             }
         }
     }

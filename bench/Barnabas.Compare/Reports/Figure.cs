@@ -11,11 +11,11 @@ internal sealed record Figure(Workload Workload, Metric Metric, Samples Barnabas
 {
     /// <summary>Returns the figures that were measured, by workload and then by metric. Without metrics, it returns all.</summary>
     public static Figure[] Select(Results results, IEnumerable<string> workloads, params Metric[] metrics) =>
-    [
-        .. from name in workloads
-           from metric in metrics.Length > 0 ? metrics : Metric.All
-           let ours = results.Find(name, Contender.Barnabas, metric)
-           where ours is not null
-           select new Figure(Catalog.All.Single(w => w.Name == name), metric, ours, results.Find(name, Contender.Kafka, metric)),
-    ];
+        [
+            .. from name in workloads
+            from metric in metrics.Length > 0 ? metrics : Metric.All
+            let ours = results.Find(name, Contender.Barnabas, metric)
+            where ours is not null
+            select new Figure(Catalog.All.Single(w => w.Name == name), metric, ours, results.Find(name, Contender.Kafka, metric)),
+        ];
 }

@@ -23,7 +23,21 @@ internal sealed record Metric(string Key, string Title, string Unit, bool IsHigh
 
     /// <summary>All metrics, in the order in which tables list them.</summary>
     public static readonly Metric[] All =
-        [Cpu, Rate, P50, P99, DisturbedP99, Slowdown, Cached, Start, Creation, Memory, PrivateMemory, Stop, Restart];
+    [
+        Cpu,
+        Rate,
+        P50,
+        P99,
+        DisturbedP99,
+        Slowdown,
+        Cached,
+        Start,
+        Creation,
+        Memory,
+        PrivateMemory,
+        Stop,
+        Restart,
+    ];
 
     /// <summary>Formats a number with three significant digits, and at most two decimals.</summary>
     public static string FormatNumber(double value)
@@ -36,9 +50,10 @@ internal sealed record Metric(string Key, string Title, string Unit, bool IsHigh
     public string Format(Samples samples) => FormatNumber(samples.Median) + Unit;
 
     /// <summary>Formats the median, followed by the range if the samples differ.</summary>
-    public string FormatWithRange(Samples samples) => (FormatNumber(samples.Min), FormatNumber(samples.Max)) is var (min, max) && min != max
-        ? $"{Format(samples)} ({min}–{max})"
-        : Format(samples);
+    public string FormatWithRange(Samples samples) =>
+        (FormatNumber(samples.Min), FormatNumber(samples.Max)) is var (min, max) && min != max
+            ? $"{Format(samples)} ({min}–{max})"
+            : Format(samples);
 
     /// <summary>Formats how many times better the first median is than the second.</summary>
     public string FormatRatio(Samples ours, Samples other) =>

@@ -38,7 +38,10 @@ internal sealed partial class Results
 {
     private static readonly JsonSerializerOptions Json = new()
     {
-        PropertyNamingPolicy = JsonNamingPolicy.CamelCase, WriteIndented = true, NewLine = "\n", RespectNullableAnnotations = true,
+        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
+        WriteIndented = true,
+        NewLine = "\n",
+        RespectNullableAnnotations = true,
     };
 
     /// <summary>The results by workload name.</summary>
@@ -51,8 +54,8 @@ internal sealed partial class Results
     {
         try
         {
-            return JsonSerializer.Deserialize<Results>(File.ReadAllText(path), Json) is { } results
-                && !results.Workloads.ContainsValue(null!)
+            return
+                JsonSerializer.Deserialize<Results>(File.ReadAllText(path), Json) is { } results && !results.Workloads.ContainsValue(null!)
                 ? results
                 : throw new JsonException("It contains null.");
         }
@@ -71,8 +74,7 @@ internal sealed partial class Results
     {
         var names = Catalog.All.Select(workload => workload.Name).Union(Workloads.Keys).Where(Workloads.ContainsKey);
         var sorted = new Results { Workloads = new(names.Select(name => KeyValuePair.Create(name, Workloads[name]))) };
-        var text = NumberList().Replace(
-            JsonSerializer.Serialize(sorted, Json), list => $"[{string.Join(", ", list.Groups[1].Captures)}]");
+        var text = NumberList().Replace(JsonSerializer.Serialize(sorted, Json), list => $"[{string.Join(", ", list.Groups[1].Captures)}]");
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         try
         {

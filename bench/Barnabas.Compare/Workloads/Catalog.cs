@@ -9,10 +9,10 @@ internal static class Catalog
     private const long MB = 1_000_000;
     private const int Partitions = 6;
 
-    private static readonly BrokerSetup Default = new("default"), Sweep = new("sweep"), Shares = new("shares"), Durable = new("fsync")
-    {
-        BarnabasSettings = "barnabas.flush.on.ack=true", KafkaSettings = "log.flush.interval.messages=1",
-    };
+    private static readonly BrokerSetup Default = new("default"),
+        Sweep = new("sweep"),
+        Shares = new("shares"),
+        Durable = new("fsync") { BarnabasSettings = "barnabas.flush.on.ack=true", KafkaSettings = "log.flush.interval.messages=1" };
 
     private static readonly ProduceShape Small = new(ValueBytes: 100, RecordsPerBatch: 600, BatchesPerRequest: Partitions);
     private static readonly ProduceShape Large = new(ValueBytes: 1000, RecordsPerBatch: 64, BatchesPerRequest: Partitions);
@@ -30,7 +30,13 @@ internal static class Catalog
         Compressed(CompressionType.Gzip, 100 * MB),
         new ProduceWorkload("chatty", "Produce 100 B records, 16 kB per request", Default, Partitions, new(100, 140, 1), 300 * MB),
         new ProduceWorkload(
-            "producers", "32 producers, 5 kB per request", Default, Partitions, new(100, 50, 1) { Producers = 32 }, 200 * MB),
+            "producers",
+            "32 producers, 5 kB per request",
+            Default,
+            Partitions,
+            new(100, 50, 1) { Producers = 32 },
+            200 * MB
+        ),
         new ConsumeWorkload("read", "Consume 100 B records", Default, new("read", 1, Partitions), Small, 1000 * MB),
         new ConsumeWorkload("fanout", "Four consumers, 1 kB records", Default, new("fanout", 1, Partitions), Large, 500 * MB)
         {
@@ -42,13 +48,22 @@ internal static class Catalog
         new ConsumeWorkload("read-wide", "Consume 1,000 partitions", Default, new("wide", 10, 100), new(100, 80, 100), 500 * MB),
         new StreamWorkload("steady-wide", "End to end, 1,000 partitions", Default, 1000, 1000, 10_000),
         new SpreadWorkload("partitions", "Produce to 1,000 partitions", Default, new("partitions", 10, 100)),
-        .. TopicCounts.Select(count =>
-            new SpreadWorkload($"topics-{count}", $"Produce to {count:N0} topics of 8 partitions", Sweep, new("topics", count, 8))),
+        .. TopicCounts.Select(count => new SpreadWorkload(
+            $"topics-{count}",
+            $"Produce to {count:N0} topics of 8 partitions",
+            Sweep,
+            new("topics", count, 8)
+        )),
         new ShareWorkload("share-1", "8 share consumers, one partition", Shares, partitions: 1, 1000 * MB),
         new ShareWorkload("share-16", "8 share consumers, 16 partitions", Shares, partitions: 16, 1000 * MB),
         new ProduceWorkload(
-            "fsync", "32 producers, acknowledged after fsync", Durable, 100,
-            new(1000, 8, 4) { Producers = 32, IsIdempotent = true }, 500 * MB),
+            "fsync",
+            "32 producers, acknowledged after fsync",
+            Durable,
+            100,
+            new(1000, 8, 4) { Producers = 32, IsIdempotent = true },
+            500 * MB
+        ),
         new StreamWorkload("fsync-steady", "End to end with fsync, 2,000 records/s", Durable, 100, 1000, 2000),
         new CatchUpWorkload("catch-up", "Tail latency while four consumers catch up"),
         new ManyPartitionsWorkload("many", "50,000 partitions", 50_000),

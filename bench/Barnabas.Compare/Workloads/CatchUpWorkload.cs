@@ -10,7 +10,10 @@ namespace Barnabas.Compare.Workloads;
 internal sealed class CatchUpWorkload(string name, string title)
     : Workload(name, title, new BrokerSetup(name) { MemoryLimitBytes = 1 << 30 })
 {
-    private const int Consumers = 4, HistoryFactor = 4, Partitions = 6, RecordsPerSecond = 10_000;
+    private const int Consumers = 4,
+        HistoryFactor = 4,
+        Partitions = 6,
+        RecordsPerSecond = 10_000;
     private const long PollNs = 10_000_000;
 
     private readonly TopicSet _history = new("history", Topics: 1, Partitions);

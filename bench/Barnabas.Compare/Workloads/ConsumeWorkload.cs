@@ -44,11 +44,11 @@ internal sealed class ColdWorkload(string name, string title, BrokerSetup setup,
 
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender) => WithNewTopic<(Metric, double)[]>(contender, partitions: 6, topic =>
-    {
-        var records = Loads.Produce(contender.Broker, topic, Backlog, contender.Scaled(bytes)).Records;
-        Evict(contender, topic);
-        var usage = Loads.Consume(contender.Broker, topic, Backlog.ValueBytes, records, consumers: 1);
-        var cachedPercent = 100 * GetCachedShare(contender, topic);
-        return [(Metric.Cpu, usage.CpuSecondsPerGb), (Metric.Rate, usage.RecordsPerSecond), (Metric.Cached, cachedPercent)];
-    });
+        {
+            var records = Loads.Produce(contender.Broker, topic, Backlog, contender.Scaled(bytes)).Records;
+            Evict(contender, topic);
+            var usage = Loads.Consume(contender.Broker, topic, Backlog.ValueBytes, records, consumers: 1);
+            var cachedPercent = 100 * GetCachedShare(contender, topic);
+            return [(Metric.Cpu, usage.CpuSecondsPerGb), (Metric.Rate, usage.RecordsPerSecond), (Metric.Cached, cachedPercent)];
+        });
 }

@@ -6,7 +6,9 @@ namespace Barnabas.Compare.Workloads;
 /// <summary>Sends many small produce and fetch requests, and measures nothing. Owned by the main thread.</summary>
 internal sealed class JvmWarmUpWorkload(BrokerSetup setup) : Workload("warm-up", "Warm up the JVM", setup)
 {
-    private const int Partitions = 6, ValueBytes = 100, RecordsPerSecond = 100_000;
+    private const int Partitions = 6,
+        ValueBytes = 100,
+        RecordsPerSecond = 100_000;
 
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender)

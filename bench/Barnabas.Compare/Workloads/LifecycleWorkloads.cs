@@ -54,8 +54,10 @@ internal sealed class ManyPartitionsWorkload(string name, string title, int part
         Directory.Delete(broker.Data, recursive: true);
         return
         [
-            (Metric.Creation, topics.Partitions / createSeconds), (Metric.Memory, memoryMiB),
-            (Metric.Stop, stopSeconds), (Metric.Restart, restartSeconds),
+            (Metric.Creation, topics.Partitions / createSeconds),
+            (Metric.Memory, memoryMiB),
+            (Metric.Stop, stopSeconds),
+            (Metric.Restart, restartSeconds),
         ];
     }
 

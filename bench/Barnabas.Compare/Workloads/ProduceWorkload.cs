@@ -17,7 +17,8 @@ internal sealed class ProduceWorkload(string name, string title, BrokerSetup set
     public override (Metric, double)[] Run(Contender contender)
     {
         var usage = WithNewTopic(contender, partitions, topic =>
-            Loads.Produce(contender.Broker, topic, shape, contender.Scaled(bytes), MaxSeconds * contender.Scale));
+            Loads.Produce(contender.Broker, topic, shape, contender.Scaled(bytes), MaxSeconds * contender.Scale)
+        );
         return [(Metric.Cpu, usage.CpuSecondsPerGb), (Metric.Rate, usage.RecordsPerSecond)];
     }
 }
@@ -32,8 +33,11 @@ internal sealed class SpreadWorkload(string name, string title, BrokerSetup setu
     private const long Bytes = 200_000_000;
 
     // A response can exceed the socket's buffers, so a blocking producer must read it before it sends the next request.
-    private readonly ProduceShape _shape =
-        new(ValueBytes: 100, RecordsPerRequest / topics.Partitions, topics.Partitions) { Producers = 2, InFlight = 1 };
+    private readonly ProduceShape _shape = new(ValueBytes: 100, RecordsPerRequest / topics.Partitions, topics.Partitions)
+    {
+        Producers = 2,
+        InFlight = 1,
+    };
 
     /// <inheritdoc/>
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(Bytes * scale * 15) + (topics.Partitions * 32_000L);

@@ -27,7 +27,8 @@ internal sealed class StreamWorkload(string name, string title, BrokerSetup setu
         return
         [
             (Metric.Cpu, usage.CpuSecondsPerGb),
-            (Metric.P50, Loads.GetQuantile(latenciesMs, 0.5)), (Metric.P99, Loads.GetQuantile(latenciesMs, 0.99)),
+            (Metric.P50, Loads.GetQuantile(latenciesMs, 0.5)),
+            (Metric.P99, Loads.GetQuantile(latenciesMs, 0.99)),
         ];
     }
 }

@@ -46,18 +46,14 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * 100e6);
 
     /// <summary>Creates what all runs on one broker share.</summary>
-    public virtual void Prepare(Contender contender)
-    {
-    }
+    public virtual void Prepare(Contender contender) { }
 
     /// <summary>Runs the load once, and returns its measurements.</summary>
     /// <exception cref="NotSupportedException">This machine cannot run the workload.</exception>
     public abstract (Metric Metric, double Value)[] Run(Contender contender);
 
     /// <summary>Deletes what would burden the next workload on the same broker.</summary>
-    public virtual void CleanUp(Contender contender)
-    {
-    }
+    public virtual void CleanUp(Contender contender) { }
 
     /// <summary>Runs a function with a new topic, and then deletes the topic.</summary>
     protected T WithNewTopic<T>(Contender contender, int partitions, Func<TopicSet, T> run)

@@ -31,7 +31,8 @@ internal enum ClientKinds
 internal sealed class ClientSettings
 {
     /// <summary>The environment variable that holds the bootstrap servers, and the address to use if nothing sets them.</summary>
-    public const string Variable = "KAFKA_BOOTSTRAP_SERVERS", DefaultBrokers = "127.0.0.1:9092";
+    public const string Variable = "KAFKA_BOOTSTRAP_SERVERS",
+        DefaultBrokers = "127.0.0.1:9092";
 
     private const string ProviderKeys = "config.providers";
 
@@ -54,11 +55,16 @@ internal sealed class ClientSettings
     {
         (_kinds, _file) = (kinds, file);
         _arguments =
-            [.. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim()))];
+        [
+            .. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim())),
+        ];
         if (file is not null)
         {
-            var written = PropertiesFile.Read(file is "" ? throw new ArgumentException(
-                $"the value of {ConnectionOptions.FileOption} is empty; name a properties file") : file);
+            var written = PropertiesFile.Read(
+                file is ""
+                    ? throw new ArgumentException($"the value of {ConnectionOptions.FileOption} is empty; name a properties file")
+                    : file
+            );
             _entries = ResolvePlaceholders(written);
             UnresolvedEntries = _entries == written ? null : written;
         }
@@ -91,8 +97,8 @@ internal sealed class ClientSettings
     /// The default connection timeout: short, so that a command fails fast, but longer with TLS, because a busy broker is slow to complete
     /// a handshake.
     /// </summary>
-    public int DefaultConnectTimeoutMs => Find("security.protocol")?.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) == true
-        ? 20_000 : 4_000;
+    public int DefaultConnectTimeoutMs =>
+        Find("security.protocol")?.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) == true ? 20_000 : 4_000;
 
     /// <summary>The entries of a file with <c>config.providers</c>, with their placeholders. Null for any other file.</summary>
     public IReadOnlyList<PropertyEntry>? UnresolvedEntries { get; }
@@ -107,11 +113,15 @@ internal sealed class ClientSettings
         var settings = new ClientSettings(brokers, file, arguments, kinds);
         foreach (var (key, value) in settings._arguments)
         {
-            if (key.EndsWith(".password", StringComparison.Ordinal) || key.EndsWith(".jaas.config", StringComparison.Ordinal)
-                || key is "ssl.keystore.key" or "ssl.key.pem")
+            if (
+                key.EndsWith(".password", StringComparison.Ordinal)
+                || key.EndsWith(".jaas.config", StringComparison.Ordinal)
+                || key is "ssl.keystore.key" or "ssl.key.pem"
+            )
             {
                 throw new ArgumentException(
-                    $"-X {key}: other users of this host can read a command line; put the secret in a file for --command-config");
+                    $"-X {key}: other users of this host can read a command line; put the secret in a file for --command-config"
+                );
             }
 
             if (BrokerKeys.Contains(key) && value != settings.Brokers)
@@ -138,11 +148,16 @@ internal sealed class ClientSettings
         if (unused.Count == 0 && _arguments.Count > 0)
         {
             var security = Configure(new AdminOptions()).Security;
-            unused.AddRange(ArgumentKeys.Where(key => !security.UseTls && key.Contains("ssl.", StringComparison.Ordinal))
-                .Select(key => $"{key} has no effect without TLS; set security.protocol=SSL or SASL_SSL"));
             unused.AddRange(
-                ArgumentKeys.Where(key => security.Sasl == SaslMechanism.None && key.StartsWith("sasl.", StringComparison.Ordinal))
-                .Select(key => $"{key} has no effect without SASL; set security.protocol and sasl.mechanism"));
+                ArgumentKeys
+                    .Where(key => !security.UseTls && key.Contains("ssl.", StringComparison.Ordinal))
+                    .Select(key => $"{key} has no effect without TLS; set security.protocol=SSL or SASL_SSL")
+            );
+            unused.AddRange(
+                ArgumentKeys
+                    .Where(key => security.Sasl == SaslMechanism.None && key.StartsWith("sasl.", StringComparison.Ordinal))
+                    .Select(key => $"{key} has no effect without SASL; set security.protocol and sasl.mechanism")
+            );
         }
 
         return unused;
@@ -157,11 +172,21 @@ internal sealed class ClientSettings
         PropertiesFile.Apply(_file!, _entries.Where(entry => options.IsKnownKey(entry.Key) && FindArgument(entry.Key) is null), options);
         options.SetAll(_arguments.Where(argument => options.IsKnownKey(argument.Key)));
         options.BootstrapServers = Brokers;
-        var missing = _entries.Find(entry => options.Security.UseTls && FindArgument(entry.Key) is null && !Path.Exists(entry.Value)
-            && (entry.Value == options.Security.CaFile || entry.Value == options.Security.CertificateFile
-                || entry.Value == options.Security.KeyFile));
-        return missing.Key is null ? options : throw new ArgumentException(
-            $"{_file}, line {missing.Line}: {missing.Key}: there is no file '{missing.Value}'; write paths with / and without quotes");
+        var missing = _entries.Find(entry =>
+            options.Security.UseTls
+            && FindArgument(entry.Key) is null
+            && !Path.Exists(entry.Value)
+            && (
+                entry.Value == options.Security.CaFile
+                || entry.Value == options.Security.CertificateFile
+                || entry.Value == options.Security.KeyFile
+            )
+        );
+        return missing.Key is null
+            ? options
+            : throw new ArgumentException(
+                $"{_file}, line {missing.Line}: {missing.Key}: there is no file '{missing.Value}'; write paths with / and without quotes"
+            );
     }
 
     private static void Warn(string warning) => ErrorOutput.Report(warning);
@@ -183,7 +208,7 @@ internal sealed class ClientSettings
         return clients.Exists(options => options.IsKnownKey(key)) ? $"{key} has no effect on this client; remove it"
             : IsKnown(key)
                 ? $"{key} is a {(new ProducerOptions().IsKnownKey(key) ? "producer" : "consumer")} setting, and has no effect on "
-                + "this command; remove it"
+                    + "this command; remove it"
             : clients[^1].Keys.DescribeUnknown(key);
     }
 
@@ -205,11 +230,17 @@ internal sealed class ClientSettings
         }
 
         // A misspelled bootstrap.servers is an error, not a warning: the command would otherwise run against another cluster.
-        if (unknown.Find(client => NearestName.Find(client.Key, BrokerKeys) is not null
-            || client.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)) is { Key: not null } misspelled)
+        if (
+            unknown.Find(client =>
+                NearestName.Find(client.Key, BrokerKeys) is not null
+                || client.Key.Contains(BrokerKeys[0], StringComparison.OrdinalIgnoreCase)
+            ) is
+            { Key: not null } misspelled
+        )
         {
             throw new ArgumentException(
-                $"{_file}, line {misspelled.Line}: the key {misspelled.Key} is unknown; write {BrokerKeys[0]}=HOST:PORT");
+                $"{_file}, line {misspelled.Line}: the key {misspelled.Key} is unknown; write {BrokerKeys[0]}=HOST:PORT"
+            );
         }
 
         return Environment.GetEnvironmentVariable(Variable) is { Length: > 0 } value ? (value, Variable) : (DefaultBrokers, "the default");
@@ -223,10 +254,16 @@ internal sealed class ClientSettings
             return entries;
         }
 
-        var settings =
-            entries.ToDictionary(entry => entry.Key, entry => new ConfigSetting(entry.Key, entry.Value, $"{_file}, line {entry.Line}"));
+        var settings = entries.ToDictionary(
+            entry => entry.Key,
+            entry => new ConfigSetting(entry.Key, entry.Value, $"{_file}, line {entry.Line}")
+        );
         var providers = new ConfigProviders(settings, StartCommand.ReadEnvironment());
-        return [.. entries.Where(entry => !entry.Key.StartsWith(ProviderKeys, StringComparison.Ordinal))
-            .Select(entry => entry with { Value = providers.Resolve(settings[entry.Key]).Value })];
+        return
+        [
+            .. entries
+                .Where(entry => !entry.Key.StartsWith(ProviderKeys, StringComparison.Ordinal))
+                .Select(entry => entry with { Value = providers.Resolve(settings[entry.Key]).Value }),
+        ];
     }
 }

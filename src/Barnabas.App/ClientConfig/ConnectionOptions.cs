@@ -17,9 +17,7 @@ internal sealed class ConnectionOptions
 
     private readonly ConditionalWeakTable<ParseResult, ClientSettings> _settings = [];
 
-    private ConnectionOptions()
-    {
-    }
+    private ConnectionOptions() { }
 
     /// <summary>The instance that all commands share.</summary>
     public static ConnectionOptions Shared { get; } = new();
@@ -30,16 +28,22 @@ internal sealed class ConnectionOptions
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command, ClientKinds kinds = ClientKinds.AdminOnly)
     {
-        command.Add(new Option<string?>(BrokerOptions[0], [.. BrokerOptions.Skip(1)])
-        {
-            Description = $"Bootstrap servers, separated by commas. Default: bootstrap.servers of {FileOption}, then "
-                + $"{ClientSettings.Variable}, then {ClientSettings.DefaultBrokers}",
-            HelpName = "HOST:PORT",
-        });
-        command.Add(new Option<string?>(FileOption)
-        {
-            Description = "Client settings, such as TLS and SASL, in the format of Kafka's tools", HelpName = "client.properties",
-        });
+        command.Add(
+            new Option<string?>(BrokerOptions[0], [.. BrokerOptions.Skip(1)])
+            {
+                Description =
+                    $"Bootstrap servers, separated by commas. Default: bootstrap.servers of {FileOption}, then "
+                    + $"{ClientSettings.Variable}, then {ClientSettings.DefaultBrokers}",
+                HelpName = "HOST:PORT",
+            }
+        );
+        command.Add(
+            new Option<string?>(FileOption)
+            {
+                Description = "Client settings, such as TLS and SASL, in the format of Kafka's tools",
+                HelpName = "client.properties",
+            }
+        );
         command.Add(new SettingsOption(kinds) { Description = "Set a client property; repeatable", HelpName = "KEY=VALUE" });
     }
 
@@ -52,22 +56,26 @@ internal sealed class ConnectionOptions
 
     /// <summary>Returns the words of the connection options, for <see cref="ShellCommand.Format"/>.</summary>
     public string[] GetWords(ParseResult parsed) =>
-    [
-        .. from option in new[] { BrokerOptions[0], FileOption, SettingsOption.Flag }
-           from token in parsed.GetResult(option)?.Tokens ?? []
-           from word in new[] { option, token.Value }
-           select word,
-    ];
+        [
+            .. from option in new[] { BrokerOptions[0], FileOption, SettingsOption.Flag }
+            from token in parsed.GetResult(option)?.Tokens ?? []
+            from word in new[] { option, token.Value }
+            select word,
+        ];
 
     /// <summary>The settings of a command line.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or has no effect.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public ClientSettings GetSettings(ParseResult parsed) => _settings.GetValue(parsed, static parsed =>
-    {
-        var option = parsed.CommandResult.Command.Options.OfType<SettingsOption>().Single();
-        return ClientSettings.ReadStrictly(
-            parsed.GetValue<string?>(BrokerOptions[0]), parsed.GetValue<string?>(FileOption), parsed.GetValue(option) ?? [], option.Kinds);
-    });
+        {
+            var option = parsed.CommandResult.Command.Options.OfType<SettingsOption>().Single();
+            return ClientSettings.ReadStrictly(
+                parsed.GetValue<string?>(BrokerOptions[0]),
+                parsed.GetValue<string?>(FileOption),
+                parsed.GetValue(option) ?? [],
+                option.Kinds
+            );
+        });
 
     /// <summary>Checks that a broker accepts connections, and returns the client options for a command line.</summary>
     /// <exception cref="ArgumentException">A setting is invalid or has no effect.</exception>

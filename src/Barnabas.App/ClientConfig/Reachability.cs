@@ -33,11 +33,13 @@ internal static class Reachability
 
         cancellationToken.ThrowIfCancellationRequested();
         throw new IOException(
-            $"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with {setting}");
+            $"cannot connect to {string.Join(" or ", problems)}; start a broker with 'barnabas start', or select another with {setting}"
+        );
     }
 
     // The client accepts more address forms than this check, so validating the address is left to the client.
     private static Task<string?> FindProblemAsync(string broker, CancellationToken cancellationToken) =>
         HostAndPort.TryParse(broker, out var address) && address.Host.Length > 0 && address.Port > 0
-            ? PortProbe.FindProblemAsync(new BrokerAddress(address.Host, address.Port), cancellationToken) : Task.FromResult<string?>(null);
+            ? PortProbe.FindProblemAsync(new BrokerAddress(address.Host, address.Port), cancellationToken)
+            : Task.FromResult<string?>(null);
 }

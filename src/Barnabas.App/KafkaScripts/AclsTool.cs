@@ -7,23 +7,31 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-acls</c>. Stateless.</summary>
 internal static class AclsTool
 {
-    private const string Wildcard = "*", Literal = "literal", Match = "match", Any = "any";
+    private const string Wildcard = "*",
+        Literal = "literal",
+        Match = "match",
+        Any = "any";
 
     private static readonly (string Option, AclResource Kind)[] Kinds =
     [
-        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster),
+        ("topic", AclResource.Topic),
+        ("group", AclResource.Group),
+        ("cluster", AclResource.Cluster),
         ("transactional-id", AclResource.TransactionalId),
-        ("delegation-token", AclResource.DelegationToken), ("user-principal", AclResource.User),
+        ("delegation-token", AclResource.DelegationToken),
+        ("user-principal", AclResource.User),
     ];
 
-    public static KafkaTool Create() => new(
-        "kafka-acls",
-        """
-        bootstrap-server= command-config= add remove list topic= group= cluster transactional-id= delegation-token= user-principal= resource-pattern-type=
-        allow-principal= deny-principal= principal= allow-host= deny-host= operation= producer consumer idempotent force
-        """,
-        new Dictionary<string, string> { ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT" },
-        RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-acls",
+            """
+            bootstrap-server= command-config= add remove list topic= group= cluster transactional-id= delegation-token= user-principal= resource-pattern-type=
+            allow-principal= deny-principal= principal= allow-host= deny-host= operation= producer consumer idempotent force
+            """,
+            new Dictionary<string, string> { ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT" },
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
@@ -34,9 +42,14 @@ internal static class AclsTool
             throw new ArgumentException($"--resource-pattern-type {pattern} cannot be combined with --{action}");
         }
 
-        var resources = Kinds.Where(kind => arguments.Has(kind.Option)).SelectMany(kind => kind.Kind == AclResource.Cluster
-            ? [new Filter(kind.Kind, Acl.ClusterName, Literal)]
-            : arguments.GetValues(kind.Option).Select(name => new Filter(kind.Kind, name, pattern))).ToList();
+        var resources = Kinds
+            .Where(kind => arguments.Has(kind.Option))
+            .SelectMany(kind =>
+                kind.Kind == AclResource.Cluster
+                    ? [new Filter(kind.Kind, Acl.ClusterName, Literal)]
+                    : arguments.GetValues(kind.Option).Select(name => new Filter(kind.Kind, name, pattern))
+            )
+            .ToList();
         var requested = ReadRequestedAcls(arguments, resources);
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
@@ -64,7 +77,11 @@ internal static class AclsTool
     }
 
     private static async Task AddAsync(
-        Admin admin, List<(Filter Resource, Acl Acl)> requested, TextWriter output, CancellationToken cancellationToken)
+        Admin admin,
+        List<(Filter Resource, Acl Acl)> requested,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         if (requested.Count == 0)
         {
@@ -99,15 +116,22 @@ internal static class AclsTool
     }
 
     private static async Task RemoveAsync(
-        Admin admin, ToolOptions arguments, List<Filter> resources, List<(Filter Resource, Acl Acl)> requested, TextWriter output,
-        CancellationToken cancellationToken)
+        Admin admin,
+        ToolOptions arguments,
+        List<Filter> resources,
+        List<(Filter Resource, Acl Acl)> requested,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         var all = await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false);
         foreach (var resource in resources)
         {
             var named = requested.Where(item => item.Resource == resource).Select(item => item.Acl).ToList();
-            var prompt = named.Count == 0 ? $"Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
-                : $"Are you sure you want to remove ACLs: \n {FormatAcls(named)} \n from resource filter `{resource}`? (y/n)";
+            var prompt =
+                named.Count == 0
+                    ? $"Are you sure you want to delete all ACLs for resource filter `{resource}`? (y/n)"
+                    : $"Are you sure you want to remove ACLs: \n {FormatAcls(named)} \n from resource filter `{resource}`? (y/n)";
             if (!arguments.Has("force"))
             {
                 output.WriteLine(prompt);
@@ -118,9 +142,17 @@ internal static class AclsTool
                 }
             }
 
-            var removed = all.Where(resource.Matches).Where(acl => named.Count == 0 || named.Exists(item =>
-                item.Principal == acl.Principal && item.Host == acl.Host && item.Operation == acl.Operation
-                    && item.IsDenial == acl.IsDenial)).ToList();
+            var removed = all.Where(resource.Matches)
+                .Where(acl =>
+                    named.Count == 0
+                    || named.Exists(item =>
+                        item.Principal == acl.Principal
+                        && item.Host == acl.Host
+                        && item.Operation == acl.Operation
+                        && item.IsDenial == acl.IsDenial
+                    )
+                )
+                .ToList();
             if (removed.Count > 0)
             {
                 await admin.Acls.RemoveAsync(removed, cancellationToken).ConfigureAwait(false);
@@ -129,10 +161,16 @@ internal static class AclsTool
     }
 
     private static async Task ListAsync(
-        Admin admin, ToolOptions arguments, List<Filter> resources, TextWriter output, CancellationToken cancellationToken)
+        Admin admin,
+        ToolOptions arguments,
+        List<Filter> resources,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         var all = (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false))
-            .Where(acl => resources.Count == 0 || resources.Exists(resource => resource.Matches(acl))).ToList();
+            .Where(acl => resources.Count == 0 || resources.Exists(resource => resource.Matches(acl)))
+            .ToList();
         var principals = arguments.GetValues("principal");
         foreach (var principal in principals.Count == 0 ? (IEnumerable<string?>)[null] : principals)
         {
@@ -141,8 +179,10 @@ internal static class AclsTool
                 output.WriteLine($"ACLs for principal `{principal}`");
             }
 
-            foreach (var resource in all.Where(acl => principal is null || acl.Principal == principal)
-                .GroupBy(acl => new Filter(acl.Resource, acl.Name, acl.IsPrefix ? "prefixed" : Literal)))
+            foreach (
+                var resource in all.Where(acl => principal is null || acl.Principal == principal)
+                    .GroupBy(acl => new Filter(acl.Resource, acl.Name, acl.IsPrefix ? "prefixed" : Literal))
+            )
             {
                 output.WriteLine($"Current ACLs for resource `{resource.Key}`: \n{FormatAcls(resource)}\n");
             }
@@ -156,7 +196,9 @@ internal static class AclsTool
         foreach (var resource in resources)
         {
             IEnumerable<AclOperation> operations = !isRole
-                ? arguments.GetValues("operation") is { Count: > 0 } named ? named.Select(AclSyntax.ParseOperation) : [AclOperation.All]
+                ? arguments.GetValues("operation") is { Count: > 0 } named
+                    ? named.Select(AclSyntax.ParseOperation)
+                    : [AclOperation.All]
                 : GetRoleOperations(arguments, resource.Kind);
             foreach (var operation in operations.Distinct())
             {
@@ -164,8 +206,13 @@ internal static class AclsTool
                 {
                     throw new ArgumentException(
                         $"an operation does not apply to {ToJavaName($"{resource.Kind}")}; choose from "
-                        + string.Join(", ", Enum.GetValues<AclOperation>().Where(item => AclText.AppliesTo(item, resource.Kind))
-                            .Select(item => ToJavaName($"{item}"))));
+                            + string.Join(
+                                ", ",
+                                Enum.GetValues<AclOperation>()
+                                    .Where(item => AclText.AppliesTo(item, resource.Kind))
+                                    .Select(item => ToJavaName($"{item}"))
+                            )
+                    );
                 }
 
                 Add(requested, arguments, resource, operation, isDenial: false);
@@ -175,8 +222,13 @@ internal static class AclsTool
 
         if (arguments.Has("idempotent") && arguments.Has("producer"))
         {
-            Add(requested, arguments, new Filter(AclResource.Cluster, Acl.ClusterName, Literal), AclOperation.IdempotentWrite,
-                isDenial: false);
+            Add(
+                requested,
+                arguments,
+                new Filter(AclResource.Cluster, Acl.ClusterName, Literal),
+                AclOperation.IdempotentWrite,
+                isDenial: false
+            );
         }
 
         return requested;
@@ -193,10 +245,19 @@ internal static class AclsTool
                 throw new ArgumentException($"the principal '{principal}' is not TYPE:NAME; write it like User:alice");
             }
 
-            requested.AddRange(hosts.Select(host => (resource, new Acl(resource.Kind, resource.Name, principal, operation)
-            {
-                IsPrefix = resource.Pattern == "prefixed", Host = host, IsDenial = isDenial,
-            })));
+            requested.AddRange(
+                hosts.Select(host =>
+                    (
+                        resource,
+                        new Acl(resource.Kind, resource.Name, principal, operation)
+                        {
+                            IsPrefix = resource.Pattern == "prefixed",
+                            Host = host,
+                            IsDenial = isDenial,
+                        }
+                    )
+                )
+            );
         }
     }
 
@@ -205,9 +266,11 @@ internal static class AclsTool
         var (produces, consumes) = (arguments.Has("producer"), arguments.Has("consumer"));
         return kind switch
         {
-            AclResource.Topic =>
-                (AclOperation[])[.. produces ? new[] { AclOperation.Describe, AclOperation.Write, AclOperation.Create } : [],
-                .. consumes ? new[] { AclOperation.Describe, AclOperation.Read } : []],
+            AclResource.Topic => (AclOperation[])
+                [
+                    .. produces ? new[] { AclOperation.Describe, AclOperation.Write, AclOperation.Create } : [],
+                    .. consumes ? new[] { AclOperation.Describe, AclOperation.Read } : [],
+                ],
             AclResource.TransactionalId when produces => [AclOperation.Describe, AclOperation.Write],
             AclResource.Group when consumes => [AclOperation.Read],
             _ => [],
@@ -218,21 +281,24 @@ internal static class AclsTool
 
     private static string FormatAcl(Acl acl) =>
         $"(principal={acl.Principal}, host={acl.Host}, operation={ToJavaName($"{acl.Operation}")}, "
-            + $"permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
+        + $"permissionType={(acl.IsDenial ? "DENY" : "ALLOW")})";
 
     private static string ToJavaName(string name) =>
-        string.Concat(name.Select(
-            (letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}"));
+        string.Concat(
+            name.Select((letter, index) => index > 0 && char.IsAsciiLetterUpper(letter) ? $"_{letter}" : $"{char.ToUpperInvariant(letter)}")
+        );
 
     /// <summary>A resource pattern filter, formatted as Kafka's tool prints it. Immutable.</summary>
     private sealed record Filter(AclResource Kind, string Name, string Pattern)
     {
-        public bool Matches(Acl acl) => acl.Resource == Kind && Pattern switch
-        {
-            Any => acl.Name == Name,
-            Match => AclText.ToAuthorizerAcl(acl).MatchesName(Name),
-            _ => acl.Name == Name && acl.IsPrefix == (Pattern == "prefixed"),
-        };
+        public bool Matches(Acl acl) =>
+            acl.Resource == Kind
+            && Pattern switch
+            {
+                Any => acl.Name == Name,
+                Match => AclText.ToAuthorizerAcl(acl).MatchesName(Name),
+                _ => acl.Name == Name && acl.IsPrefix == (Pattern == "prefixed"),
+            };
 
         public override string ToString() =>
             $"ResourcePattern(resourceType={ToJavaName($"{Kind}")}, name={Name}, patternType={Pattern.ToUpperInvariant()})";

@@ -14,8 +14,11 @@ internal static class ApiVersionsTool
     {
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
-        foreach (var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
-            broker => !broker.IsFenced))
+        foreach (
+            var broker in (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(broker =>
+                !broker.IsFenced
+            )
+        )
         {
             Print(broker, await admin.Cluster.ListApisAsync(broker.Id, cancellationToken).ConfigureAwait(false), output);
         }
@@ -33,9 +36,10 @@ internal static class ApiVersionsTool
 
     private static string FormatApi(ServedApi api)
     {
-        var range = api.MinVersion == api.MaxVersion
-            ? api.MinVersion.ToString(CultureInfo.InvariantCulture)
-            : $"{api.MinVersion} to {api.MaxVersion}";
+        var range =
+            api.MinVersion == api.MaxVersion
+                ? api.MinVersion.ToString(CultureInfo.InvariantCulture)
+                : $"{api.MinVersion} to {api.MaxVersion}";
         if (!Enum.IsDefined((ApiKey)api.Key))
         {
             return $"\tUNKNOWN({api.Key}): {range}";

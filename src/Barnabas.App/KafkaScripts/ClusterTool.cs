@@ -7,27 +7,38 @@ internal static class ClusterTool
 {
     private const string Actions = "cluster-id unregister unregister-controller list-endpoints api-versions";
 
-    public static KafkaTool Create() => new(
-        "kafka-cluster", "bootstrap-server= bootstrap-controller= command-config= id= include-fenced-brokers",
-        new Dictionary<string, string>(), RunAsync)
-    {
-        Subcommands = Actions,
-        ShortNames = new Dictionary<string, string>
+    public static KafkaTool Create() =>
+        new(
+            "kafka-cluster",
+            "bootstrap-server= bootstrap-controller= command-config= id= include-fenced-brokers",
+            new Dictionary<string, string>(),
+            RunAsync
+        )
         {
-            ["-b"] = "--bootstrap-server", ["-C"] = "--bootstrap-controller", ["-c"] = "--command-config",
-            ["--config"] = "--command-config", ["-i"] = "--id", ["-h"] = "--help",
-        },
-    };
+            Subcommands = Actions,
+            ShortNames = new Dictionary<string, string>
+            {
+                ["-b"] = "--bootstrap-server",
+                ["-C"] = "--bootstrap-controller",
+                ["-c"] = "--command-config",
+                ["--config"] = "--command-config",
+                ["-i"] = "--id",
+                ["-h"] = "--help",
+            },
+        };
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
         var (action, isController) = (arguments.GetAction(Actions.Split(' ')), arguments.Has("bootstrap-controller"));
-        arguments.AllowOnly(action, action switch
-        {
-            "unregister" or "unregister-controller" => "bootstrap-controller id",
-            "list-endpoints" when !isController => "include-fenced-brokers",
-            _ => "bootstrap-controller",
-        });
+        arguments.AllowOnly(
+            action,
+            action switch
+            {
+                "unregister" or "unregister-controller" => "bootstrap-controller id",
+                "list-endpoints" when !isController => "include-fenced-brokers",
+                _ => "bootstrap-controller",
+            }
+        );
         int GetId() => arguments.GetNumber("id") ?? throw new ArgumentException($"{action} needs --id");
         var admin = await arguments.CreateAdminAsync(token).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
@@ -70,11 +81,21 @@ internal static class ClusterTool
     {
         var hostWidth = nodes.Max(node => (int?)node.Host.Length) ?? 0;
         var rackWidth = nodes.Max(node => node.Rack?.Length) ?? 10;
-        void Print(object id, string host, object port, string rack, string state, string type) => output.WriteLine(
-            $"{id,-10} {host.PadRight(hostWidth)} {port,-10} {rack.PadRight(rackWidth)} {(isController ? "" : $"{state,-10} ")}{type,-15}");
+        void Print(object id, string host, object port, string rack, string state, string type) =>
+            output.WriteLine(
+                $"{id, -10} {host.PadRight(hostWidth)} {port, -10} {rack.PadRight(rackWidth)} "
+                    + $"{(isController ? "" : $"{state, -10} ")}{type, -15}"
+            );
         Print("ID", "HOST", "PORT", "RACK", "STATE", "ENDPOINT_TYPE");
-        nodes.ForEach(node => Print(
-            node.Id, node.Host, node.Port, node.Rack ?? "null", node.IsFenced ? "fenced" : "unfenced",
-            isController ? "controller" : "broker"));
+        nodes.ForEach(node =>
+            Print(
+                node.Id,
+                node.Host,
+                node.Port,
+                node.Rack ?? "null",
+                node.IsFenced ? "fenced" : "unfenced",
+                isController ? "controller" : "broker"
+            )
+        );
     }
 }

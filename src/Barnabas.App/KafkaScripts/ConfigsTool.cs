@@ -11,34 +11,41 @@ internal static class ConfigsTool
     /// <summary>The entity types: the value of <c>--entity-type</c>, and the equivalent shorthand option.</summary>
     private static readonly (string Type, string Option, ConfigKind Kind)[] Entities =
     [
-        ("topics", "topic", ConfigKind.Topic), ("brokers", "broker", ConfigKind.Broker),
+        ("topics", "topic", ConfigKind.Topic),
+        ("brokers", "broker", ConfigKind.Broker),
         ("broker-loggers", "broker-logger", ConfigKind.BrokerLogger),
-        ("groups", "group", ConfigKind.Group), ("client-metrics", "client-metrics", ConfigKind.ClientMetrics),
+        ("groups", "group", ConfigKind.Group),
+        ("client-metrics", "client-metrics", ConfigKind.ClientMetrics),
     ];
 
-    public static KafkaTool Create() => new(
-        "kafka-configs",
-        """
-        bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config=
-        entity-type= entity-name= entity-default
-        topic= broker= broker-defaults broker-logger= group= client-metrics= user= user-defaults client= client-defaults ip= ip-defaults
-        """,
-        new Dictionary<string, string>
-        {
-            ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT; a broker returns the same configuration",
-        },
-        RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-configs",
+            """
+            bootstrap-server= command-config= describe alter all force add-config= add-config-file= delete-config=
+            entity-type= entity-name= entity-default
+            topic= broker= broker-defaults broker-logger= group= client-metrics= user= user-defaults client= client-defaults ip= ip-defaults
+            """,
+            new Dictionary<string, string>
+            {
+                ["bootstrap-controller"] = "use --bootstrap-server HOST:PORT; a broker returns the same configuration",
+            },
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var action = arguments.GetAction("describe", "alter");
         arguments.AllowOnly(
-            action, "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
-            + "user user-defaults client client-defaults ip ip-defaults "
-            + (action == "describe" ? "all" : "add-config add-config-file delete-config"));
+            action,
+            "entity-type entity-name entity-default topic broker broker-defaults broker-logger group client-metrics "
+                + "user user-defaults client client-defaults ip ip-defaults "
+                + (action == "describe" ? "all" : "add-config add-config-file delete-config")
+        );
         if (QuotaConfigs.IsSelected(arguments))
         {
-            return await QuotaConfigs.RunAsync(arguments, action == "alter" ? ReadChanges(arguments) : null, output, cancellationToken)
+            return await QuotaConfigs
+                .RunAsync(arguments, action == "alter" ? ReadChanges(arguments) : null, output, cancellationToken)
                 .ConfigureAwait(false);
         }
 
@@ -55,9 +62,11 @@ internal static class ConfigsTool
         {
             InternalTopicGuard.CheckConfig(new ConfigResource(kind, name!), changes);
             await admin.Configs.SetAsync(new ConfigResource(kind, name!), changes, cancellationToken).ConfigureAwait(false);
-            output.WriteLine(name!.Length == 0
-                ? $"Completed updating default config for {type} in the cluster."
-                : $"Completed updating config for {option} {name}.");
+            output.WriteLine(
+                name!.Length == 0
+                    ? $"Completed updating default config for {type} in the cluster."
+                    : $"Completed updating config for {option} {name}."
+            );
             return 0;
         }
 
@@ -68,10 +77,14 @@ internal static class ConfigsTool
             return 0;
         }
 
-        IReadOnlyList<string> names = name is not null ? [name] : kind == ConfigKind.Broker ? [.. known, ""] : [.. known];
+        IReadOnlyList<string> names =
+            name is not null ? [name]
+            : kind == ConfigKind.Broker ? [.. known, ""]
+            : [.. known];
 
         // Only a broker itself knows its configuration, whereas any broker describes all topics and groups.
-        var batch = kind is ConfigKind.Broker or ConfigKind.BrokerLogger ? null
+        var batch = kind is ConfigKind.Broker or ConfigKind.BrokerLogger
+            ? null
             : await admin.Configs.TryDescribeAsync(kind, names, cancellationToken).ConfigureAwait(false);
         foreach (var resource in names.Select(item => new ConfigResource(kind, item)))
         {
@@ -84,11 +97,19 @@ internal static class ConfigsTool
     }
 
     private static void Print(
-        ConfigResource resource, IReadOnlyList<ConfigEntry> configs, string type, string option, bool isAll, TextWriter output)
+        ConfigResource resource,
+        IReadOnlyList<ConfigEntry> configs,
+        string type,
+        string option,
+        bool isAll,
+        TextWriter output
+    )
     {
-        output.WriteLine(resource.Name.Length == 0
-            ? $"Default configs for {type} in the cluster are:"
-            : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:");
+        output.WriteLine(
+            resource.Name.Length == 0
+                ? $"Default configs for {type} in the cluster are:"
+                : $"{(isAll ? "All" : "Dynamic")} configs for {option} {resource.Name} are:"
+        );
         var dynamicSource = resource switch
         {
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
@@ -101,8 +122,10 @@ internal static class ConfigsTool
         foreach (var config in configs.Where(config => isAll || config.Source == dynamicSource))
         {
             var synonyms = config.Synonyms.Select(synonym => $"{GetSourceName(synonym.Source)}:{synonym.Name}={synonym.Value ?? "null"}");
-            output.WriteLine($"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSensitive ? "true" : "false")} synonyms={{"
-                + $"{string.Join(", ", synonyms)}}}");
+            output.WriteLine(
+                $"  {config.Name}={config.Value ?? "null"} sensitive={(config.IsSensitive ? "true" : "false")} synonyms={{"
+                    + $"{string.Join(", ", synonyms)}}}"
+            );
         }
     }
 
@@ -114,19 +137,25 @@ internal static class ConfigsTool
         var named = Entities.Where(entity => arguments.Has(entity.Option)).ToArray();
         var isDefault = arguments.Has("entity-default") || arguments.Has("broker-defaults");
         var type = arguments.GetValue("entity-type")
-            ?? (arguments.Has("broker-defaults") ? "brokers" : named is [var only] ? only.Type : null);
+            ?? (
+                arguments.Has("broker-defaults") ? "brokers"
+                : named is [var only] ? only.Type
+                : null
+            );
         var entity = Array.Find(Entities, entity => entity.Type == type);
         if (entity.Type is null || named.Length > 1)
         {
             throw new ArgumentException(
-                $"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(item => item.Type))}, users, clients, ips");
+                $"kafka-configs needs one --entity-type: {string.Join(", ", Entities.Select(item => item.Type))}, users, clients, ips"
+            );
         }
 
         var name = isDefault ? "" : arguments.GetValue("entity-name") ?? arguments.GetValue(entity.Option);
         return isDefault && entity.Kind != ConfigKind.Broker
-            ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
-            : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger && name is { Length: > 0 }
-                && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
+                ? throw new ArgumentException($"{type} have no default configuration; --entity-default applies to brokers")
+            : entity.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
+            && name is { Length: > 0 }
+            && !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out _)
                 ? throw new ArgumentException($"the entity name of a broker must be its numeric ID, not '{name}'")
             : (entity, name);
     }
@@ -145,14 +174,19 @@ internal static class ConfigsTool
         foreach (var setting in Split(arguments.GetValue("add-config") ?? ""))
         {
             var separator = setting.IndexOf('=');
-            changes[separator > 0
-                ? setting[..separator].Trim()
-                : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")] =
-                setting[(separator + 1)..] is ['[', .. var list, ']'] ? list : setting[(separator + 1)..];
+            changes[
+                separator > 0
+                    ? setting[..separator].Trim()
+                    : throw new ArgumentException($"--add-config {setting}: expected KEY=VALUE, or KEY=[VALUE,VALUE]")
+            ] = setting[(separator + 1)..] is ['[', .. var list, ']'] ? list : setting[(separator + 1)..];
         }
 
-        foreach (var key in (arguments.GetValue("delete-config") ?? "").Split(
-            ',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+        foreach (
+            var key in (arguments.GetValue("delete-config") ?? "").Split(
+                ',',
+                StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries
+            )
+        )
         {
             changes[key] = null;
         }
@@ -185,26 +219,35 @@ internal static class ConfigsTool
 
     private static async Task<IReadOnlyList<string>> ListNamesAsync(Admin admin, ConfigKind kind, CancellationToken cancellationToken) =>
         kind switch
-    {
-        ConfigKind.Topic => [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)],
-        ConfigKind.Broker or ConfigKind.BrokerLogger =>
-            [.. (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Select(
-                broker => broker.Id.ToString(CultureInfo.InvariantCulture))],
-        ConfigKind.Group => [.. (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Select(group => group.Id)
-            .Union(await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false)).Order(StringComparer.Ordinal)],
-        _ => await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false),
-    };
+        {
+            ConfigKind.Topic => [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)],
+            ConfigKind.Broker or ConfigKind.BrokerLogger =>
+            [
+                .. (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers.Select(broker =>
+                    broker.Id.ToString(CultureInfo.InvariantCulture)
+                ),
+            ],
+            ConfigKind.Group =>
+            [
+                .. (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
+                    .Select(group => group.Id)
+                    .Union(await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false))
+                    .Order(StringComparer.Ordinal),
+            ],
+            _ => await admin.Configs.ListAsync(kind, cancellationToken).ConfigureAwait(false),
+        };
 
-    private static string GetSourceName(ConfigSource source) => source switch
-    {
-        ConfigSource.Topic => "DYNAMIC_TOPIC_CONFIG",
-        ConfigSource.Broker => "DYNAMIC_BROKER_CONFIG",
-        ConfigSource.AllBrokers => "DYNAMIC_DEFAULT_BROKER_CONFIG",
-        ConfigSource.File => "STATIC_BROKER_CONFIG",
-        ConfigSource.Default => "DEFAULT_CONFIG",
-        ConfigSource.BrokerLogger => "DYNAMIC_BROKER_LOGGER_CONFIG",
-        ConfigSource.ClientMetrics => "DYNAMIC_CLIENT_METRICS_CONFIG",
-        ConfigSource.Group => "DYNAMIC_GROUP_CONFIG",
-        _ => "UNKNOWN",
-    };
+    private static string GetSourceName(ConfigSource source) =>
+        source switch
+        {
+            ConfigSource.Topic => "DYNAMIC_TOPIC_CONFIG",
+            ConfigSource.Broker => "DYNAMIC_BROKER_CONFIG",
+            ConfigSource.AllBrokers => "DYNAMIC_DEFAULT_BROKER_CONFIG",
+            ConfigSource.File => "STATIC_BROKER_CONFIG",
+            ConfigSource.Default => "DEFAULT_CONFIG",
+            ConfigSource.BrokerLogger => "DYNAMIC_BROKER_LOGGER_CONFIG",
+            ConfigSource.ClientMetrics => "DYNAMIC_CLIENT_METRICS_CONFIG",
+            ConfigSource.Group => "DYNAMIC_GROUP_CONFIG",
+            _ => "UNKNOWN",
+        };
 }

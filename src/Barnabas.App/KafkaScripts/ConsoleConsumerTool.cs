@@ -14,22 +14,24 @@ internal static class ConsoleConsumerTool
 {
     private const int TopicPollIntervalMs = 100;
 
-    public static KafkaTool Create() => new(
-        "kafka-console-consumer",
-        """
-        bootstrap-server= topic= include= group= from-beginning offset= partition= max-messages= timeout-ms= isolation-level= skip-message-on-error
-        property= formatter-property= formatter= key-deserializer= value-deserializer= consumer-property= command-property= consumer.config= command-config=
-        """,
-        new Dictionary<string, string>
+    public static KafkaTool Create() =>
+        new(
+            "kafka-console-consumer",
+            """
+            bootstrap-server= topic= include= group= from-beginning offset= partition= max-messages= timeout-ms= isolation-level= skip-message-on-error
+            property= formatter-property= formatter= key-deserializer= value-deserializer= consumer-property= command-property= consumer.config= command-config=
+            """,
+            new Dictionary<string, string>
+            {
+                ["formatter-config"] = "use --formatter-property KEY=VALUE",
+                ["enable-systest-events"] = "it is only for Kafka's system tests",
+                ["whitelist"] = "Kafka 4.0 renamed it to --include",
+            },
+            RunAsync
+        )
         {
-            ["formatter-config"] = "use --formatter-property KEY=VALUE",
-            ["enable-systest-events"] = "it is only for Kafka's system tests",
-            ["whitelist"] = "Kafka 4.0 renamed it to --include",
-        },
-        RunAsync)
-    {
-        Clients = ClientKinds.Consumer,
-    };
+            Clients = ClientKinds.Consumer,
+        };
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
@@ -39,15 +41,18 @@ internal static class ConsoleConsumerTool
             throw new ArgumentException($"--group {group} conflicts with group.id={configured}; name one group");
         }
 
-        if (arguments.Has("from-beginning") && arguments.Client.Find("auto.offset.reset") is { } reset
-            && options.OffsetReset != OffsetReset.Earliest)
+        if (
+            arguments.Has("from-beginning")
+            && arguments.Client.Find("auto.offset.reset") is { } reset
+            && options.OffsetReset != OffsetReset.Earliest
+        )
         {
             throw new ArgumentException($"--from-beginning conflicts with auto.offset.reset={reset}; use one of them");
         }
 
         options.GroupId = arguments.GetValue("group") ?? options.GroupId;
-        options.OffsetReset = arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest
-            : options.OffsetReset;
+        options.OffsetReset =
+            arguments.Has("from-beginning") || arguments.GetValue("offset") == "earliest" ? OffsetReset.Earliest : options.OffsetReset;
         options.IsolationLevel = arguments.GetValue("isolation-level") switch
         {
             null => options.IsolationLevel,
@@ -116,11 +121,19 @@ internal static class ConsoleConsumerTool
             }
             else
             {
-                TopicPartition[] partitions = [.. topic.Partitions.Where(item => partition is null || item.Partition == partition)
-                    .Select(item => new TopicPartition(topic.Name, item.Partition))];
-                consumer.Assign(partitions.Length > 0 ? partitions
-                    : throw new ArgumentException(
-                        $"--partition {partition}: {topic.Name} has only partitions 0 to {topic.Partitions.Count - 1}"));
+                TopicPartition[] partitions =
+                [
+                    .. topic
+                        .Partitions.Where(item => partition is null || item.Partition == partition)
+                        .Select(item => new TopicPartition(topic.Name, item.Partition)),
+                ];
+                consumer.Assign(
+                    partitions.Length > 0
+                        ? partitions
+                        : throw new ArgumentException(
+                            $"--partition {partition}: {topic.Name} has only partitions 0 to {topic.Partitions.Count - 1}"
+                        )
+                );
                 if (offset is { } startOffset)
                 {
                     consumer.Seek(partitions[0], startOffset);
@@ -146,7 +159,9 @@ internal static class ConsoleConsumerTool
             using var records = new RecordOutput();
             printer = new RecordPrinter(consumer, Write, records)
             {
-                MaxCount = maxCount, IdleTimeout = idleTimeout, Commits = options.EnableAutoCommit,
+                MaxCount = maxCount,
+                IdleTimeout = idleTimeout,
+                Commits = options.EnableAutoCommit,
             };
             await printer.RunAsync(cancellationToken).ConfigureAwait(false);
             return 0;
@@ -168,17 +183,21 @@ internal static class ConsoleConsumerTool
         if (partition is null || arguments.Has("from-beginning"))
         {
             throw new ArgumentException(
-                partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them");
+                partition is null ? "--offset needs --partition" : "--offset cannot be combined with --from-beginning; use one of them"
+            );
         }
 
         // For earliest, auto.offset.reset moves the consumer to the log start offset.
-        return (partition, text switch
-        {
-            "earliest" => 0,
-            "latest" => null,
-            _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => offset,
-            _ => throw new ArgumentException($"--offset {text}: expected earliest, latest or a non-negative number"),
-        });
+        return (
+            partition,
+            text switch
+            {
+                "earliest" => 0,
+                "latest" => null,
+                _ when long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) => offset,
+                _ => throw new ArgumentException($"--offset {text}: expected earliest, latest or a non-negative number"),
+            }
+        );
     }
 
     private static Dictionary<string, string> ReadFormatterProperties(ToolOptions arguments)
@@ -195,25 +214,31 @@ internal static class ConsoleConsumerTool
         return properties;
     }
 
-    private static bool IsSilent(string? formatter) => formatter?.Split('.')[^1] switch
-    {
-        null or "DefaultMessageFormatter" or "LoggingMessageFormatter" => false,
-        "NoOpMessageFormatter" => true,
-        _ => throw new ArgumentException(
-            $"--formatter {formatter}: Java classes are not supported; 'barnabas group lag GROUP' shows committed offsets, and "
-            + "'barnabas consume -o jsonl' prints any record"),
-    };
+    private static bool IsSilent(string? formatter) =>
+        formatter?.Split('.')[^1] switch
+        {
+            null or "DefaultMessageFormatter" or "LoggingMessageFormatter" => false,
+            "NoOpMessageFormatter" => true,
+            _ => throw new ArgumentException(
+                $"--formatter {formatter}: Java classes are not supported; 'barnabas group lag GROUP' shows committed offsets, and "
+                    + "'barnabas consume -o jsonl' prints any record"
+            ),
+        };
 
     /// <summary>
     /// Waits until a topic exists, because scripts often start the consumer first. Returns the topic, or null after the timeout, and
     /// whether it was created during the wait.
     /// </summary>
     private static async Task<(TopicInfo? Topic, bool IsNew)> WaitForTopicAsync(
-        Admin admin, string name, TimeSpan? idleTimeout, CancellationToken cancellationToken)
+        Admin admin,
+        string name,
+        TimeSpan? idleTimeout,
+        CancellationToken cancellationToken
+    )
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(idleTimeout ?? Timeout.InfiniteTimeSpan);
-        for (var isNew = false; ;)
+        for (var isNew = false; ; )
         {
             try
             {

@@ -8,11 +8,24 @@ namespace Barnabas.App.KafkaScripts;
 internal sealed class ConsoleLineReader
 {
     private static readonly string[] KnownProperties =
-        ["parse.key", "parse.headers", "key.separator", "headers.delimiter", "headers.separator", "headers.key.separator", "null.marker",
-            "ignore.error"];
+    [
+        "parse.key",
+        "parse.headers",
+        "key.separator",
+        "headers.delimiter",
+        "headers.separator",
+        "headers.key.separator",
+        "null.marker",
+        "ignore.error",
+    ];
 
-    private readonly bool _hasKey, _hasHeaders, _ignoresErrors;
-    private readonly byte[] _keySeparator, _headersDelimiter, _headersSeparator, _headerKeySeparator;
+    private readonly bool _hasKey,
+        _hasHeaders,
+        _ignoresErrors;
+    private readonly byte[] _keySeparator,
+        _headersDelimiter,
+        _headersSeparator,
+        _headerKeySeparator;
     private readonly byte[]? _nullMarker;
 
     /// <summary>Reads the reader properties.</summary>
@@ -27,7 +40,8 @@ internal sealed class ConsoleLineReader
         bool IsEnabled(string key) => string.Equals(properties.GetValueOrDefault(key)?.Trim(), "true", StringComparison.OrdinalIgnoreCase);
         byte[] GetSeparator(string key, string defaultValue) =>
             Encoding.UTF8.GetBytes(properties.GetValueOrDefault(key, defaultValue)) is { Length: > 0 } text
-            ? text : throw new ArgumentException($"--reader-property {key} must not be empty");
+                ? text
+                : throw new ArgumentException($"--reader-property {key} must not be empty");
         (_hasKey, _hasHeaders, _ignoresErrors) = (IsEnabled("parse.key"), IsEnabled("parse.headers"), IsEnabled("ignore.error"));
         (_keySeparator, _headersDelimiter) = (GetSeparator("key.separator", "\t"), GetSeparator("headers.delimiter", "\t"));
         (_headersSeparator, _headerKeySeparator) = (GetSeparator("headers.separator", ","), GetSeparator("headers.key.separator", ":"));
@@ -44,8 +58,15 @@ internal sealed class ConsoleLineReader
         var rest = line;
         var headers = _hasHeaders ? ReadField(ref rest, _headersDelimiter, "headers delimiter", line, number) : null;
         var key = _hasKey ? ReadField(ref rest, _keySeparator, "key separator", line, number) : null;
-        return new PlainRecord(null, -1, -1, -1, ApplyNullMarker(key), ApplyNullMarker(rest.ToArray()),
-            ApplyNullMarker(headers) is { Length: > 0 } all ? ParseHeaders(all, number) : []);
+        return new PlainRecord(
+            null,
+            -1,
+            -1,
+            -1,
+            ApplyNullMarker(key),
+            ApplyNullMarker(rest.ToArray()),
+            ApplyNullMarker(headers) is { Length: > 0 } all ? ParseHeaders(all, number) : []
+        );
     }
 
     private byte[]? ReadField(ref ReadOnlySpan<byte> rest, byte[] end, string separatorName, ReadOnlySpan<byte> line, long number)
@@ -77,7 +98,8 @@ internal sealed class ConsoleLineReader
             if (index >= 0)
             {
                 headers.Add(
-                    new(Encoding.UTF8.GetString(pair[..index]), ApplyNullMarker(pair[(index + _headerKeySeparator.Length)..].ToArray())));
+                    new(Encoding.UTF8.GetString(pair[..index]), ApplyNullMarker(pair[(index + _headerKeySeparator.Length)..].ToArray()))
+                );
             }
             else if (!_ignoresErrors)
             {

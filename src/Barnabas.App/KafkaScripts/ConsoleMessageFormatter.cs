@@ -11,14 +11,37 @@ internal sealed class ConsoleMessageFormatter
 {
     private static readonly string[] KnownProperties =
     [
-        "print.timestamp", "print.partition", "print.offset", "print.delivery", "print.epoch", "print.headers", "print.key", "print.value",
-        "key.separator", "line.separator", "headers.separator", "null.literal", "key.deserializer", "value.deserializer",
+        "print.timestamp",
+        "print.partition",
+        "print.offset",
+        "print.delivery",
+        "print.epoch",
+        "print.headers",
+        "print.key",
+        "print.value",
+        "key.separator",
+        "line.separator",
+        "headers.separator",
+        "null.literal",
+        "key.deserializer",
+        "value.deserializer",
     ];
 
     private readonly IReadOnlyDictionary<string, string> _properties;
-    private readonly byte[] _keySeparator, _lineSeparator, _nullLiteral, _headersSeparator;
-    private readonly bool _hasTime, _hasPartition, _hasOffset, _hasDelivery, _hasEpoch, _hasHeaders, _hasKey, _hasValue;
-    private readonly Func<byte[], byte[]> _key, _value;
+    private readonly byte[] _keySeparator,
+        _lineSeparator,
+        _nullLiteral,
+        _headersSeparator;
+    private readonly bool _hasTime,
+        _hasPartition,
+        _hasOffset,
+        _hasDelivery,
+        _hasEpoch,
+        _hasHeaders,
+        _hasKey,
+        _hasValue;
+    private readonly Func<byte[], byte[]> _key,
+        _value;
 
     /// <summary>Reads the formatter properties.</summary>
     /// <exception cref="ArgumentException">A property is unknown, or names an unsupported class.</exception>
@@ -56,12 +79,17 @@ internal sealed class ConsoleMessageFormatter
     /// <exception cref="InvalidDataException">The key or value does not match its deserializer.</exception>
     public void Write(in PlainRecord record, IBufferWriter<byte> output)
     {
-        var (key, value) =
-            (record.Key is null ? _nullLiteral : _key(record.Key), record.Value is null ? _nullLiteral : _value(record.Value));
+        var (key, value) = (
+            record.Key is null ? _nullLiteral : _key(record.Key),
+            record.Value is null ? _nullLiteral : _value(record.Value)
+        );
         var isFirst = true;
-        Write(output, ref isFirst, _hasTime, record.TimestampMs < 0
-            ? "NO_TIMESTAMP"
-            : $"{TimestampType}:{record.TimestampMs.ToString(CultureInfo.InvariantCulture)}");
+        Write(
+            output,
+            ref isFirst,
+            _hasTime,
+            record.TimestampMs < 0 ? "NO_TIMESTAMP" : $"{TimestampType}:{record.TimestampMs.ToString(CultureInfo.InvariantCulture)}"
+        );
         Write(output, ref isFirst, _hasPartition, $"Partition:{record.Partition}");
         Write(output, ref isFirst, _hasOffset, $"Offset:{record.Offset}");
         Write(output, ref isFirst, _hasDelivery, "Delivery:NOT_PRESENT");
@@ -115,12 +143,15 @@ internal sealed class ConsoleMessageFormatter
                 FormatNumber(bytes, sizeof(int), BinaryPrimitives.TryReadInt32BigEndian(bytes, out var number) ? number : 0),
             "ShortDeserializer" => static bytes =>
                 FormatNumber(bytes, sizeof(short), BinaryPrimitives.TryReadInt16BigEndian(bytes, out var number) ? number : 0),
-            _ => throw new ArgumentException($"{property} {name}: only the String, ByteArray, Long, "
-                + $"Integer and Short deserializers are supported; 'barnabas consume -o jsonl' prints any bytes in base64"),
+            _ => throw new ArgumentException(
+                $"{property} {name}: only the String, ByteArray, Long, "
+                    + $"Integer and Short deserializers are supported; 'barnabas consume -o jsonl' prints any bytes in base64"
+            ),
         };
     }
 
-    private static byte[] FormatNumber(byte[] bytes, int length, long number) => bytes.Length == length
-        ? Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture))
-        : throw new InvalidDataException($"a record has {bytes.Length} bytes, but the deserializer expects {length}");
+    private static byte[] FormatNumber(byte[] bytes, int length, long number) =>
+        bytes.Length == length
+            ? Encoding.UTF8.GetBytes(number.ToString(CultureInfo.InvariantCulture))
+            : throw new InvalidDataException($"a record has {bytes.Length} bytes, but the deserializer expects {length}");
 }

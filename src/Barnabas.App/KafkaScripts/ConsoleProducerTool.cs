@@ -9,37 +9,46 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-console-producer</c>. Stateless.</summary>
 internal static class ConsoleProducerTool
 {
-    public static KafkaTool Create() => new(
-        "kafka-console-producer",
-        """
-        bootstrap-server= topic= property= reader-property= producer-property= command-property= producer.config= command-config= sync compression-codec=?
-        batch-size= max-partition-memory-bytes= request-required-acks= request-timeout-ms= max-block-ms= max-memory-bytes= message-send-max-retries=
-        retry-backoff-ms= metadata-expiry-ms= socket-buffer-size= timeout=
-        """,
-        new Dictionary<string, string>
+    public static KafkaTool Create() =>
+        new(
+            "kafka-console-producer",
+            """
+            bootstrap-server= topic= property= reader-property= producer-property= command-property= producer.config= command-config= sync compression-codec=?
+            batch-size= max-partition-memory-bytes= request-required-acks= request-timeout-ms= max-block-ms= max-memory-bytes= message-send-max-retries=
+            retry-backoff-ms= metadata-expiry-ms= socket-buffer-size= timeout=
+            """,
+            new Dictionary<string, string>
+            {
+                ["line-reader"] = "Java classes are not supported; use 'barnabas produce -f' to describe the fields of a line",
+                ["reader-config"] = "use --reader-property KEY=VALUE",
+            },
+            RunAsync
+        )
         {
-            ["line-reader"] = "Java classes are not supported; use 'barnabas produce -f' to describe the fields of a line",
-            ["reader-config"] = "use --reader-property KEY=VALUE",
-        },
-        RunAsync)
-    {
-        Clients = ClientKinds.Producer,
-    };
+            Clients = ClientKinds.Producer,
+        };
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var topic = arguments.GetRequired("topic");
         var line = new ConsoleLineReader(arguments.GetSettings("property", "reader-property"));
         var options = arguments.Client.Configure(new ProducerOptions());
-        foreach (var (option, key) in new[]
-        {
-            ("max-partition-memory-bytes", "batch.size"), ("batch-size", "batch.size"), ("request-required-acks", "acks"),
-            ("timeout", "linger.ms"),
-            ("request-timeout-ms", "request.timeout.ms"), ("max-block-ms", "max.block.ms"), ("max-memory-bytes", "buffer.memory"),
-            ("message-send-max-retries", "retries"), ("retry-backoff-ms", "retry.backoff.ms"),
-            ("metadata-expiry-ms", "metadata.max.age.ms"),
-            ("socket-buffer-size", "send.buffer.bytes"),
-        })
+        foreach (
+            var (option, key) in new[]
+            {
+                ("max-partition-memory-bytes", "batch.size"),
+                ("batch-size", "batch.size"),
+                ("request-required-acks", "acks"),
+                ("timeout", "linger.ms"),
+                ("request-timeout-ms", "request.timeout.ms"),
+                ("max-block-ms", "max.block.ms"),
+                ("max-memory-bytes", "buffer.memory"),
+                ("message-send-max-retries", "retries"),
+                ("retry-backoff-ms", "retry.backoff.ms"),
+                ("metadata-expiry-ms", "metadata.max.age.ms"),
+                ("socket-buffer-size", "send.buffer.bytes"),
+            }
+        )
         {
             if (arguments.GetValue(option) is { } value)
             {
@@ -67,15 +76,21 @@ internal static class ConsoleProducerTool
         };
         var sender = new RecordSender(producer, (file, token) => ReadAsync(file, topic, line, token))
         {
-            IsSynchronous = arguments.Has("sync"), IsTransactional = options.TransactionalId is not null,
+            IsSynchronous = arguments.Has("sync"),
+            IsTransactional = options.TransactionalId is not null,
         };
-        await sender.SendAsync([InputFile.Open("-", ProduceCommand.WithLineLimit(input, options))], cancellationToken)
+        await sender
+            .SendAsync([InputFile.Open("-", ProduceCommand.WithLineLimit(input, options))], cancellationToken)
             .ConfigureAwait(false);
         return 0;
     }
 
     private static async ValueTask<ProduceRecord<byte[]?, byte[]?>?> ReadAsync(
-        InputFile file, string topic, ConsoleLineReader format, CancellationToken cancellationToken)
+        InputFile file,
+        string topic,
+        ConsoleLineReader format,
+        CancellationToken cancellationToken
+    )
     {
         if (!Console.IsInputRedirected && !Console.IsOutputRedirected)
         {

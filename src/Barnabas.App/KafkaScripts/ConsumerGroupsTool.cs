@@ -9,26 +9,32 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-consumer-groups</c>. Stateless.</summary>
 internal static class ConsumerGroupsTool
 {
-    public static KafkaTool Create() => new(
-        "kafka-consumer-groups",
-        """
-        bootstrap-server= command-config= timeout= list describe delete reset-offsets delete-offsets group= all-groups topic= all-topics state=? type=?
-        members offsets verbose execute dry-run export to-earliest to-latest to-current to-offset= shift-by= to-datetime= by-duration= from-file=
-        """,
-        new Dictionary<string, string> { ["validate-regex"] = "the broker validates a pattern when a member subscribes with it" },
-        RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-consumer-groups",
+            """
+            bootstrap-server= command-config= timeout= list describe delete reset-offsets delete-offsets group= all-groups topic= all-topics state=? type=?
+            members offsets verbose execute dry-run export to-earliest to-latest to-current to-offset= shift-by= to-datetime= by-duration= from-file=
+            """,
+            new Dictionary<string, string> { ["validate-regex"] = "the broker validates a pattern when a member subscribes with it" },
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var action = arguments.GetAction("list", "describe", "delete", "reset-offsets", "delete-offsets");
-        arguments.AllowOnly(action, "timeout " + action switch
-        {
-            "list" => "state type",
-            "describe" => "group all-groups all-topics members offsets state verbose",
-            "delete" => "group all-groups",
-            "delete-offsets" => "group topic",
-            _ => $"group all-groups topic all-topics execute dry-run export {string.Join(' ', GroupOffsetReset.Strategies)}",
-        });
+        arguments.AllowOnly(
+            action,
+            "timeout "
+                + action switch
+                {
+                    "list" => "state type",
+                    "describe" => "group all-groups all-topics members offsets state verbose",
+                    "delete" => "group all-groups",
+                    "delete-offsets" => "group topic",
+                    _ => $"group all-groups topic all-topics execute dry-run export {string.Join(' ', GroupOffsetReset.Strategies)}",
+                }
+        );
         if (action != "list" && arguments.Has("group") == arguments.Has("all-groups"))
         {
             throw new ArgumentException($"--{action} needs one of --group and --all-groups");
@@ -48,8 +54,11 @@ internal static class ConsumerGroupsTool
         await using var _ = admin.ConfigureAwait(false);
         try
         {
-            var groups = action == "list" ? [] : arguments.Has("all-groups") ? [.. (await ListConsumerGroupsAsync(admin, cancellationToken)
-                .ConfigureAwait(false)).Select(group => group.Id)] : arguments.GetValues("group");
+            var groups =
+                action == "list" ? []
+                : arguments.Has("all-groups")
+                    ? [.. (await ListConsumerGroupsAsync(admin, cancellationToken).ConfigureAwait(false)).Select(group => group.Id)]
+                : arguments.GetValues("group");
             await run(admin, groups, output, cancellationToken).ConfigureAwait(false);
         }
         catch (Exception exception)
@@ -61,8 +70,10 @@ internal static class ConsumerGroupsTool
             }
 
             // Kafka's tool also exits with 0 after such an error, and scripts rely on that.
-            output.WriteLine($"\nError: Executing consumer group command failed due to "
-                + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}");
+            output.WriteLine(
+                $"\nError: Executing consumer group command failed due to "
+                    + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError) : exception.Message)}"
+            );
         }
 
         return 0;
@@ -83,12 +94,18 @@ internal static class ConsumerGroupsTool
                 return;
             }
 
-            var table = new ToolTable([("GROUP", 25), .. arguments.Has("type")
-                ? [("TYPE", 20)]
-                : Array.Empty<(string, int)>(), .. arguments.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>()]);
-            found.ForEach(group => table.Add([group.Id, .. arguments.Has("type")
-                ? [group.Kind]
-                : Array.Empty<object>(), .. arguments.Has("state") ? [group.State] : Array.Empty<object>()]));
+            var table = new ToolTable([
+                ("GROUP", 25),
+                .. arguments.Has("type") ? [("TYPE", 20)] : Array.Empty<(string, int)>(),
+                .. arguments.Has("state") ? [("STATE", 20)] : Array.Empty<(string, int)>(),
+            ]);
+            found.ForEach(group =>
+                table.Add([
+                    group.Id,
+                    .. arguments.Has("type") ? [group.Kind] : Array.Empty<object>(),
+                    .. arguments.Has("state") ? [group.State] : Array.Empty<object>(),
+                ])
+            );
             table.Write(output);
         };
     }
@@ -105,8 +122,10 @@ internal static class ConsumerGroupsTool
             failures = exception.Failures;
         }
 
-        var deleted =
-            string.Join(", ", groups.Where(group => !failures.Any(failure => failure.Item == group)).Select(group => $"'{group}'"));
+        var deleted = string.Join(
+            ", ",
+            groups.Where(group => !failures.Any(failure => failure.Item == group)).Select(group => $"'{group}'")
+        );
         if (failures.Count == 0)
         {
             output.WriteLine($"Deletion of requested consumer groups ({deleted}) was successful.");
@@ -144,15 +163,20 @@ internal static class ConsumerGroupsTool
                 failures = exception.Failures;
             }
 
-            output.WriteLine(groupError is { } all ? $"\nError: {all.Message}"
+            output.WriteLine(
+                groupError is { } all ? $"\nError: {all.Message}"
                 : failures.Count > 0 ? "\nError: Encountered some partition-level error, see the follow-up details."
-                : $"Request succeeded for deleting offsets from group {groups[0]}.");
+                : $"Request succeeded for deleting offsets from group {groups[0]}."
+            );
             var table = new ToolTable(("TOPIC", 15), ("PARTITION", 10), ("STATUS", 15));
             foreach (var partition in known)
             {
-                var failure = groupError ?? (failures.FirstOrDefault(item => item.Item == $"{partition}") is { } partitionFailure
-                    ? JavaStyleError.From(partitionFailure)
-                    : null);
+                var failure = groupError
+                    ?? (
+                        failures.FirstOrDefault(item => item.Item == $"{partition}") is { } partitionFailure
+                            ? JavaStyleError.From(partitionFailure)
+                            : null
+                    );
                 table.Add(partition.Topic, partition.Partition, failure is null ? "Successful" : $"Error: {failure}");
             }
 
@@ -168,8 +192,12 @@ internal static class ConsumerGroupsTool
 
     /// <summary>Returns a classic or consumer group. Kafka has separate tools for the other types.</summary>
     /// <exception cref="InvalidDataException">The group is a share group or a streams group.</exception>
-    public static GroupInfo RequireConsumerGroup(GroupInfo group) => group.Kind is not (GroupKind.Share or GroupKind.Streams) ? group
-        : throw new InvalidDataException($"Group {group.Id} is not a consumer group. Use 'barnabas group' for share and streams groups.");
+    public static GroupInfo RequireConsumerGroup(GroupInfo group) =>
+        group.Kind is not (GroupKind.Share or GroupKind.Streams)
+            ? group
+            : throw new InvalidDataException(
+                $"Group {group.Id} is not a consumer group. Use 'barnabas group' for share and streams groups."
+            );
 
     private static async Task RejectOtherTypesAsync(Admin admin, string id, CancellationToken cancellationToken)
     {
@@ -185,17 +213,23 @@ internal static class ConsumerGroupsTool
 
     // Omits groups of other protocols, such as Kafka Connect.
     private static async Task<IEnumerable<GroupSummary>> ListConsumerGroupsAsync(Admin admin, CancellationToken cancellationToken) =>
-        (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false))
-            .Where(group => group.Kind == GroupKind.Consumer
-                || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer"));
+        (await admin.Groups.ListAsync(cancellationToken).ConfigureAwait(false)).Where(group =>
+            group.Kind == GroupKind.Consumer || (group.Kind == GroupKind.Classic && group.ProtocolType is "" or "consumer")
+        );
 
     private static List<T> ReadEnumValues<T>(ToolOptions arguments, string option, params T[] others)
         where T : struct, Enum
     {
         var known = Enum.GetValues<T>().Skip(1).Except(others).ToList();
-        return [.. (arguments.GetValue(option) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            .Select(name =>
-            Enum.TryParse<T>(name, ignoreCase: true, out var value) && known.Contains(value) ? value
-                : throw new ArgumentException($"--{option} {name}: expected one of {string.Join(", ", known)}"))];
+        return
+        [
+            .. (arguments.GetValue(option) ?? "")
+                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Select(name =>
+                    Enum.TryParse<T>(name, ignoreCase: true, out var value) && known.Contains(value)
+                        ? value
+                        : throw new ArgumentException($"--{option} {name}: expected one of {string.Join(", ", known)}")
+                ),
+        ];
     }
 }

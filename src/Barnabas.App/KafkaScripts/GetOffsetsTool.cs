@@ -9,11 +9,22 @@ internal static class GetOffsetsTool
 {
     /// <summary>The names of the special timestamps -1, -2 and so on.</summary>
     private static readonly string[] Times =
-        ["latest", "earliest", "max-timestamp", "earliest-local", "latest-tiered", "earliest-pending-upload"];
+    [
+        "latest",
+        "earliest",
+        "max-timestamp",
+        "earliest-local",
+        "latest-tiered",
+        "earliest-pending-upload",
+    ];
 
-    public static KafkaTool Create() => new(
-        "kafka-get-offsets", "bootstrap-server= command-config= topic= partitions= topic-partitions= time= exclude-internal-topics",
-        new Dictionary<string, string>(), RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-get-offsets",
+            "bootstrap-server= command-config= topic= partitions= topic-partitions= time= exclude-internal-topics",
+            new Dictionary<string, string>(),
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
@@ -26,7 +37,8 @@ internal static class GetOffsetsTool
             let ranges = filters.FindAll(filter => filter.Topics.Matches(topic.Name))
             from partition in topic.Partitions
             where ranges.Exists(range => partition.Partition >= range.First && partition.Partition < range.End)
-            select (Name: new TopicPartition(topic.Name, partition.Partition), IsOnline: partition.Leader is not null)).ToList();
+            select (Name: new TopicPartition(topic.Name, partition.Partition), IsOnline: partition.Leader is not null)
+        ).ToList();
         if (partitions.Count == 0)
         {
             throw new ArgumentException("the filters select no partition; check the topic names and partition numbers");
@@ -37,9 +49,12 @@ internal static class GetOffsetsTool
             ErrorOutput.Report($"Skip getting offsets for topic-partition {name} due to error: the partition has no leader");
         }
 
-        var offsets = await admin.Calls.FindOffsetsAsync(
-            partitions.Where(each => each.IsOnline).ToDictionary(each => each.Name, _ => time),
-            admin.Calls.Begin(token)).ConfigureAwait(false);
+        var offsets = await admin
+            .Calls.FindOffsetsAsync(
+                partitions.Where(each => each.IsOnline).ToDictionary(each => each.Name, _ => time),
+                admin.Calls.Begin(token)
+            )
+            .ConfigureAwait(false);
 
         // Kafka's tool sorts by text, so partition 10 precedes partition 2.
         foreach (var (name, found) in offsets.Where(each => each.Value.Offset >= 0).OrderBy(each => $"{each.Key}", StringComparer.Ordinal))
@@ -50,7 +65,8 @@ internal static class GetOffsetsTool
         return 0;
     }
 
-    private static long ParseTime(string text) => Array.IndexOf(Times, text) is >= 0 and var index ? -1 - index
+    private static long ParseTime(string text) =>
+        Array.IndexOf(Times, text) is >= 0 and var index ? -1 - index
         : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var time) && time >= -Times.Length ? time
         : throw new ArgumentException($"--time {text}: expected milliseconds since 1970, or one of {string.Join(", ", Times)}");
 
@@ -64,9 +80,14 @@ internal static class GetOffsetsTool
         }
 
         var topics = new TopicFilter(arguments.GetValue("topic") ?? ".*");
-        return arguments.GetValue("partitions") is not { Length: > 0 } list ? [(topics, 0, long.MaxValue)]
-            : [.. list.Split(',').Select(item => ParseNumber(item, $"--partitions {list}"))
-                .Select(number => (topics, number, number + 1L))];
+        return arguments.GetValue("partitions") is not { Length: > 0 } list
+            ? [(topics, 0, long.MaxValue)]
+            :
+            [
+                .. list.Split(',')
+                    .Select(item => ParseNumber(item, $"--partitions {list}"))
+                    .Select(number => (topics, number, number + 1L)),
+            ];
     }
 
     // A rule is TOPIC, TOPIC:N or TOPIC:FIRST-END. The topic and both bounds are optional.
@@ -76,8 +97,11 @@ internal static class GetOffsetsTool
         var topics = new TopicFilter(parts[0].Length > 0 ? parts[0] : ".*");
         return (parts.ElementAtOrDefault(1) ?? "").Split('-', 2) switch
         {
-            [var first, var end] =>
-                (topics, first.Length > 0 ? ParseNumber(first, context) : 0, end.Length > 0 ? ParseNumber(end, context) : long.MaxValue),
+            [var first, var end] => (
+                topics,
+                first.Length > 0 ? ParseNumber(first, context) : 0,
+                end.Length > 0 ? ParseNumber(end, context) : long.MaxValue
+            ),
             [{ Length: > 0 } only] => (topics, ParseNumber(only, context), ParseNumber(only, context) + 1L),
             _ => (topics, 0, long.MaxValue),
         };
@@ -85,5 +109,6 @@ internal static class GetOffsetsTool
 
     private static int ParseNumber(string text, string context) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        ? number : throw new ArgumentException($"{context}: '{text}' is not a partition number");
+            ? number
+            : throw new ArgumentException($"{context}: '{text}' is not a partition number");
 }

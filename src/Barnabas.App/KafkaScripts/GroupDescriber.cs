@@ -33,9 +33,11 @@ internal static class GroupDescriber
                 var table = tabulate(group);
                 if (group.Members.Count == 0 || group.State is GroupState.PreparingRebalance or GroupState.CompletingRebalance)
                 {
-                    Console.Error.WriteLine(group.Members.Count == 0
-                        ? $"\nConsumer group '{id}' has no active members."
-                        : $"\nWarning: Consumer group '{id}' is rebalancing.");
+                    Console.Error.WriteLine(
+                        group.Members.Count == 0
+                            ? $"\nConsumer group '{id}' has no active members."
+                            : $"\nWarning: Consumer group '{id}' is rebalancing."
+                    );
                 }
 
                 output.WriteLine();
@@ -45,34 +47,61 @@ internal static class GroupDescriber
     }
 
     private static async Task<Func<GroupInfo, ToolTable>> ReadOffsetsAsync(
-        Admin admin, List<GroupInfo> groups, bool isVerbose, CancellationToken cancellationToken)
+        Admin admin,
+        List<GroupInfo> groups,
+        bool isVerbose,
+        CancellationToken cancellationToken
+    )
     {
         var reader = admin.Groups.CreateReader(cancellationToken);
         var committed = isVerbose ? await reader.ReadCommittedAsync(groups.Select(group => group.Id)).ConfigureAwait(false) : null;
         var lags = await reader.ReadLagsAsync(groups).ConfigureAwait(false);
 
         // Kafka computes the lag from the high watermark, even when a transaction is open.
-        var ends = await admin.Topics.GetEndOffsetsAsync(
-            [.. lags.Values.SelectMany(each => each.Value ?? []).Where(lag => lag.End is not null).Select(lag => lag.Partition)],
-            cancellationToken).ConfigureAwait(false);
+        var ends = await admin
+            .Topics.GetEndOffsetsAsync(
+                [.. lags.Values.SelectMany(each => each.Value ?? []).Where(lag => lag.End is not null).Select(lag => lag.Partition)],
+                cancellationToken
+            )
+            .ConfigureAwait(false);
         return group => Offsets(group, lags[group.Id].GetValue(), ends, committed?[group.Id].GetValue());
     }
 
     private static ToolTable Offsets(
-        GroupInfo group, IReadOnlyList<GroupLag> lags, IReadOnlyDictionary<TopicPartition, long> ends,
-        IReadOnlyDictionary<TopicPartition, GroupOffset>? committed)
+        GroupInfo group,
+        IReadOnlyList<GroupLag> lags,
+        IReadOnlyDictionary<TopicPartition, long> ends,
+        IReadOnlyDictionary<TopicPartition, GroupOffset>? committed
+    )
     {
         var isVerbose = committed is not null;
         var table = new ToolTable([
-            ("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
-            ("CURRENT-OFFSET", 15), ("LOG-END-OFFSET", 15), ("LAG", 15), ("CONSUMER-ID", 15), ("HOST", 15), ("CLIENT-ID", 0)]);
+            ("GROUP", 15),
+            ("TOPIC", 15),
+            ("PARTITION", 10),
+            .. isVerbose ? [("LEADER-EPOCH", 15)] : Array.Empty<(string, int)>(),
+            ("CURRENT-OFFSET", 15),
+            ("LOG-END-OFFSET", 15),
+            ("LAG", 15),
+            ("CONSUMER-ID", 15),
+            ("HOST", 15),
+            ("CLIENT-ID", 0),
+        ]);
         foreach (var lag in lags)
         {
             long? end = ends.TryGetValue(lag.Partition, out var found) ? found : null;
             table.Add([
-                group.Id, lag.Partition.Topic, lag.Partition.Partition,
+                group.Id,
+                lag.Partition.Topic,
+                lag.Partition.Partition,
                 .. isVerbose ? [committed!.GetValueOrDefault(lag.Partition)?.LeaderEpoch] : Array.Empty<object?>(),
-                lag.Committed, end, end - lag.Committed, lag.Member?.Id, lag.Member?.Host, lag.Member?.ClientId]);
+                lag.Committed,
+                end,
+                end - lag.Committed,
+                lag.Member?.Id,
+                lag.Member?.Host,
+                lag.Member?.ClientId,
+            ]);
         }
 
         return table;
@@ -81,32 +110,49 @@ internal static class GroupDescriber
     private static ToolTable Members(GroupInfo group, bool isVerbose)
     {
         var table = new ToolTable([
-            ("GROUP", 15), ("CONSUMER-ID", 15),
+            ("GROUP", 15),
+            ("CONSUMER-ID", 15),
             .. group.Members.Any(member => member.InstanceId is not null) ? [("GROUP-INSTANCE-ID", 17)] : Array.Empty<(string, int)>(),
-            ("HOST", 15), ("CLIENT-ID", 15), ("#PARTITIONS", 15),
+            ("HOST", 15),
+            ("CLIENT-ID", 15),
+            ("#PARTITIONS", 15),
             .. isVerbose
                 ? [("CURRENT-EPOCH", 15), ("CURRENT-ASSIGNMENT", 20), ("TARGET-EPOCH", 15), ("TARGET-ASSIGNMENT", 20)]
-                : Array.Empty<(string, int)>()]);
+                : Array.Empty<(string, int)>(),
+        ]);
         foreach (var member in group.Members)
         {
             table.Add([
-                group.Id, member.Id,
+                group.Id,
+                member.Id,
                 .. group.Members.Any(candidate => candidate.InstanceId is not null) ? [member.InstanceId] : Array.Empty<object?>(),
-                member.Host, member.ClientId, member.Partitions.Count,
+                member.Host,
+                member.ClientId,
+                member.Partitions.Count,
                 .. isVerbose
                     ? [member.Epoch, FormatAssignment(member.Partitions), group.AssignmentEpoch, FormatAssignment(member.Target ?? [])]
-                    : Array.Empty<object?>()]);
+                    : Array.Empty<object?>(),
+            ]);
         }
 
         return table;
     }
 
     private static async Task<Func<GroupInfo, ToolTable>> ReadStatesAsync(
-        Admin admin, List<GroupInfo> groups, bool isVerbose, CancellationToken cancellationToken)
+        Admin admin,
+        List<GroupInfo> groups,
+        bool isVerbose,
+        CancellationToken cancellationToken
+    )
     {
         var coordinators = new Dictionary<string, BrokerInfo>();
-        var batches = groups.Count == 0 ? [] : await BatchRouting.ToCoordinators(admin.Calls)
-            .GroupAsync([.. groups.Select(group => group.Id)], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        var batches =
+            groups.Count == 0
+                ? []
+                : await BatchRouting
+                    .ToCoordinators(admin.Calls)
+                    .GroupAsync([.. groups.Select(group => group.Id)], admin.Calls.Begin(cancellationToken))
+                    .ConfigureAwait(false);
         foreach (var batch in batches)
         {
             var coordinator = await admin.Groups.FindCoordinatorAsync(batch[0], cancellationToken).ConfigureAwait(false);
@@ -119,16 +165,30 @@ internal static class GroupDescriber
     private static ToolTable State(GroupInfo group, BrokerInfo coordinator, bool isVerbose)
     {
         var table = new ToolTable([
-            ("GROUP", 15), ("COORDINATOR (ID)", 25), ("ASSIGNMENT-STRATEGY", 20), ("STATE", 20),
-            .. isVerbose ? [("GROUP-EPOCH", 15), ("TARGET-ASSIGNMENT-EPOCH", 25)] : Array.Empty<(string, int)>(), ("#MEMBERS", 0)]);
+            ("GROUP", 15),
+            ("COORDINATOR (ID)", 25),
+            ("ASSIGNMENT-STRATEGY", 20),
+            ("STATE", 20),
+            .. isVerbose ? [("GROUP-EPOCH", 15), ("TARGET-ASSIGNMENT-EPOCH", 25)] : Array.Empty<(string, int)>(),
+            ("#MEMBERS", 0),
+        ]);
         table.Add([
-            group.Id, $"{coordinator.Host}:{coordinator.Port} ({coordinator.Id})", group.Assignor, group.State,
-            .. isVerbose ? [group.Epoch, group.AssignmentEpoch] : Array.Empty<object?>(), group.Members.Count]);
+            group.Id,
+            $"{coordinator.Host}:{coordinator.Port} ({coordinator.Id})",
+            group.Assignor,
+            group.State,
+            .. isVerbose ? [group.Epoch, group.AssignmentEpoch] : Array.Empty<object?>(),
+            group.Members.Count,
+        ]);
         return table;
     }
 
     private static string FormatAssignment(IEnumerable<TopicPartition> partitions) =>
-        string.Join(';', partitions.GroupBy(partition => partition.Topic)
-        .OrderBy(topic => topic.Key, StringComparer.Ordinal)
-        .Select(topic => $"{topic.Key}:{string.Join(',', topic.Select(partition => partition.Partition).Order())}"));
+        string.Join(
+            ';',
+            partitions
+                .GroupBy(partition => partition.Topic)
+                .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                .Select(topic => $"{topic.Key}:{string.Join(',', topic.Select(partition => partition.Partition).Order())}")
+        );
 }

@@ -32,9 +32,8 @@ internal static class GroupOffsetReset
 
         return async (admin, groups, output, cancellationToken) =>
         {
-            var files = strategy == "from-file"
-                ? await ReadFileAsync(admin, arguments, groups, cancellationToken).ConfigureAwait(false)
-                : null;
+            var files =
+                strategy == "from-file" ? await ReadFileAsync(admin, arguments, groups, cancellationToken).ConfigureAwait(false) : null;
             var table = new ToolTable(("GROUP", 15), ("TOPIC", 15), ("PARTITION", 10), ("NEW-OFFSET", 15));
             var exported = new StringWriter { NewLine = "\n" };
             var inactive = await SelectInactiveAsync(admin, groups, output, cancellationToken).ConfigureAwait(false);
@@ -44,14 +43,21 @@ internal static class GroupOffsetReset
             }
 
             inactive.RemoveAll(group => files?.ContainsKey(group) == false);
-            var plans = inactive.Count == 0 ? []
-                : await PlanAsync(admin, inactive, strategy, files, arguments, output, cancellationToken).ConfigureAwait(false);
+            var plans =
+                inactive.Count == 0
+                    ? []
+                    : await PlanAsync(admin, inactive, strategy, files, arguments, output, cancellationToken).ConfigureAwait(false);
             foreach (var (group, plan) in plans)
             {
                 if (arguments.Has("execute") && plan.Count > 0)
                 {
-                    await admin.Groups.SetOffsetsAsync(group, plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)),
-                        cancellationToken).ConfigureAwait(false);
+                    await admin
+                        .Groups.SetOffsetsAsync(
+                            group,
+                            plan.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value)),
+                            cancellationToken
+                        )
+                        .ConfigureAwait(false);
                 }
 
                 foreach (var (partition, offset) in plan.OrderBy(pair => pair.Key))
@@ -75,16 +81,23 @@ internal static class GroupOffsetReset
     }
 
     private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> ReadFileAsync(
-        Admin admin, ToolOptions arguments, IReadOnlyList<string> groups, CancellationToken cancellationToken)
+        Admin admin,
+        ToolOptions arguments,
+        IReadOnlyList<string> groups,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
             using var file = InputFile.Open(arguments.GetValue("from-file")!, new InputOptions { SplitsAtCarriageReturn = true });
             var onlyGroup = arguments.GetValues("group") is [var only] ? only : null;
             var rows = await OffsetFile.ReadAsync(file, onlyGroup, cancellationToken).ConfigureAwait(false);
-            var plans = groups.Distinct().Where(group => rows.ContainsKey(OffsetFile.GetKey(group)))
+            var plans = groups
+                .Distinct()
+                .Where(group => rows.ContainsKey(OffsetFile.GetKey(group)))
                 .ToDictionary(group => group, group => rows[OffsetFile.GetKey(group)]);
-            await OffsetFile.CheckPartitionsAsync(admin, file.Name, plans.Values.SelectMany(plan => plan), cancellationToken)
+            await OffsetFile
+                .CheckPartitionsAsync(admin, file.Name, plans.Values.SelectMany(plan => plan), cancellationToken)
                 .ConfigureAwait(false);
             return plans.ToDictionary(group => group.Key, group => group.Value.ToDictionary(row => row.Key, row => row.Value.Offset));
         }
@@ -97,12 +110,20 @@ internal static class GroupOffsetReset
     }
 
     private static async Task<Dictionary<string, Dictionary<TopicPartition, long>>> PlanAsync(
-        Admin admin, List<string> groups, string strategy, Dictionary<string, Dictionary<TopicPartition, long>>? files,
-        ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
+        Admin admin,
+        List<string> groups,
+        string strategy,
+        Dictionary<string, Dictionary<TopicPartition, long>>? files,
+        ToolOptions arguments,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         var committed = (await admin.Groups.CreateReader(cancellationToken).ReadCommittedAsync(groups).ConfigureAwait(false)).GetValues();
-        var named = files is not null || arguments.Has("all-topics") ? null
-            : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
+        var named =
+            files is not null || arguments.Has("all-topics")
+                ? null
+                : await ResolvePartitionsAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         IEnumerable<TopicPartition> Select(string group) => named?.Distinct() ?? files?[group].Keys ?? committed[group].Keys;
         TopicPartition[] partitions = [.. groups.SelectMany(Select).Distinct()];
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
@@ -113,40 +134,66 @@ internal static class GroupOffsetReset
         foreach (var partition in partitions.Where(partition => !times.ContainsKey(partition)))
         {
             output.WriteLine(
-                $"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset.");
+                $"\nWarn: Partition {partition.Partition} from topic {partition.Topic} is empty. Falling back to latest known offset."
+            );
         }
 
         var number = strategy is "to-offset" or "shift-by" ? ParseNumber(arguments.GetValue(strategy)!, strategy) : 0;
-        return groups.ToDictionary(group => group, group => Select(group).ToDictionary(each => each, partition => (long)Int128.Clamp(
-            strategy switch
-            {
-                "to-earliest" => starts[partition],
-                "to-offset" => number,
-                "shift-by" => (Int128)number + (committed[group].GetValueOrDefault(partition)
-                    ?? throw new ArgumentException(
-                        $"--shift-by needs a committed offset, and {partition} has none; use --to-offset")).Offset,
-                "to-current" => committed[group].GetValueOrDefault(partition)?.Offset ?? ends[partition],
-                "from-file" => files![group][partition],
-                _ => times.GetValueOrDefault(partition, ends[partition]),
-            },
-            starts[partition], ends[partition])));
+        return groups.ToDictionary(
+            group => group,
+            group =>
+                Select(group)
+                    .ToDictionary(
+                        each => each,
+                        partition =>
+                            (long)
+                                Int128.Clamp(
+                                    strategy switch
+                                    {
+                                        "to-earliest" => starts[partition],
+                                        "to-offset" => number,
+                                        "shift-by" => (Int128)number
+                                            + (
+                                                committed[group].GetValueOrDefault(partition)
+                                                ?? throw new ArgumentException(
+                                                    $"--shift-by needs a committed offset, and {partition} has none; use --to-offset"
+                                                )
+                                            ).Offset,
+                                        "to-current" => committed[group].GetValueOrDefault(partition)?.Offset ?? ends[partition],
+                                        "from-file" => files![group][partition],
+                                        _ => times.GetValueOrDefault(partition, ends[partition]),
+                                    },
+                                    starts[partition],
+                                    ends[partition]
+                                )
+                    )
+        );
     }
 
     private static async Task<IReadOnlyList<TopicPartition>> ResolvePartitionsAsync(
-        Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
+        Admin admin,
+        ToolOptions arguments,
+        CancellationToken cancellationToken
+    )
     {
         var (known, unknown) = await TopicScope.FindAsync(admin, arguments.GetValues("topic"), cancellationToken).ConfigureAwait(false);
         return unknown.Count == 0 ? known : throw new InvalidDataException(new JavaStyleError(ErrorCode.UnknownTopicOrPartition).Message);
     }
 
     private static async Task<List<string>> SelectInactiveAsync(
-        Admin admin, IReadOnlyList<string> groups, TextWriter output, CancellationToken cancellationToken)
+        Admin admin,
+        IReadOnlyList<string> groups,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         var inactive = new List<string>();
         foreach (var (group, result) in await admin.Groups.TryDescribeAsync(groups, cancellationToken).ConfigureAwait(false))
         {
-            var state = result.Error == ErrorCode.GroupIdNotFound ? GroupState.Dead
-                : ConsumerGroupsTool.RequireConsumerGroup(result.GetValue()).State;
+            var state =
+                result.Error == ErrorCode.GroupIdNotFound
+                    ? GroupState.Dead
+                    : ConsumerGroupsTool.RequireConsumerGroup(result.GetValue()).State;
             if (state is GroupState.Empty or GroupState.Dead)
             {
                 inactive.Add(group);
@@ -154,7 +201,8 @@ internal static class GroupOffsetReset
             else
             {
                 output.WriteLine(
-                    $"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}.");
+                    $"\nError: Assignments can only be reset if the group '{group}' is inactive, but the current state is {state}."
+                );
             }
         }
 
@@ -182,6 +230,7 @@ internal static class GroupOffsetReset
     }
 
     private static long ParseNumber(string text, string option) =>
-        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new InvalidDataException($"--{option} {text}: expected a whole number");
+        long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : throw new InvalidDataException($"--{option} {text}: expected a whole number");
 }

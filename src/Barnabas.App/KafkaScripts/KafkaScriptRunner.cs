@@ -10,7 +10,8 @@ namespace Barnabas.App.KafkaScripts;
 /// </summary>
 internal static class KafkaScriptRunner
 {
-    private const string Prefix = "kafka-", Suffix = ".sh";
+    private const string Prefix = "kafka-",
+        Suffix = ".sh";
 
     /// <summary>Runs the selected script and returns its exit code; null if the command line does not select a script.</summary>
     public static int? Run(string[] args)
@@ -27,36 +28,39 @@ internal static class KafkaScriptRunner
     }
 
     /// <summary>Returns the tool with the given name, or null.</summary>
-    public static KafkaTool? Find(string name) => name switch
-    {
-        "kafka-topics" => TopicsTool.Create(),
-        "kafka-console-consumer" => ConsoleConsumerTool.Create(),
-        "kafka-console-producer" => ConsoleProducerTool.Create(),
-        "kafka-consumer-groups" => ConsumerGroupsTool.Create(),
-        "kafka-configs" => ConfigsTool.Create(),
-        "kafka-broker-api-versions" => ApiVersionsTool.Create(),
-        "kafka-acls" => AclsTool.Create(),
-        "kafka-delegation-tokens" => DelegationTokensTool.Create(),
-        "kafka-storage" => StorageTool.Create(),
-        "kafka-reassign-partitions" => ReassignPartitionsTool.Create(),
-        "kafka-leader-election" => LeaderElectionTool.Create(),
-        "kafka-metadata-quorum" => MetadataQuorumTool.Create(),
-        "kafka-features" => FeaturesTool.Create(),
-        "kafka-cluster" => ClusterTool.Create(),
-        "kafka-get-offsets" => GetOffsetsTool.Create(),
-        "kafka-delete-records" => DeleteRecordsTool.Create(),
-        "kafka-log-dirs" => LogDirsTool.Create(),
-        _ => null,
-    };
+    public static KafkaTool? Find(string name) =>
+        name switch
+        {
+            "kafka-topics" => TopicsTool.Create(),
+            "kafka-console-consumer" => ConsoleConsumerTool.Create(),
+            "kafka-console-producer" => ConsoleProducerTool.Create(),
+            "kafka-consumer-groups" => ConsumerGroupsTool.Create(),
+            "kafka-configs" => ConfigsTool.Create(),
+            "kafka-broker-api-versions" => ApiVersionsTool.Create(),
+            "kafka-acls" => AclsTool.Create(),
+            "kafka-delegation-tokens" => DelegationTokensTool.Create(),
+            "kafka-storage" => StorageTool.Create(),
+            "kafka-reassign-partitions" => ReassignPartitionsTool.Create(),
+            "kafka-leader-election" => LeaderElectionTool.Create(),
+            "kafka-metadata-quorum" => MetadataQuorumTool.Create(),
+            "kafka-features" => FeaturesTool.Create(),
+            "kafka-cluster" => ClusterTool.Create(),
+            "kafka-get-offsets" => GetOffsetsTool.Create(),
+            "kafka-delete-records" => DeleteRecordsTool.Create(),
+            "kafka-log-dirs" => LogDirsTool.Create(),
+            _ => null,
+        };
 
-    private static string DescribeUnsupported(string name) => $"{name} is not supported; " + name switch
-    {
-        "kafka-server-start" => "'barnabas start server.properties' starts a broker",
-        "kafka-transactions" => "use 'barnabas txn'",
-        "kafka-dump-log" => "use 'barnabas log dump'",
-        "kafka-producer-perf-test" or "kafka-consumer-perf-test" or "kafka-e2e-latency" => "use 'barnabas bench'",
-        _ => "see 'barnabas help', or use Kafka's script against a running broker",
-    };
+    private static string DescribeUnsupported(string name) =>
+        $"{name} is not supported; "
+        + name switch
+        {
+            "kafka-server-start" => "'barnabas start server.properties' starts a broker",
+            "kafka-transactions" => "use 'barnabas txn'",
+            "kafka-dump-log" => "use 'barnabas log dump'",
+            "kafka-producer-perf-test" or "kafka-consumer-perf-test" or "kafka-e2e-latency" => "use 'barnabas bench'",
+            _ => "see 'barnabas help', or use Kafka's script against a running broker",
+        };
 
     private static int Run(KafkaTool tool, string[] args)
     {
@@ -67,8 +71,9 @@ internal static class KafkaScriptRunner
         PosixSignal? signal = null;
 
         // After a signal, this timer forces the exit, because a write to a full pipe cannot be cancelled.
-        using var deadline =
-            new Timer(_ => Environment.Exit(signal == PosixSignal.SIGTERM ? CommandRunner.Terminated : CommandRunner.Interrupted));
+        using var deadline = new Timer(_ =>
+            Environment.Exit(signal == PosixSignal.SIGTERM ? CommandRunner.Terminated : CommandRunner.Interrupted)
+        );
         void Stop(PosixSignalContext context)
         {
             (signal, context.Cancel) = (signal ?? context.Signal, true);

@@ -9,8 +9,11 @@ namespace Barnabas.App.KafkaScripts;
 /// <param name="Alternatives">Unsupported options of Kafka's script, each with an alternative.</param>
 /// <param name="Action">Runs the script, and returns the exit code.</param>
 internal sealed record KafkaTool(
-    string Name, string Options, IReadOnlyDictionary<string, string> Alternatives,
-    Func<ToolOptions, TextWriter, CancellationToken, Task<int>> Action)
+    string Name,
+    string Options,
+    IReadOnlyDictionary<string, string> Alternatives,
+    Func<ToolOptions, TextWriter, CancellationToken, Task<int>> Action
+)
 {
     /// <summary>The Kafka version that <c>--version</c> reports. Scripts read it to choose their options.</summary>
     private const string KafkaVersion = "4.4.0";
@@ -31,7 +34,8 @@ internal sealed record KafkaTool(
         return CommandRunner.RunAsync(
             () => RunAsync(args, arguments = ToolOptions.Parse(this, args), output, cancellationToken),
             exception => arguments!.Explain(exception),
-            cancellationToken);
+            cancellationToken
+        );
     }
 
     private async Task<int> RunAsync(string[] args, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
@@ -44,9 +48,11 @@ internal sealed record KafkaTool(
 
         if (args.Length == 0 || arguments.Has("help"))
         {
-            Console.Error.WriteLine($"{Name} is provided by barnabas. "
-                + $"It supports {(Subcommands.Length > 0 ? $"{Subcommands.Replace(" ", ", ", StringComparison.Ordinal)}, and " : "")}"
-                + $"these options of Kafka's tool: {string.Join(' ', ToolOptions.Describe(Options))}");
+            Console.Error.WriteLine(
+                $"{Name} is provided by barnabas. "
+                    + $"It supports {(Subcommands.Length > 0 ? $"{Subcommands.Replace(" ", ", ", StringComparison.Ordinal)}, and " : "")}"
+                    + $"these options of Kafka's tool: {string.Join(' ', ToolOptions.Describe(Options))}"
+            );
             return 1;
         }
 

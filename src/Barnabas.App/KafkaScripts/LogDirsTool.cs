@@ -8,43 +8,54 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-log-dirs</c>: lists the replicas in each log directory. Stateless.</summary>
 internal static class LogDirsTool
 {
-    public static KafkaTool Create() => new(
-        "kafka-log-dirs", "bootstrap-server= command-config= describe topic-list= broker-list=", new Dictionary<string, string>(),
-        RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-log-dirs",
+            "bootstrap-server= command-config= describe topic-list= broker-list=",
+            new Dictionary<string, string>(),
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
         arguments.Require("describe");
         string[] GetList(string name) =>
             (arguments.GetValue(name) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var (topics, requested) =
-            (GetList("topic-list").ToHashSet(), GetList("broker-list").Select(NodeIds.Parse).Distinct().Order().ToList());
+        var (topics, requested) = (
+            GetList("topic-list").ToHashSet(),
+            GetList("broker-list").Select(NodeIds.Parse).Distinct().Order().ToList()
+        );
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         var live = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(token)).ConfigureAwait(false);
-        var brokers = requested.Except(live).ToList() is [_, ..] unknown ? throw new ArgumentException(
-                $"--broker-list names unavailable brokers: {string.Join(',', unknown)}. "
-                + $"Choose from {string.Join(',', live)}")
-            : requested.Count > 0 ? requested : live;
+        var brokers =
+            requested.Except(live).ToList() is [_, ..] unknown
+                ? throw new ArgumentException(
+                    $"--broker-list names unavailable brokers: {string.Join(',', unknown)}. " + $"Choose from {string.Join(',', live)}"
+                )
+            : requested.Count > 0 ? requested
+            : live;
         output.WriteLine("Querying brokers for log directories information");
         var dirs = await admin.Replicas.ListLogDirsAsync(brokers, null, token).ConfigureAwait(false);
         output.WriteLine($"Received log directory information from brokers {string.Join(',', brokers)}");
-        output.WriteLine(JsonEntry.Format(json =>
-        {
-            json.WriteStartArray("brokers");
-            foreach (var broker in dirs.GroupBy(dir => dir.Broker))
+        output.WriteLine(
+            JsonEntry.Format(json =>
             {
-                json.WriteStartObject();
-                json.WriteNumber("broker", broker.Key);
-                json.WriteStartArray("logDirs");
-                broker.ToList().ForEach(dir => WriteDirectory(json, dir, topics));
-                json.WriteEndArray();
-                json.WriteEndObject();
-            }
+                json.WriteStartArray("brokers");
+                foreach (var broker in dirs.GroupBy(dir => dir.Broker))
+                {
+                    json.WriteStartObject();
+                    json.WriteNumber("broker", broker.Key);
+                    json.WriteStartArray("logDirs");
+                    broker.ToList().ForEach(dir => WriteDirectory(json, dir, topics));
+                    json.WriteEndArray();
+                    json.WriteEndObject();
+                }
 
-            json.WriteEndArray();
-            json.WriteNumber("version", 1);
-        }));
+                json.WriteEndArray();
+                json.WriteNumber("version", 1);
+            })
+        );
         return 0;
     }
 

@@ -37,7 +37,10 @@ internal static class OffsetFile
     /// <param name="cancellationToken">Cancels reading.</param>
     /// <exception cref="InvalidDataException">A row is invalid. The message names the file and the line.</exception>
     public static async Task<Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>> ReadAsync(
-        InputFile file, string? onlyGroup, CancellationToken cancellationToken)
+        InputFile file,
+        string? onlyGroup,
+        CancellationToken cancellationToken
+    )
     {
         var plans = new Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>();
         var (separator, hasGroups) = ((char?)null, (bool?)null);
@@ -63,7 +66,8 @@ internal static class OffsetFile
             }
 
             var group = GetKey(
-                hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group"));
+                hasGroups.Value ? cells[0] : onlyGroup ?? throw file.Fail("the row names no group, so pass exactly one --group")
+            );
             var partition = new TopicPartition(row[0], (int)ReadNumber(file, row, 1, "partition", int.MaxValue));
             plans.TryAdd(group, []);
             plans[group][partition] = (ReadNumber(file, row, 2, "offset", long.MaxValue), file.Line);
@@ -75,15 +79,19 @@ internal static class OffsetFile
     /// <summary>Checks that the partitions of some rows exist.</summary>
     /// <exception cref="InvalidDataException">A partition does not exist. The message names the file and the line.</exception>
     public static async Task CheckPartitionsAsync(
-        Admin admin, string path, IEnumerable<KeyValuePair<TopicPartition, (long Offset, long Line)>> rows,
-        CancellationToken cancellationToken)
+        Admin admin,
+        string path,
+        IEnumerable<KeyValuePair<TopicPartition, (long Offset, long Line)>> rows,
+        CancellationToken cancellationToken
+    )
     {
         var counts = new Dictionary<string, int>();
         foreach (var ((topic, partition), (_, line)) in rows)
         {
             try
             {
-                counts[topic] = counts.TryGetValue(topic, out var count) ? count
+                counts[topic] = counts.TryGetValue(topic, out var count)
+                    ? count
                     : (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
             }
             catch (BarnabasException exception)
@@ -95,14 +103,19 @@ internal static class OffsetFile
             if (partition >= counts[topic])
             {
                 throw new InvalidDataException(
-                    $"{path}, line {line}: {topic} has no partition {partition}; the last is {counts[topic] - 1}");
+                    $"{path}, line {line}: {topic} has no partition {partition}; the last is {counts[topic] - 1}"
+                );
             }
         }
     }
 
     // A row continues on the next line while a quote is open.
     private static async Task<(List<string> Cells, char? Separator)> ReadRowAsync(
-        InputFile file, string text, char? knownSeparator, CancellationToken cancellationToken)
+        InputFile file,
+        string text,
+        char? knownSeparator,
+        CancellationToken cancellationToken
+    )
     {
         var unclosed = file.Fail("a quote is not closed");
         while (true)
@@ -124,7 +137,8 @@ internal static class OffsetFile
         }
     }
 
-    private static bool IsHeader(List<string> cells) => cells is [.., var partition, var offset]
+    private static bool IsHeader(List<string> cells) =>
+        cells is [.., var partition, var offset]
         && partition.Equals("partition", StringComparison.OrdinalIgnoreCase)
         && offset.Contains("offset", StringComparison.OrdinalIgnoreCase);
 

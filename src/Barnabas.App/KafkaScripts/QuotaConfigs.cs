@@ -9,7 +9,11 @@ internal static class QuotaConfigs
 {
     /// <summary>The quota entity types: the value of <c>--entity-type</c>, the shorthand option, and the label in the output.</summary>
     private static readonly (string Type, string Option, string Label)[] Kinds =
-        [("users", "user", "user-principal"), ("clients", "client", "client-id"), ("ips", "ip", "ip")];
+    [
+        ("users", "user", "user-principal"),
+        ("clients", "client", "client-id"),
+        ("ips", "ip", "ip"),
+    ];
 
     /// <summary>Whether the command line selects a quota entity.</summary>
     public static bool IsSelected(ToolOptions arguments) =>
@@ -18,7 +22,11 @@ internal static class QuotaConfigs
 
     /// <summary>Describes quotas, or alters the quotas of one entity if there are changes.</summary>
     public static async Task<int> RunAsync(
-        ToolOptions arguments, IReadOnlyDictionary<string, string?>? changes, TextWriter output, CancellationToken cancellationToken)
+        ToolOptions arguments,
+        IReadOnlyDictionary<string, string?>? changes,
+        TextWriter output,
+        CancellationToken cancellationToken
+    )
     {
         var parts = ReadEntityParts(arguments);
         if (changes is not null && parts.Find(part => part.Name is null) is { Type: { } unnamed })
@@ -30,8 +38,10 @@ internal static class QuotaConfigs
         if (passwords > 0 && (passwords < changes!.Count || parts is not [{ Type: "users", Name.Length: > 0 }]))
         {
             throw new ArgumentException(
-                passwords < changes!.Count ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
-                : "SCRAM credentials need exactly one user: --entity-type users --entity-name NAME");
+                passwords < changes!.Count
+                    ? "quotas and SCRAM credentials cannot be altered together; run the command once for each"
+                    : "SCRAM credentials need exactly one user: --entity-type users --entity-name NAME"
+            );
         }
 
         if (passwords > 1)
@@ -45,7 +55,8 @@ internal static class QuotaConfigs
         {
             if (changes!.First() is { Value: null, Key: var mechanism } && !arguments.Has("force"))
             {
-                await UserCommands.RejectLockoutAsync(admin, arguments.Client, parts[0].Name!, mechanism, cancellationToken)
+                await UserCommands
+                    .RejectLockoutAsync(admin, arguments.Client, parts[0].Name!, mechanism, cancellationToken)
                     .ConfigureAwait(false);
             }
 
@@ -57,37 +68,62 @@ internal static class QuotaConfigs
         if (changes is not null)
         {
             var entity = new QuotaEntity(GetName("users"), GetName("clients"), GetName("ips"));
-            var set = (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false)).FirstOrDefault(
-                quota => quota.Entity == entity)?.Values;
-            if (changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key)
-                .ToList() is [_, ..] missing)
+            var set = (await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false))
+                .FirstOrDefault(quota => quota.Entity == entity)
+                ?.Values;
+            if (
+                changes.Where(change => change.Value is null && set?.ContainsKey(change.Key) != true).Select(change => change.Key).ToList()
+                is [_, ..] missing
+            )
             {
                 throw new ArgumentException($"{entity} has no {string.Join(", ", missing)} to delete");
             }
 
-            await admin.Quotas.SetAsync(
-                entity,
-                changes.ToDictionary(change => change.Key, change => change.Value is null
-                    ? null
-                    : (double?)ParseNumber(change.Key, change.Value)), cancellationToken)
+            await admin
+                .Quotas.SetAsync(
+                    entity,
+                    changes.ToDictionary(
+                        change => change.Key,
+                        change => change.Value is null ? null : (double?)ParseNumber(change.Key, change.Value)
+                    ),
+                    cancellationToken
+                )
                 .ConfigureAwait(false);
             var (type, name) = parts[0];
-            output.WriteLine(name!.Length == 0 ? $"Completed updating default config for {type} in the cluster."
-                : $"Completed updating config for {type[..^1]} {name}.");
+            output.WriteLine(
+                name!.Length == 0
+                    ? $"Completed updating default config for {type} in the cluster."
+                    : $"Completed updating config for {type[..^1]} {name}."
+            );
             return 0;
         }
 
         foreach (var quota in await admin.Quotas.ListAsync(cancellationToken).ConfigureAwait(false))
         {
             var names = new[] { quota.Entity.User, quota.Entity.ClientId, quota.Entity.Ip };
-            if (Enumerable.Range(0, Kinds.Length).All(i => parts.Find(part => part.Type == Kinds[i].Type) is { Type: not null } requested
-                ? names[i] is { } named && (requested.Name ?? named) == named : names[i] is null))
+            if (
+                Enumerable
+                    .Range(0, Kinds.Length)
+                    .All(i =>
+                        parts.Find(part => part.Type == Kinds[i].Type) is { Type: not null } requested
+                            ? names[i] is { } named && (requested.Name ?? named) == named
+                            : names[i] is null
+                    )
+            )
             {
-                var entity = Kinds.Zip(names).Where(pair => pair.Second is not null)
+                var entity = Kinds
+                    .Zip(names)
+                    .Where(pair => pair.Second is not null)
                     .Select(pair => pair.Second!.Length == 0 ? $"the default {pair.First.Label}" : $"{pair.First.Label} '{pair.Second}'");
-                output.WriteLine($"Quota configs for {string.Join(", ", entity)} are "
-                    + string.Join(", ", quota.Values.OrderBy(value => value.Key, StringComparer.Ordinal)
-                        .Select(value => $"{value.Key}={JavaNumber.Format(value.Value)}")));
+                output.WriteLine(
+                    $"Quota configs for {string.Join(", ", entity)} are "
+                        + string.Join(
+                            ", ",
+                            quota
+                                .Values.OrderBy(value => value.Key, StringComparer.Ordinal)
+                                .Select(value => $"{value.Key}={JavaNumber.Format(value.Value)}")
+                        )
+                );
             }
         }
 
@@ -105,7 +141,9 @@ internal static class QuotaConfigs
     private static List<(string Type, string? Name)> ReadEntityParts(ToolOptions arguments)
     {
         var names = arguments.GetValuesInOrder("entity-name", "entity-default");
-        var parts = arguments.GetValues("entity-type").Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null))
+        var parts = arguments
+            .GetValues("entity-type")
+            .Select((type, i) => (Type: type, Name: i < names.Count ? names[i] ?? "" : null))
             .ToList();
 
         // The client ID is ordered before the user, because Kafka's tool names the client ID in its output when both are given.
@@ -128,5 +166,6 @@ internal static class QuotaConfigs
 
     private static double ParseNumber(string key, string value) =>
         double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-        ? number : throw new ArgumentException($"{key}={value}: expected a number");
+            ? number
+            : throw new ArgumentException($"{key}={value}: expected a number");
 }

@@ -11,54 +11,72 @@ namespace Barnabas.App.KafkaScripts;
 /// <summary><c>kafka-reassign-partitions</c>: proposes, starts, verifies, cancels and lists reassignments. Used by one caller.</summary>
 internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken token)
 {
-    private const string FileOption = "reassignment-json-file", DirThrottleOption = "replica-alter-log-dirs-throttle";
+    private const string FileOption = "reassignment-json-file",
+        DirThrottleOption = "replica-alter-log-dirs-throttle";
     private const int DefaultDirTimeoutMs = 10_000;
 
     private readonly ReassignmentToolThrottles _throttles = new(admin, output, token);
 
-    public static KafkaTool Create() => new(
-        "kafka-reassign-partitions",
-        $"""
-        bootstrap-server= bootstrap-controller= command-config= generate execute verify cancel list {FileOption}= topics-to-move-json-file=
-        broker-list= disable-rack-aware throttle= {DirThrottleOption}= timeout= additional preserve-throttles
-        disallow-replication-factor-change
-        """,
-        new Dictionary<string, string>(), RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-reassign-partitions",
+            $"""
+            bootstrap-server= bootstrap-controller= command-config= generate execute verify cancel list {FileOption}= topics-to-move-json-file=
+            broker-list= disable-rack-aware throttle= {DirThrottleOption}= timeout= additional preserve-throttles
+            disallow-replication-factor-change
+            """,
+            new Dictionary<string, string>(),
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
         var action = arguments.GetAction("generate", "execute", "verify", "cancel", "list");
-        arguments.AllowOnly(action, action switch
-        {
-            "generate" => "topics-to-move-json-file broker-list disable-rack-aware",
-            "execute" => $"{FileOption} additional throttle {DirThrottleOption} timeout disallow-replication-factor-change",
-            "verify" => $"{FileOption} preserve-throttles",
-            "cancel" => $"{FileOption} preserve-throttles timeout bootstrap-controller",
-            _ => "bootstrap-controller",
-        });
-        var plan = action is "generate" or "list" ? []
+        arguments.AllowOnly(
+            action,
+            action switch
+            {
+                "generate" => "topics-to-move-json-file broker-list disable-rack-aware",
+                "execute" => $"{FileOption} additional throttle {DirThrottleOption} timeout disallow-replication-factor-change",
+                "verify" => $"{FileOption} preserve-throttles",
+                "cancel" => $"{FileOption} preserve-throttles timeout bootstrap-controller",
+                _ => "bootstrap-controller",
+            }
+        );
+        var plan = action is "generate" or "list"
+            ? []
             : await ReassignmentFile.ReadAsync(arguments.GetRequired(FileOption), token).ConfigureAwait(false);
         plan.Sort((left, right) => left.Partition.CompareTo(right.Partition));
         var admin = await arguments.CreateAdminAsync(token).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         var tool = new ReassignPartitionsTool(admin, arguments, output, token);
-        await (action switch
-        {
-            "generate" => tool.GenerateAsync(),
-            "execute" => tool.ExecuteAsync(plan),
-            "verify" => tool.VerifyAsync(plan),
-            "cancel" => tool.CancelAsync(plan),
-            _ => tool.ListAsync(),
-        }).ConfigureAwait(false);
+        await (
+            action switch
+            {
+                "generate" => tool.GenerateAsync(),
+                "execute" => tool.ExecuteAsync(plan),
+                "verify" => tool.VerifyAsync(plan),
+                "cancel" => tool.CancelAsync(plan),
+                _ => tool.ListAsync(),
+            }
+        ).ConfigureAwait(false);
         return 0;
     }
 
     private static string Join<T>(IEnumerable<T> items) => string.Join(',', items);
 
-    private static string FormatCurrent(ClusterSnapshot cluster, IEnumerable<TopicPartition> partitions) => ReassignmentFile.Format(
-        partitions.Select(name => new Assignment(name, cluster.Partitions[name].Replicas, cluster.Partitions[name].Replicas
-            .Select(id => (id, Path: cluster.Replicas.FindPath(name, id))).Where(each => each.Path is not null)
-            .ToDictionary(each => each.id, each => each.Path!))));
+    private static string FormatCurrent(ClusterSnapshot cluster, IEnumerable<TopicPartition> partitions) =>
+        ReassignmentFile.Format(
+            partitions.Select(name => new Assignment(
+                name,
+                cluster.Partitions[name].Replicas,
+                cluster
+                    .Partitions[name]
+                    .Replicas.Select(id => (id, Path: cluster.Replicas.FindPath(name, id)))
+                    .Where(each => each.Path is not null)
+                    .ToDictionary(each => each.id, each => each.Path!)
+            ))
+        );
 
     private static IEnumerable<(TopicPartition Partition, int Broker, string Path)> GetDirMoves(List<Assignment> plan) =>
         plan.SelectMany(each => each.LogDirs.OrderBy(dir => dir.Key), (each, dir) => (each.Partition, dir.Key, dir.Value));
@@ -69,8 +87,10 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
         output.WriteLine(running.Count == 0 ? "No partition reassignments found." : "Current partition reassignments:");
         foreach (var (partition, replicas, adding, removing) in running)
         {
-            output.WriteLine($"{partition}: replicas: {Join(replicas)}.{(adding.Count > 0 ? $" adding: {Join(adding)}." : "")}"
-                + (removing.Count > 0 ? $" removing: {Join(removing)}." : ""));
+            output.WriteLine(
+                $"{partition}: replicas: {Join(replicas)}.{(adding.Count > 0 ? $" adding: {Join(adding)}." : "")}"
+                    + (removing.Count > 0 ? $" removing: {Join(removing)}." : "")
+            );
         }
     }
 
@@ -88,10 +108,17 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
             }
         }
 
-        var brokers = cluster.Cluster.Brokers.Where(broker => ids.Contains(broker.Id) && !broker.IsFenced)
+        var brokers = cluster
+            .Cluster.Brokers.Where(broker => ids.Contains(broker.Id) && !broker.IsFenced)
             .Select(broker => new PlannedBroker(
-                broker.Id, arguments.Has("disable-rack-aware") ? null : broker.Rack, cluster.GetOpenDirs(broker.Id).Count > 0)).ToList();
-        var partitions = cluster.Partitions.Keys.Where(name => topics.Contains(name.Topic)).Order()
+                broker.Id,
+                arguments.Has("disable-rack-aware") ? null : broker.Rack,
+                cluster.GetOpenDirs(broker.Id).Count > 0
+            ))
+            .ToList();
+        var partitions = cluster
+            .Partitions.Keys.Where(name => topics.Contains(name.Topic))
+            .Order()
             .Select(name => (Name: name, Replicas: cluster.GetTargetReplicas(name)))
             .Select(each => new PlannedPartition(each.Name, each.Replicas, each.Replicas.Count, cluster.Replicas.GetSizeBytes(each.Name)))
             .ToList();
@@ -104,24 +131,32 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
 
         output.WriteLine($"Current partition replica assignment\n{FormatCurrent(cluster, partitions.Select(each => each.Name))}\n");
         output.WriteLine("Proposed partition reassignment configuration");
-        output.WriteLine(ReassignmentFile.Format(partitions.Zip(
-            planner.Plan(partitions), (partition, replicas) => new Assignment(partition.Name, replicas, new Dictionary<int, string>()))));
+        output.WriteLine(
+            ReassignmentFile.Format(
+                partitions.Zip(planner.Plan(partitions), (partition, replicas) =>
+                    new Assignment(partition.Name, replicas, new Dictionary<int, string>())
+                )
+            )
+        );
     }
 
     private async Task ExecuteAsync(List<Assignment> plan)
     {
         var (rate, dirRate) = (arguments.GetLong("throttle") ?? -1, arguments.GetLong(DirThrottleOption) ?? -1);
         var cluster = await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
-        var problem = plan.Count == 0 ? "the plan lists no partitions; add at least one"
+        var problem =
+            plan.Count == 0 ? "the plan lists no partitions; add at least one"
             : cluster.Reassignments.Count > 0 && !arguments.Has("additional")
-                ? "A reassignment is already running. Use --additional to add to it, "
-                    + "or to change its throttle."
+                ? "A reassignment is already running. Use --additional to add to it, " + "or to change its throttle."
             : plan.SelectMany(each => each.Replicas).Except(cluster.LiveBrokers).ToList() is [var id, ..] ? $"Unknown broker id {id}"
             : plan.Find(each => !cluster.Partitions.ContainsKey(each.Partition)) is { } unknown
                 ? $"Unable to find partition: {unknown.Partition}"
             : null;
-        output.WriteLine(problem is not null ? throw new ArgumentException(problem)
-            : $"Current partition replica assignment\n\n{FormatCurrent(cluster, plan.Select(each => each.Partition))}\n");
+        output.WriteLine(
+            problem is not null
+                ? throw new ArgumentException(problem)
+                : $"Current partition replica assignment\n\n{FormatCurrent(cluster, plan.Select(each => each.Partition))}\n"
+        );
         output.WriteLine($"Save this to use as the --{FileOption} option during rollback");
         var moves = plan.Select(each => new PartitionMove(each.Partition, cluster.GetTargetReplicas(each.Partition), each.Replicas, 0));
         foreach (var change in arguments.Has("disallow-replication-factor-change") ? [] : MoveChecks.DescribeFactorChanges(moves))
@@ -133,11 +168,16 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
 
         // The assignment for a rollback is written before anything moves.
         output.Flush();
-        await admin.Replicas.ReassignAsync(
-            plan.ToDictionary(each => each.Partition, IReadOnlyList<int>? (each) => each.Replicas),
-            !arguments.Has("disallow-replication-factor-change"), token).ConfigureAwait(false);
+        await admin
+            .Replicas.ReassignAsync(
+                plan.ToDictionary(each => each.Partition, IReadOnlyList<int>? (each) => each.Replicas),
+                !arguments.Has("disallow-replication-factor-change"),
+                token
+            )
+            .ConfigureAwait(false);
         output.WriteLine(
-            $"Successfully started partition reassignment{(plan.Count == 1 ? "" : "s")} for {Join(plan.Select(each => each.Partition))}");
+            $"Successfully started partition reassignment{(plan.Count == 1 ? "" : "s")} for {Join(plan.Select(each => each.Partition))}"
+        );
         await MoveDirsAsync(GetDirMoves(plan)).ConfigureAwait(false);
     }
 
@@ -154,7 +194,8 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
             catch (TimeoutException)
             {
                 throw new IOException(
-                    $"Timed out before log directory move could be started for: {Join(target.Select(each => $"{each}-{broker}"))}");
+                    $"Timed out before log directory move could be started for: {Join(target.Select(each => $"{each}-{broker}"))}"
+                );
             }
 
             foreach (var partition in target)
@@ -171,22 +212,39 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
         foreach (var (partition, target, _) in plan)
         {
             var current = cluster.Partitions.GetValueOrDefault(partition)?.Replicas ?? [];
-            output.WriteLine(cluster.Reassignments.ContainsKey(partition) ? $"Reassignment of partition {partition} is still in progress."
+            output.WriteLine(
+                cluster.Reassignments.ContainsKey(partition) ? $"Reassignment of partition {partition} is still in progress."
                 : current.SequenceEqual(target) ? $"Reassignment of partition {partition} is completed."
                 : $"There is no active reassignment of partition {partition}, "
-                    + $"but replica set is {Join(current)} rather than {Join(target)}.");
+                    + $"but replica set is {Join(current)} rather than {Join(target)}."
+            );
         }
 
-        var dirs = GetDirMoves(plan).Select(move => (move.Partition, move.Broker, Target: move.Path,
-            Current: cluster.Replicas.FindPath(move.Partition, move.Broker),
-            Future: cluster.Replicas.FindPath(move.Partition, move.Broker, isFuture: true))).ToList();
-        output.WriteLine(string.Join('\n', dirs.Select(move =>
-            move.Current is null ? $"Partition {move.Partition} cannot be found in any live log directory on broker {move.Broker}."
-            : move.Future == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} is still in progress."
-            : move.Future is not null
-                ? $"Partition {move.Partition} on broker {move.Broker} is being moved to log dir {move.Future} instead of {move.Target}."
-            : move.Current == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} completed successfully."
-            : $"Partition {move.Partition} on broker {move.Broker} is not being moved from log dir {move.Current} to {move.Target}.")));
+        var dirs = GetDirMoves(plan)
+            .Select(move =>
+                (
+                    move.Partition,
+                    move.Broker,
+                    Target: move.Path,
+                    Current: cluster.Replicas.FindPath(move.Partition, move.Broker),
+                    Future: cluster.Replicas.FindPath(move.Partition, move.Broker, isFuture: true)
+                )
+            )
+            .ToList();
+        output.WriteLine(
+            string.Join(
+                '\n',
+                dirs.Select(move =>
+                    move.Current is null ? $"Partition {move.Partition} cannot be found in any live log directory on broker {move.Broker}."
+                    : move.Future == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} is still in progress."
+                    : move.Future is not null
+                        ? $"Partition {move.Partition} on broker {move.Broker} is being moved to log dir {move.Future} "
+                            + $"instead of {move.Target}."
+                    : move.Current == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} completed successfully."
+                    : $"Partition {move.Partition} on broker {move.Broker} is not being moved from log dir {move.Current} to {move.Target}."
+                )
+            )
+        );
         if (cluster.Reassignments.Count == 0 && dirs.TrueForAll(move => move.Future is null) && !arguments.Has("preserve-throttles"))
         {
             await _throttles.ClearAsync(cluster, plan).ConfigureAwait(false);
@@ -197,14 +255,22 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
     {
         // A controller knows neither log directories nor the configuration of brokers.
         var cluster = arguments.Has("bootstrap-controller") ? null : await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
-        var running = (await admin.Replicas.ListReassignmentsAsync(token).ConfigureAwait(false)).Select(each => each.Partition)
-            .Intersect(plan.Select(each => each.Partition)).ToList();
-        await admin.Replicas.ReassignAsync(running.ToDictionary(each => each, IReadOnlyList<int>? (_) => null), token)
+        var running = (await admin.Replicas.ListReassignmentsAsync(token).ConfigureAwait(false))
+            .Select(each => each.Partition)
+            .Intersect(plan.Select(each => each.Partition))
+            .ToList();
+        await admin
+            .Replicas.ReassignAsync(running.ToDictionary(each => each, IReadOnlyList<int>? (_) => null), token)
             .ConfigureAwait(false);
-        output.WriteLine(running.Count == 0 ? "None of the specified partition reassignments are active."
-            : $"Successfully cancelled partition reassignment{(running.Count == 1 ? "" : "s")} for: {Join(running)}");
-        var reverts = GetDirMoves(plan).Where(move => cluster?.Replicas.FindPath(move.Partition, move.Broker, isFuture: true) is not null)
-            .Select(move => move with { Path = cluster!.Replicas.FindPath(move.Partition, move.Broker) ?? move.Path }).ToList();
+        output.WriteLine(
+            running.Count == 0
+                ? "None of the specified partition reassignments are active."
+                : $"Successfully cancelled partition reassignment{(running.Count == 1 ? "" : "s")} for: {Join(running)}"
+        );
+        var reverts = GetDirMoves(plan)
+            .Where(move => cluster?.Replicas.FindPath(move.Partition, move.Broker, isFuture: true) is not null)
+            .Select(move => move with { Path = cluster!.Replicas.FindPath(move.Partition, move.Broker) ?? move.Path })
+            .ToList();
         output.Write(reverts.Count == 0 ? "None of the specified partition moves are active." : "");
         await MoveDirsAsync(reverts).ConfigureAwait(false);
         if (cluster is not null && !arguments.Has("preserve-throttles"))

@@ -17,26 +17,39 @@ internal sealed class ReassignmentToolThrottles(Admin admin, TextWriter output, 
         if (rate >= 0 || dirRate >= 0)
         {
             output.WriteLine(
-                "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.");
+                "Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed."
+            );
         }
 
         if (rate >= 0)
         {
             var running = PartitionMove.FindRunning(cluster).ToDictionary(move => move.Partition);
             var moves = plan.Select(each => new PartitionMove(
-                    each.Partition, running.GetValueOrDefault(each.Partition)?.From ?? cluster.Partitions[each.Partition].Replicas,
-                    each.Replicas, 0))
-                .UnionBy(running.Values, move => move.Partition).ToList();
+                    each.Partition,
+                    running.GetValueOrDefault(each.Partition)?.From ?? cluster.Partitions[each.Partition].Replicas,
+                    each.Replicas,
+                    0
+                ))
+                .UnionBy(running.Values, move => move.Partition)
+                .ToList();
             foreach (var topic in moves.GroupBy(move => move.Partition.Topic))
             {
                 string List(Func<PartitionMove, IEnumerable<int>> select) =>
                     string.Join(
-                        ',', topic.SelectMany(select, (move, id) => $"{move.Partition.Partition}:{id}").Order(StringComparer.Ordinal));
-                await admin.Configs.SetAsync(ConfigResource.Topic(topic.Key), new Dictionary<string, string?>
-                {
-                    [MoveThrottle.LeaderReplicasKey] = List(move => move.From),
-                    [MoveThrottle.FollowerReplicasKey] = List(move => move.Adding),
-                }, token).ConfigureAwait(false);
+                        ',',
+                        topic.SelectMany(select, (move, id) => $"{move.Partition.Partition}:{id}").Order(StringComparer.Ordinal)
+                    );
+                await admin
+                    .Configs.SetAsync(
+                        ConfigResource.Topic(topic.Key),
+                        new Dictionary<string, string?>
+                        {
+                            [MoveThrottle.LeaderReplicasKey] = List(move => move.From),
+                            [MoveThrottle.FollowerReplicasKey] = List(move => move.Adding),
+                        },
+                        token
+                    )
+                    .ConfigureAwait(false);
             }
 
             var brokers = moves.SelectMany(move => move.From.Union(move.To)).Intersect(cluster.LiveBrokers);
@@ -48,7 +61,10 @@ internal sealed class ReassignmentToolThrottles(Admin admin, TextWriter output, 
         if (dirRate >= 0)
         {
             await SetAsync(
-                plan.SelectMany(each => each.LogDirs.Keys).Distinct().Select(ConfigResource.Broker), dirRate, MoveThrottle.LogDirRateKey)
+                    plan.SelectMany(each => each.LogDirs.Keys).Distinct().Select(ConfigResource.Broker),
+                    dirRate,
+                    MoveThrottle.LogDirRateKey
+                )
                 .ConfigureAwait(false);
             output.WriteLine($"The replica-alter-dir throttle limit was set to {dirRate} B/s");
         }
@@ -59,8 +75,13 @@ internal sealed class ReassignmentToolThrottles(Admin admin, TextWriter output, 
     {
         var brokers = cluster.LiveBrokers.Order().ToList();
         output.WriteLine($"Clearing broker-level throttles on broker{(brokers.Count == 1 ? "" : "s")} {string.Join(',', brokers)}");
-        await SetAsync(brokers.Select(ConfigResource.Broker), null, MoveThrottle.LeaderRateKey,
-            MoveThrottle.FollowerRateKey, MoveThrottle.LogDirRateKey)
+        await SetAsync(
+                brokers.Select(ConfigResource.Broker),
+                null,
+                MoveThrottle.LeaderRateKey,
+                MoveThrottle.FollowerRateKey,
+                MoveThrottle.LogDirRateKey
+            )
             .ConfigureAwait(false);
         var topics = plan.Select(each => each.Partition.Topic).Intersect(cluster.Topics.Select(topic => topic.Name)).ToList();
         output.WriteLine($"Clearing topic-level throttles on topic{(topics.Count == 1 ? "" : "s")} {string.Join(',', topics)}");
@@ -68,7 +89,10 @@ internal sealed class ReassignmentToolThrottles(Admin admin, TextWriter output, 
             .ConfigureAwait(false);
     }
 
-    private Task SetAsync(IEnumerable<ConfigResource> resources, long? value, params string[] keys) => Task.WhenAll(resources.Select(
-        resource =>
-            admin.Configs.SetAsync(resource, keys.ToDictionary(key => key, _ => value?.ToString(CultureInfo.InvariantCulture)), token)));
+    private Task SetAsync(IEnumerable<ConfigResource> resources, long? value, params string[] keys) =>
+        Task.WhenAll(
+            resources.Select(resource =>
+                admin.Configs.SetAsync(resource, keys.ToDictionary(key => key, _ => value?.ToString(CultureInfo.InvariantCulture)), token)
+            )
+        );
 }

@@ -24,17 +24,25 @@ internal static partial class ScramArgument
         if (separator < 0 || ScramHash.Find(text[..separator]) is not { } hash || text[(separator + 1)..] is not ['[', .. var inside, ']'])
         {
             throw new ArgumentException(
-                "--add-scram: expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512");
+                "--add-scram: expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512"
+            );
         }
 
-        var fields = Fields().Matches(inside).ToDictionary(
-            field => field.Groups["name"].Value,
-            field => field.Groups["value"].Value is ['"', .. var quoted, '"'] ? quoted : field.Groups["value"].Value);
-        var (name, password, salted) =
-            (fields.GetValueOrDefault("name"), fields.GetValueOrDefault("password"), fields.GetValueOrDefault("saltedpassword"));
+        var fields = Fields()
+            .Matches(inside)
+            .ToDictionary(
+                field => field.Groups["name"].Value,
+                field => field.Groups["value"].Value is ['"', .. var quoted, '"'] ? quoted : field.Groups["value"].Value
+            );
+        var (name, password, salted) = (
+            fields.GetValueOrDefault("name"),
+            fields.GetValueOrDefault("password"),
+            fields.GetValueOrDefault("saltedpassword")
+        );
         var iterations = ScramHash.MinIterations;
         var saltText = fields.GetValueOrDefault("salt");
-        var salt = saltText is null ? BootstrapUser.NewSalt()
+        var salt =
+            saltText is null ? BootstrapUser.NewSalt()
             : ScramText.TryDecode(saltText, out var bytes) ? bytes
             : throw new ArgumentException("--add-scram: the salt is not valid Base64");
         if (string.IsNullOrEmpty(name) || password is null == salted is null)
@@ -42,9 +50,13 @@ internal static partial class ScramArgument
             throw new ArgumentException("--add-scram needs a name, and either password or saltedpassword");
         }
 
-        if (fields.TryGetValue("iterations", out var count)
-            && (!int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out iterations)
-                || iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations))
+        if (
+            fields.TryGetValue("iterations", out var count)
+            && (
+                !int.TryParse(count, NumberStyles.None, CultureInfo.InvariantCulture, out iterations)
+                || iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations
+            )
+        )
         {
             throw new ArgumentException($"--add-scram: iterations must be from {ScramHash.MinIterations} to {ScramHash.MaxIterations}");
         }

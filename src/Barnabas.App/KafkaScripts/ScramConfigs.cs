@@ -19,9 +19,13 @@ internal static partial class ScramConfigs
     /// <param name="changes">The value for each mechanism; null deletes the credential.</param>
     /// <exception cref="ArgumentException">A value is invalid. The message does not contain it.</exception>
     public static IReadOnlyList<ScramChange> Read(IReadOnlyDictionary<string, string?> changes) =>
-        [.. changes.Select(change => change.Value is null
-            ? new ScramChange(ScramHash.Find(change.Key)!, null, 0)
-            : Read(ScramHash.Find(change.Key)!, change.Value))];
+        [
+            .. changes.Select(change =>
+                change.Value is null
+                    ? new ScramChange(ScramHash.Find(change.Key)!, null, 0)
+                    : Read(ScramHash.Find(change.Key)!, change.Value)
+            ),
+        ];
 
     /// <summary>Prints the SCRAM credentials of all users, or of one user.</summary>
     public static async Task DescribeAsync(Admin admin, string? name, TextWriter output, CancellationToken cancellationToken)
@@ -30,9 +34,14 @@ internal static partial class ScramConfigs
         {
             if (name is null || user.Name == name)
             {
-                output.WriteLine($"SCRAM credential configs for user-principal '{user.Name}' are "
-                    + string.Join(", ", user.Hashes.OrderBy(hash => hash.Hash.Name, StringComparer.Ordinal)
-                        .Select(hash => $"{hash.Hash.Name}=iterations={hash.Iterations}")));
+                output.WriteLine(
+                    $"SCRAM credential configs for user-principal '{user.Name}' are "
+                        + string.Join(
+                            ", ",
+                            user.Hashes.OrderBy(hash => hash.Hash.Name, StringComparer.Ordinal)
+                                .Select(hash => $"{hash.Hash.Name}=iterations={hash.Iterations}")
+                        )
+                );
             }
         }
     }
@@ -43,16 +52,21 @@ internal static partial class ScramConfigs
         if (Value().Match(value) is not { Success: true } match || match.Groups["password"].Length == 0)
         {
             throw new ArgumentException(
-                $"--add-config {hash.Name}: expected {hash.Name}=[password=PASSWORD], or [iterations=8192,password=PASSWORD]");
+                $"--add-config {hash.Name}: expected {hash.Name}=[password=PASSWORD], or [iterations=8192,password=PASSWORD]"
+            );
         }
 
         var iterations = ScramHash.MinIterations;
-        return match.Groups["iterations"] is { Success: true } iterationsText
-            && (!int.TryParse(iterationsText.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations)
-                || iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations)
-                ? throw new ArgumentException(
-                    $"--add-config {hash.Name}: iterations must be from {ScramHash.MinIterations} to {ScramHash.MaxIterations}")
-                : new ScramChange(hash, match.Groups["password"].Value, iterations);
+        return
+            match.Groups["iterations"] is { Success: true } iterationsText
+            && (
+                !int.TryParse(iterationsText.Value, NumberStyles.None, CultureInfo.InvariantCulture, out iterations)
+                || iterations is < ScramHash.MinIterations or > ScramHash.MaxIterations
+            )
+            ? throw new ArgumentException(
+                $"--add-config {hash.Name}: iterations must be from {ScramHash.MinIterations} to {ScramHash.MaxIterations}"
+            )
+            : new ScramChange(hash, match.Groups["password"].Value, iterations);
     }
 
     [GeneratedRegex("^(iterations=(?<iterations>[^,]*),)?password=(?<password>.*)$", RegexOptions.Singleline)]

@@ -16,23 +16,35 @@ internal static class StorageTool
 
     private static readonly Dictionary<string, string> ShortNames = new()
     {
-        ["-t"] = "--cluster-id", ["-c"] = "--config", ["-g"] = "--ignore-formatted", ["-s"] = "--standalone",
+        ["-t"] = "--cluster-id",
+        ["-c"] = "--config",
+        ["-g"] = "--ignore-formatted",
+        ["-s"] = "--standalone",
         ["-N"] = "--no-initial-controllers",
-        ["-I"] = "--initial-controllers", ["-h"] = "--help", ["-r"] = "--release-version", ["-f"] = "--feature", ["-S"] = "--add-scram",
+        ["-I"] = "--initial-controllers",
+        ["-h"] = "--help",
+        ["-r"] = "--release-version",
+        ["-f"] = "--feature",
+        ["-S"] = "--add-scram",
     };
 
-    public static KafkaTool Create() => new(
-        "kafka-storage",
-        "config= cluster-id= ignore-formatted standalone no-initial-controllers initial-controllers= add-scram=",
-        new Dictionary<string, string>
+    public static KafkaTool Create() =>
+        new(
+            "kafka-storage",
+            "config= cluster-id= ignore-formatted standalone no-initial-controllers initial-controllers= add-scram=",
+            new Dictionary<string, string>
+            {
+                ["release-version"] = FeatureLevelsHint,
+                ["feature"] = FeatureLevelsHint,
+                ["version-mapping"] = FeatureLevelsHint,
+                ["feature-dependencies"] = FeatureLevelsHint,
+            },
+            (arguments, output, _) => Task.FromResult(Run(arguments, output))
+        )
         {
-            ["release-version"] = FeatureLevelsHint, ["feature"] = FeatureLevelsHint,
-            ["version-mapping"] = FeatureLevelsHint, ["feature-dependencies"] = FeatureLevelsHint,
-        },
-        (arguments, output, _) => Task.FromResult(Run(arguments, output)))
-    {
-        Subcommands = "format info random-uuid", ShortNames = ShortNames,
-    };
+            Subcommands = "format info random-uuid",
+            ShortNames = ShortNames,
+        };
 
     private static int Run(ToolOptions arguments, TextWriter output)
     {
@@ -46,8 +58,9 @@ internal static class StorageTool
         try
         {
             // Like Kafka's tool, this ignores the environment variables of a container.
-            var config = ConfigLoader.Load(new ConfigInputs { File = arguments.GetRequired("config"), AllowPublic = true },
-                warning => Console.Error.WriteLine($"barnabas: {warning}"));
+            var config = ConfigLoader.Load(new ConfigInputs { File = arguments.GetRequired("config"), AllowPublic = true }, warning =>
+                Console.Error.WriteLine($"barnabas: {warning}")
+            );
             return action == "info" ? Info(config, output) : Format(config, arguments, output);
         }
         catch (Exception exception) when (StartupErrors.Explain(exception) is { } message)
@@ -62,8 +75,10 @@ internal static class StorageTool
         var voters = ReadInitialVoters(config, arguments);
         config = config.WithBootstrapUsers([.. arguments.GetValues("add-scram").Select(ScramArgument.Parse)]);
         var directories = StorageFormatter.Inspect(config);
-        if (directories.FirstOrDefault(
-            directory => directory.Meta is { } meta && meta.ClusterId != cluster) is { Meta: { } foreignMeta } foreign)
+        if (
+            directories.FirstOrDefault(directory => directory.Meta is { } meta && meta.ClusterId != cluster) is
+            { Meta: { } foreignMeta } foreign
+        )
         {
             throw new StartupException($"{foreign.Path} belongs to cluster {foreignMeta.ClusterId}, not to {cluster}");
         }
@@ -71,18 +86,23 @@ internal static class StorageTool
         if (directories.FirstOrDefault(directory => directory.Meta is not null).Path is { } formatted && !arguments.Has("ignore-formatted"))
         {
             throw new StartupException(
-                $"Log directory {formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
+                $"Log directory {formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others."
+            );
         }
 
         // The metadata directory is formatted first, because the other directories depend on it.
-        foreach (var (path, _) in directories.Where(directory => directory.Meta is null)
-            .OrderByDescending(directory => directory.Path == config.MetadataLogDir))
+        foreach (
+            var (path, _) in directories
+                .Where(directory => directory.Meta is null)
+                .OrderByDescending(directory => directory.Path == config.MetadataLogDir)
+        )
         {
             StorageFormatter.Run(config, path, cluster, voters);
             output.WriteLine(
                 $"Formatting {(path != config.MetadataLogDir ? "data" : voters.Count > 0 ? "dynamic metadata voter" : "metadata")} "
                     + $"directory {path} "
-                + $"with metadata.version {StorageFormatter.MetadataVersionName}.");
+                    + $"with metadata.version {StorageFormatter.MetadataVersionName}."
+            );
         }
 
         if (directories.All(directory => directory.Meta is not null))
@@ -96,15 +116,18 @@ internal static class StorageTool
     private static int Info(BrokerConfig config, TextWriter output)
     {
         var directories = StorageFormatter.Inspect(config);
-        var problems = directories.Where(directory => directory.Meta is null)
+        var problems = directories
+            .Where(directory => directory.Meta is null)
             .Select(directory => $"{directory.Path} {(Directory.Exists(directory.Path) ? "is not formatted." : "does not exist")}")
             .ToList();
         var found = directories.Where(directory => Directory.Exists(directory.Path)).Select(directory => directory.Path).ToList();
         Write(output, "Found log directory:", "Found log directories:", found);
         if (directories.FirstOrDefault(directory => directory.Meta is not null).Meta is { } meta)
         {
-            output.WriteLine($"Found metadata: {{cluster.id={meta.ClusterId}, "
-                + $"{(meta.DirectoryId is { } id ? $"directory.id={id}, " : "")}node.id={meta.NodeId}, version=1}}\n");
+            output.WriteLine(
+                $"Found metadata: {{cluster.id={meta.ClusterId}, "
+                    + $"{(meta.DirectoryId is { } id ? $"directory.id={id}, " : "")}node.id={meta.NodeId}, version=1}}\n"
+            );
         }
 
         Write(output, "Found problem:", "Found problems:", problems);
@@ -125,15 +148,18 @@ internal static class StorageTool
         var hasStaticVoters = config.Items(VotersKey).Length > 0;
         if (modes.Length > 1 || (hasStaticVoters && modes is [not "no-initial-controllers"]))
         {
-            throw new ArgumentException(hasStaticVoters
-                ? $"{VotersKey} already lists the controllers; remove --{modes[0]}"
-                : $"--{string.Join(" and --", modes)} cannot be combined; use one of them");
+            throw new ArgumentException(
+                hasStaticVoters
+                    ? $"{VotersKey} already lists the controllers; remove --{modes[0]}"
+                    : $"--{string.Join(" and --", modes)} cannot be combined; use one of them"
+            );
         }
 
         if (!hasStaticVoters && config.HasController && modes.Length == 0)
         {
             throw new ArgumentException(
-                $"{VotersKey} is not set, so pass one of --standalone, --initial-controllers and --no-initial-controllers");
+                $"{VotersKey} is not set, so pass one of --standalone, --initial-controllers and --no-initial-controllers"
+            );
         }
 
         return modes is ["standalone"] ? [StorageFormatter.CreateStandaloneVoter(config)]
@@ -144,10 +170,14 @@ internal static class StorageTool
     private static InitialVoter ParseVoter(string text)
     {
         var (at, directory) = (text.IndexOf('@'), text.LastIndexOf(':'));
-        return at > 0 && directory > at && int.TryParse(text[..at], NumberStyles.None, CultureInfo.InvariantCulture, out var node)
-            && HostAndPort.TryParse(text[(at + 1)..directory], out var host) && host.Port > 0
+        return
+            at > 0
+            && directory > at
+            && int.TryParse(text[..at], NumberStyles.None, CultureInfo.InvariantCulture, out var node)
+            && HostAndPort.TryParse(text[(at + 1)..directory], out var host)
+            && host.Port > 0
             && Uuid.TryParse(text[(directory + 1)..], out var id)
-                ? new InitialVoter(node, host, id)
-                : throw new ArgumentException($"--initial-controllers: '{text}' is not ID@HOST:PORT:DIRECTORY-ID");
+            ? new InitialVoter(node, host, id)
+            : throw new ArgumentException($"--initial-controllers: '{text}' is not ID@HOST:PORT:DIRECTORY-ID");
     }
 }

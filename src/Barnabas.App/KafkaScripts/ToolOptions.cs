@@ -19,7 +19,9 @@ namespace Barnabas.App.KafkaScripts;
 /// </summary>
 internal sealed class ToolOptions
 {
-    private const string NeedsValue = "=", MayHaveValue = "=?", ServerOption = "bootstrap-server",
+    private const string NeedsValue = "=",
+        MayHaveValue = "=?",
+        ServerOption = "bootstrap-server",
         ControllerOption = "bootstrap-controller";
 
     private readonly string _tool;
@@ -36,8 +38,10 @@ internal sealed class ToolOptions
     /// <exception cref="ArgumentException">An option is unknown or lacks its value.</exception>
     public static ToolOptions Parse(KafkaTool tool, string[] args)
     {
-        var known = $"{tool.Options} {tool.Subcommands} help version".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
-            .Select(option => option.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
+        var known = $"{tool.Options} {tool.Subcommands} help version"
+            .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            .Select(option => option.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => parts.Length == 1 ? "" : "=" + parts[1]);
         var parsed = new ToolOptions(tool);
         var needsSubcommand = tool.Subcommands.Length > 0;
         args = [.. args];
@@ -82,7 +86,9 @@ internal sealed class ToolOptions
 
     /// <summary>Formats the declared options for the help.</summary>
     public static IEnumerable<string> Describe(string options) =>
-        options.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal)
+        options
+            .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+            .Order(StringComparer.Ordinal)
             .Select(option => "--" + option.Replace("=?", "[=…]", StringComparison.Ordinal).Replace("=", " …", StringComparison.Ordinal));
 
     /// <summary>Whether an option is present.</summary>
@@ -90,8 +96,10 @@ internal sealed class ToolOptions
 
     /// <summary>Returns the value of an option, or null.</summary>
     /// <exception cref="ArgumentException">The option is repeated.</exception>
-    public string? GetValue(string name) => GetValues(name) is var values && values.Count <= 1 ? values.FirstOrDefault()
-        : throw new ArgumentException($"--{name} is repeated; pass it once");
+    public string? GetValue(string name) =>
+        GetValues(name) is var values && values.Count <= 1
+            ? values.FirstOrDefault()
+            : throw new ArgumentException($"--{name} is repeated; pass it once");
 
     /// <summary>Returns the values of a repeatable option.</summary>
     public IReadOnlyList<string> GetValues(string name) =>
@@ -115,12 +123,14 @@ internal sealed class ToolOptions
 
     /// <summary>Returns the value of an option as a number, or null.</summary>
     /// <exception cref="ArgumentException">The value is not a number.</exception>
-    public int? GetNumber(string name) => GetValue(name) is not { } text ? null
+    public int? GetNumber(string name) =>
+        GetValue(name) is not { } text ? null
         : int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ArgumentException($"--{name} {text}: expected a whole number");
 
     /// <inheritdoc cref="GetNumber"/>
-    public long? GetLong(string name) => GetValue(name) is not { } text ? null
+    public long? GetLong(string name) =>
+        GetValue(name) is not { } text ? null
         : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
         : throw new ArgumentException($"--{name} {text}: expected a number");
 
@@ -144,8 +154,10 @@ internal sealed class ToolOptions
 
     /// <summary>Returns the selected action.</summary>
     /// <exception cref="ArgumentException">No action or several actions are selected.</exception>
-    public string GetAction(params string[] actions) => actions.Where(Has).ToArray() is [var single] ? single
-        : throw new ArgumentException($"{_tool} needs exactly one of --{string.Join(", --", actions)}");
+    public string GetAction(params string[] actions) =>
+        actions.Where(Has).ToArray() is [var single]
+            ? single
+            : throw new ArgumentException($"{_tool} needs exactly one of --{string.Join(", --", actions)}");
 
     /// <summary>Rejects the options that do not apply to an action.</summary>
     /// <exception cref="ArgumentException">Such an option is present.</exception>
@@ -191,9 +203,11 @@ internal sealed class ToolOptions
             return exception.Message;
         }
 
-        var action = _given.Select(option => option.Key)
+        var action = _given
+            .Select(option => option.Key)
             .FirstOrDefault(key => key is "create" or "alter" or "delete" or "add" or "remove" or "describe" or "delete-offsets");
-        var changesPassword = GetValues("add-config").Concat(GetValues("delete-config"))
+        var changesPassword = GetValues("add-config")
+            .Concat(GetValues("delete-config"))
             .Any(value => value.Contains("SCRAM", StringComparison.Ordinal));
         var command = _tool switch
         {
@@ -202,7 +216,9 @@ internal sealed class ToolOptions
             "kafka-topics" => $"topic {action}",
             "kafka-acls" => $"acl {action}",
             "kafka-consumer-groups" => Has("reset-offsets") ? "group seek" : $"group {action}",
-            "kafka-configs" => changesPassword ? "user add" : Has("alter") ? "config set" : "config get",
+            "kafka-configs" => changesPassword ? "user add"
+            : Has("alter") ? "config set"
+            : "config get",
             "kafka-reassign-partitions" => "cluster reassign",
             "kafka-leader-election" => "cluster elect",
             "kafka-delete-records" => "topic trim",
@@ -219,9 +235,16 @@ internal sealed class ToolOptions
         string[] files = ["command-config", "consumer.config", "producer.config", "admin.config"];
         string[] properties = ["command-property", "consumer-property", "producer-property"];
         var named = files.Where(Has).ToList();
-        var settings = named.Count > 1 ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
-            : new ClientSettings(ReadBootstrapServers(), named.Select(GetValue).FirstOrDefault(), properties.SelectMany(GetValues), kinds,
-                isServerFile: Has("add-controller"));
+        var settings =
+            named.Count > 1
+                ? throw new ArgumentException($"--{named[0]} cannot be combined with --{named[1]}; use one file")
+                : new ClientSettings(
+                    ReadBootstrapServers(),
+                    named.Select(GetValue).FirstOrDefault(),
+                    properties.SelectMany(GetValues),
+                    kinds,
+                    isServerFile: Has("add-controller")
+                );
         if (settings.FindArgument("bootstrap.servers") is { } configured && configured != settings.Brokers)
         {
             ErrorOutput.Report($"bootstrap.servers={configured} has no effect: --bootstrap-server {settings.Brokers} overrides it");
@@ -237,12 +260,13 @@ internal sealed class ToolOptions
     {
         var option = Has(ControllerOption) ? GetAction(ServerOption, ControllerOption) : ServerOption;
         var text = GetRequired(option);
-        var hosts = text.Split(',').Select(
-            broker => HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0 ? address.Host
-            : throw new ArgumentException($"--{option} {broker}: expected HOST:PORT"));
-        return hosts.ToList().Exists(CanResolve)
-            ? text
-            : throw new ArgumentException($"--{option} {text}: cannot resolve the host");
+        var hosts = text.Split(',')
+            .Select(broker =>
+                HostAndPort.TryParse(broker.Trim(), out var address) && address.Port > 0 && address.Host.Length > 0
+                    ? address.Host
+                    : throw new ArgumentException($"--{option} {broker}: expected HOST:PORT")
+            );
+        return hosts.ToList().Exists(CanResolve) ? text : throw new ArgumentException($"--{option} {text}: cannot resolve the host");
     }
 
     private static bool CanResolve(string host)
@@ -261,6 +285,9 @@ internal sealed class ToolOptions
         tool.Alternatives.TryGetValue(name, out var alternative) ? $"{tool.Name} does not support --{name}: {alternative}"
         : name is "zookeeper" or "broker-list" ? $"{tool.Name} has no --{name} since Kafka 4.0: use --bootstrap-server HOST:PORT"
         : $"{tool.Name} has no option --{name}"
-            + (Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(option => $"--{option}")])
-            is { } nearest ? $"; did you mean {nearest}?" : "");
+            + (
+                Suggestions.FindOption(tool.Name, $"--{name}", [.. known.Select(option => $"--{option}")]) is { } nearest
+                    ? $"; did you mean {nearest}?"
+                    : ""
+            );
 }

@@ -6,7 +6,10 @@ namespace Barnabas.App.KafkaScripts;
 /// <param name="columns">The name and the minimum width of each column.</param>
 internal sealed class ToolTable(params (string Name, int Width)[] columns)
 {
-    private readonly List<string[]> _rows = [[.. columns.Select(column => column.Name)]];
+    private readonly List<string[]> _rows =
+    [
+        [.. columns.Select(column => column.Name)],
+    ];
 
     /// <summary>Adds a row.</summary>
     public void Add(params object?[] cells) =>

@@ -11,7 +11,10 @@ internal static class TopicScope
     /// <exception cref="ArgumentException">A partition is not a number.</exception>
     /// <exception cref="InvalidDataException">A partition does not exist.</exception>
     public static async Task<(List<TopicPartition> Known, List<string> Unknown)> FindAsync(
-        Admin admin, IEnumerable<string> scopes, CancellationToken cancellationToken)
+        Admin admin,
+        IEnumerable<string> scopes,
+        CancellationToken cancellationToken
+    )
     {
         var (known, unknown) = (new List<TopicPartition>(), new List<string>());
         foreach (var scope in scopes)
@@ -23,9 +26,11 @@ internal static class TopicScope
                 var count = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions.Count;
                 var requested = (colon < 0 ? Enumerable.Range(0, count) : scope[(colon + 1)..].Split(',').Select(ParsePartition)).ToList();
                 var missing = requested.Where(partition => partition >= count).Select(partition => $"{topic}-{partition}").ToList();
-                known.AddRange(missing.Count == 0
-                    ? requested.Select(partition => new TopicPartition(topic, partition))
-                    : throw new InvalidDataException($"The partitions \"{string.Join(", ", missing)}\" do not exist"));
+                known.AddRange(
+                    missing.Count == 0
+                        ? requested.Select(partition => new TopicPartition(topic, partition))
+                        : throw new InvalidDataException($"The partitions \"{string.Join(", ", missing)}\" do not exist")
+                );
             }
             catch (BarnabasException exception) when (exception.Error == ErrorCode.UnknownTopicOrPartition)
             {
@@ -35,7 +40,9 @@ internal static class TopicScope
 
         return (known, unknown);
 
-        int ParsePartition(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number
-            : throw new ArgumentException($"--topic: '{text}' is not a partition number; expected TOPIC or TOPIC:0,1");
+        int ParsePartition(string text) =>
+            int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                ? number
+                : throw new ArgumentException($"--topic: '{text}' is not a partition number; expected TOPIC or TOPIC:0,1");
     }
 }

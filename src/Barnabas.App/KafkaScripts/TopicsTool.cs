@@ -12,16 +12,26 @@ internal static class TopicsTool
     private const string MinIsrKey = "min.insync.replicas";
 
     private static readonly string[] PartitionFilters =
-        ["under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions"];
+    [
+        "under-replicated-partitions",
+        "unavailable-partitions",
+        "under-min-isr-partitions",
+        "at-min-isr-partitions",
+    ];
 
-    public static KafkaTool Create() => new(
-        "kafka-topics",
-        $"""
-        bootstrap-server= command-config= create list describe alter delete topic= topic-id= partitions= replication-factor= replica-assignment= config=
-        if-exists if-not-exists exclude-internal topics-with-overrides partition-size-limit-per-response= {string.Join(' ', PartitionFilters)}
-        """,
-        new Dictionary<string, string> { ["delete-config"] = "use 'barnabas config unset topic NAME KEY'" },
-        RunAsync);
+    public static KafkaTool Create() =>
+        new(
+            "kafka-topics",
+            $"""
+            bootstrap-server= command-config= create list describe alter delete topic= topic-id= partitions= replication-factor= replica-assignment= config=
+            if-exists if-not-exists exclude-internal topics-with-overrides partition-size-limit-per-response= {string.Join(
+                ' ',
+                PartitionFilters
+            )}
+            """,
+            new Dictionary<string, string> { ["delete-config"] = "use 'barnabas config unset topic NAME KEY'" },
+            RunAsync
+        );
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
@@ -29,19 +39,22 @@ internal static class TopicsTool
         if (action == "alter" && arguments.Has("config"))
         {
             throw new ArgumentException(
-                "--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'");
+                "--config applies only to --create; use 'kafka-configs --alter --topic NAME --add-config KEY=VALUE'"
+            );
         }
 
-        arguments.AllowOnly(action, action switch
-        {
-            "create" => "topic partitions replication-factor replica-assignment config if-not-exists",
-            "list" => "topic exclude-internal",
-            "describe" =>
-                $"topic topic-id if-exists exclude-internal topics-with-overrides partition-size-limit-per-response "
+        arguments.AllowOnly(
+            action,
+            action switch
+            {
+                "create" => "topic partitions replication-factor replica-assignment config if-not-exists",
+                "list" => "topic exclude-internal",
+                "describe" => $"topic topic-id if-exists exclude-internal topics-with-overrides partition-size-limit-per-response "
                     + $"{string.Join(' ', PartitionFilters)}",
-            "alter" => "topic partitions if-exists",
-            _ => "topic if-exists",
-        });
+                "alter" => "topic partitions if-exists",
+                _ => "topic if-exists",
+            }
+        );
         if (action is "create" or "alter" or "delete")
         {
             arguments.Require("topic");
@@ -56,20 +69,24 @@ internal static class TopicsTool
         await using var _ = admin.ConfigureAwait(false);
         try
         {
-            await (action switch
-            {
-                "create" => CreateAsync(admin, arguments, output, cancellationToken),
-                "list" => ListAsync(admin, arguments, output, cancellationToken),
-                "describe" => DescribeAsync(admin, arguments, output, cancellationToken),
-                "alter" => AlterAsync(admin, arguments, cancellationToken),
-                _ => DeleteAsync(admin, arguments, cancellationToken),
-            }).ConfigureAwait(false);
+            await (
+                action switch
+                {
+                    "create" => CreateAsync(admin, arguments, output, cancellationToken),
+                    "list" => ListAsync(admin, arguments, output, cancellationToken),
+                    "describe" => DescribeAsync(admin, arguments, output, cancellationToken),
+                    "alter" => AlterAsync(admin, arguments, cancellationToken),
+                    _ => DeleteAsync(admin, arguments, cancellationToken),
+                }
+            ).ConfigureAwait(false);
             return 0;
         }
         catch (Exception exception) when (exception is BarnabasException or ArgumentException)
         {
-            output.WriteLine($"Error while executing topic command : "
-                + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError).Message : exception.Message)}");
+            output.WriteLine(
+                $"Error while executing topic command : "
+                    + $"{(exception is BarnabasException brokerError ? JavaStyleError.From(brokerError).Message : exception.Message)}"
+            );
             return 1;
         }
     }
@@ -79,22 +96,31 @@ internal static class TopicsTool
         var name = arguments.GetRequired("topic");
         var topic = new NewTopic(name, arguments.GetNumber("partitions"), arguments.GetNumber("replication-factor"))
         {
-            Configs = arguments.GetValues("config")
-                .Select(config => config.Contains('=', StringComparison.Ordinal) ? AdminCommand.ParseSetting(config)
-                : throw new ArgumentException(
-                    "--config: expected KEY=VALUE")).ToDictionary(),
+            Configs = arguments
+                .GetValues("config")
+                .Select(config =>
+                    config.Contains('=', StringComparison.Ordinal)
+                        ? AdminCommand.ParseSetting(config)
+                        : throw new ArgumentException("--config: expected KEY=VALUE")
+                )
+                .ToDictionary(),
             ReplicaAssignment = arguments.GetValue("replica-assignment") is { } placement ? ParseReplicaAssignment(placement) : null,
         };
         if (name.AsSpan().ContainsAny('.', '_'))
         {
-            output.WriteLine("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. "
-                + "To avoid issues it is best to use either, but not both.");
+            output.WriteLine(
+                "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. "
+                    + "To avoid issues it is best to use either, but not both."
+            );
         }
 
         if (topic.Partitions < 1 || topic.ReplicationFactor is < 1 or > short.MaxValue)
         {
-            throw new ArgumentException(topic.Partitions < 1 ? $"--partitions {topic.Partitions}: expected 1 or more"
-                : $"--replication-factor: expected 1 to {short.MaxValue}");
+            throw new ArgumentException(
+                topic.Partitions < 1
+                    ? $"--partitions {topic.Partitions}: expected 1 or more"
+                    : $"--replication-factor: expected 1 to {short.MaxValue}"
+            );
         }
 
         await InternalTopicGuard.CheckCreationAsync(admin, topic, cancellationToken).ConfigureAwait(false);
@@ -111,7 +137,8 @@ internal static class TopicsTool
 
     private static async Task ListAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken) =>
         output.WriteLine(
-            string.Join('\n', (await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name)));
+            string.Join('\n', (await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false)).Select(topic => topic.Name))
+        );
 
     private static async Task AlterAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
     {
@@ -147,11 +174,15 @@ internal static class TopicsTool
     private static async Task DescribeAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken cancellationToken)
     {
         var topics = await FindRequiredAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
-        var reassignments =
-            (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move => move.Partition);
+        var reassignments = (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(move =>
+            move.Partition
+        );
         topics = [.. topics.Select(topic => topic.WithReassignments(reassignments))];
-        var settings = (await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
-            .ConfigureAwait(false)).GetValues();
+        var settings = (
+            await admin
+                .Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
+                .ConfigureAwait(false)
+        ).GetValues();
         var filters = PartitionFilters.Where(arguments.Has).ToList();
         foreach (var (topic, configs) in topics.Select(topic => (topic, settings[topic.Name])))
         {
@@ -161,37 +192,54 @@ internal static class TopicsTool
                 var replicas = topic.Partitions is [var first, ..] ? first.ReplicationFactor : 0;
                 output.WriteLine(
                     $"Topic: {topic.Name}\tTopicId: {topic.Id}\tPartitionCount: {topic.Partitions.Count}\tReplicationFactor: {replicas}\t"
-                    + $"Configs: {string.Join(',', changed.Select(config => $"{config.Name}={config.Value}"))}");
+                        + $"Configs: {string.Join(',', changed.Select(config => $"{config.Name}={config.Value}"))}"
+                );
             }
 
             var minIsr = int.Parse(configs.FirstOrDefault(config => config.Name == MinIsrKey)?.Value ?? "1", CultureInfo.InvariantCulture);
-            var shown = topic.Partitions.Where(partition => !arguments.Has("topics-with-overrides")
-                && (filters.Count == 0 || filters.Exists(filter => MatchesFilter(filter, partition, minIsr)))).ToList();
+            var shown = topic
+                .Partitions.Where(partition =>
+                    !arguments.Has("topics-with-overrides")
+                    && (filters.Count == 0 || filters.Exists(filter => MatchesFilter(filter, partition, minIsr)))
+                )
+                .ToList();
 
             // Only a partition below its minimum ISR has eligible leader replicas (ELR).
-            var eligibleLeaders = !shown.Exists(partition => partition.Isr.Count < Math.Min(minIsr, partition.Replicas.Count)) ? null
-                : await AdminCalls.IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancellationToken))
+            var eligibleLeaders = !shown.Exists(partition => partition.Isr.Count < Math.Min(minIsr, partition.Replicas.Count))
+                ? null
+                : await AdminCalls
+                    .IfSupportedAsync(admin.Replicas.GetEligibleLeadersAsync(topic.Name, cancellationToken))
                     .ConfigureAwait(false);
             foreach (var partition in shown)
             {
-                output.WriteLine(FormatPartition(
-                    topic, partition, reassignments.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)),
-                    eligibleLeaders?.GetValueOrDefault(partition.Partition)));
+                output.WriteLine(
+                    FormatPartition(
+                        topic,
+                        partition,
+                        reassignments.GetValueOrDefault(new TopicPartition(topic.Name, partition.Partition)),
+                        eligibleLeaders?.GetValueOrDefault(partition.Partition)
+                    )
+                );
             }
         }
     }
 
-    private static bool MatchesFilter(string filter, PartitionInfo partition, int minIsr) => filter switch
-    {
-        "under-replicated-partitions" => partition.IsUnderReplicated,
-        "unavailable-partitions" => partition.Leader is null,
-        "under-min-isr-partitions" => partition.Isr.Count < minIsr,
-        "at-min-isr-partitions" => partition.Isr.Count == minIsr,
-        _ => throw new ArgumentOutOfRangeException(nameof(filter)),
-    };
+    private static bool MatchesFilter(string filter, PartitionInfo partition, int minIsr) =>
+        filter switch
+        {
+            "under-replicated-partitions" => partition.IsUnderReplicated,
+            "unavailable-partitions" => partition.Leader is null,
+            "under-min-isr-partitions" => partition.Isr.Count < minIsr,
+            "at-min-isr-partitions" => partition.Isr.Count == minIsr,
+            _ => throw new ArgumentOutOfRangeException(nameof(filter)),
+        };
 
     private static string FormatPartition(
-        TopicInfo topic, PartitionInfo partition, Reassignment? reassignments, Successors? eligibleLeaders)
+        TopicInfo topic,
+        PartitionInfo partition,
+        Reassignment? reassignments,
+        Successors? eligibleLeaders
+    )
     {
         var moves = reassignments is null
             ? ""
@@ -204,7 +252,10 @@ internal static class TopicsTool
     }
 
     private static async Task<IReadOnlyList<TopicInfo>> FindRequiredAsync(
-        Admin admin, ToolOptions arguments, CancellationToken cancellationToken)
+        Admin admin,
+        ToolOptions arguments,
+        CancellationToken cancellationToken
+    )
     {
         var found = await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
         return found.Count > 0 || arguments.Has("if-exists") ? found
@@ -217,13 +268,27 @@ internal static class TopicsTool
     {
         var filter = arguments.GetValue("topic") is { } text ? new TopicFilter(text) : null;
         var id = arguments.GetValue("topic-id");
-        return [.. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic =>
-            (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id)
-                && !(topic.IsInternal && arguments.Has("exclude-internal")))];
+        return
+        [
+            .. (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Where(topic =>
+                (id is null ? filter?.Matches(topic.Name) != false : $"{topic.Id}" == id)
+                && !(topic.IsInternal && arguments.Has("exclude-internal"))
+            ),
+        ];
     }
 
     private static IReadOnlyList<IReadOnlyList<int>> ParseReplicaAssignment(string text) =>
-        [.. text.Split(',').Select(partition =>
-            partition.Split(':').Select(broker => int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? id : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is not a broker ID")).ToArray())];
+        [
+            .. text.Split(',')
+                .Select(partition =>
+                    partition
+                        .Split(':')
+                        .Select(broker =>
+                            int.TryParse(broker, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                                ? id
+                                : throw new ArgumentException($"--replica-assignment {text}: '{broker}' is not a broker ID")
+                        )
+                        .ToArray()
+                ),
+        ];
 }

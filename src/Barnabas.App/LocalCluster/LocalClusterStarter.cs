@@ -24,10 +24,7 @@ internal static class LocalClusterStarter
     {
         var console = ConsoleConfig.Read(config);
         var plan = LocalClusterPlan.Create(config, arguments.Nodes);
-        NodeProcess[] nodes =
-        [
-            .. plan.Nodes.Select(node => new NodeProcess(node, CreateStartInfo(arguments, plan, node, console), log)),
-        ];
+        NodeProcess[] nodes = [.. plan.Nodes.Select(node => new NodeProcess(node, CreateStartInfo(arguments, plan, node, console), log))];
 
         // The nodes must not outlive an abrupt exit of this process.
         AppDomain.CurrentDomain.ProcessExit += (_, _) => Array.ForEach(nodes, node => node.Kill());
@@ -37,13 +34,18 @@ internal static class LocalClusterStarter
         {
             var first = nodes[Array.FindIndex(runs, run => run.IsCompleted)];
             StopAsync(nodes, runs, leaveTimeout: TimeSpan.Zero).GetAwaiter().GetResult();
-            throw new StartupException(first.StartupError is { Length: > 0 } startupError
-                ? startupError
-                : "a node exited during startup without an error message; retry with --verbose");
+            throw new StartupException(
+                first.StartupError is { Length: > 0 } startupError
+                    ? startupError
+                    : "a node exited during startup without an error message; retry with --verbose"
+            );
         }
 
         return new StartedBroker(
-            [.. plan.Nodes.Select(node => node.Client)], () => StopCleanlyAsync(nodes, runs), WaitForFailureAsync(runs))
+            [.. plan.Nodes.Select(node => node.Client)],
+            () => StopCleanlyAsync(nodes, runs),
+            WaitForFailureAsync(runs)
+        )
         {
             Nodes = nodes.Length,
             Http = [.. ready.Result.OfType<IPEndPoint>()],
@@ -90,21 +92,29 @@ internal static class LocalClusterStarter
     }
 
     private static ProcessStartInfo CreateStartInfo(
-        StartArguments arguments, LocalClusterPlan plan, LocalClusterNode node, ConsoleConfig? console)
+        StartArguments arguments,
+        LocalClusterPlan plan,
+        LocalClusterNode node,
+        ConsoleConfig? console
+    )
     {
         var nodeArguments = arguments with
         {
-            Nodes = 1, Data = null, Listen = null, Quiet = false,
+            Nodes = 1,
+            Data = null,
+            Listen = null,
+            Quiet = false,
             Settings = [.. arguments.Settings ?? [], .. node.Settings, .. GetConsoleSettings(console, node)],
         };
 
         // A managed build may run as `dotnet barnabas.dll`.
         var program = Environment.ProcessPath!;
         string[] first = Path.GetFileNameWithoutExtension(program) == "dotnet" ? [Environment.GetCommandLineArgs()[0]] : [];
-        var startInfo = new ProcessStartInfo(
-            program, [.. first, "start", StartArguments.MemberOption, .. nodeArguments.ToCommandLine()])
+        var startInfo = new ProcessStartInfo(program, [.. first, "start", StartArguments.MemberOption, .. nodeArguments.ToCommandLine()])
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         startInfo.Environment["CLUSTER_ID"] = plan.ClusterId;
         startInfo.Environment.Remove(ServiceManager.Variable);

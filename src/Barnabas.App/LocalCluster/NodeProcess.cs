@@ -54,14 +54,19 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
             exits = exit.Uptime > StableUptime ? 1 : exits;
             if (exits == MaxConsecutiveExits)
             {
-                log.Error("nodes", $"node {node.Id} exited {MaxConsecutiveExits} times in a row, last {exit.Reason}, "
-                    + $"and will not be restarted; fix the cause, and "
-                    + "restart the cluster");
+                log.Error(
+                    "nodes",
+                    $"node {node.Id} exited {MaxConsecutiveExits} times in a row, last {exit.Reason}, "
+                        + $"and will not be restarted; fix the cause, and "
+                        + "restart the cluster"
+                );
                 return;
             }
 
-            log.Warn("nodes",
-                $"node {node.Id} exited {exit.Reason}; restarting it in {RestartDelay.TotalSeconds} s while the other nodes keep running");
+            log.Warn(
+                "nodes",
+                $"node {node.Id} exited {exit.Reason}; restarting it in {RestartDelay.TotalSeconds} s while the other nodes keep running"
+            );
             await Task.Delay(RestartDelay, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -127,7 +132,8 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
             _process = null;
             process.Dispose();
             HasFailedToStop = _stopping.IsCancellationRequested && code == 1;
-            return _stopping.IsCancellationRequested ? null
+            return _stopping.IsCancellationRequested
+                ? null
                 : (code > 128 ? $"on signal {code - 128}" : $"with exit code {code}", Stopwatch.GetElapsedTime(startTimestamp));
         }
     }
@@ -176,8 +182,12 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
         }
         else if (source != StartCommand.ConfigurationSource)
         {
-            _nodeLog.Forward(Enum.Parse<LogLevel>(line.GetProperty("level").GetString()!, ignoreCase: true), source, message,
-                line.TryGetProperty("fault", out var exception) ? exception.GetString() : null);
+            _nodeLog.Forward(
+                Enum.Parse<LogLevel>(line.GetProperty("level").GetString()!, ignoreCase: true),
+                source,
+                message,
+                line.TryGetProperty("fault", out var exception) ? exception.GetString() : null
+            );
         }
     }
 

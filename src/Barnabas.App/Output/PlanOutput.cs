@@ -46,8 +46,8 @@ internal static class PlanOutput
         if (problems.OfType<string>().ToList() is [var first, .. var others] all)
         {
             throw new ArgumentException(
-                others.Count == 0 ? $"nothing was changed, because {first}"
-                    : $"nothing was changed, because:\n  {string.Join("\n  ", all)}");
+                others.Count == 0 ? $"nothing was changed, because {first}" : $"nothing was changed, because:\n  {string.Join("\n  ", all)}"
+            );
         }
     }
 }

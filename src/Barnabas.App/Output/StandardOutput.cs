@@ -10,14 +10,24 @@ namespace Barnabas.App.Output;
 /// </summary>
 internal sealed unsafe partial class StandardOutput : Stream
 {
-    private const int Descriptor = 1, Interrupted = 4, BrokenPipe = 32, GetDescriptorFlags = 1, CloseOnExec = 1, LinuxPipeSize = 1032;
-    private const short PollOut = 4, PollError = 8, PollHangUp = 16;
+    private const int Descriptor = 1,
+        Interrupted = 4,
+        BrokenPipe = 32,
+        GetDescriptorFlags = 1,
+        CloseOnExec = 1,
+        LinuxPipeSize = 1032;
+    private const short PollOut = 4,
+        PollError = 8,
+        PollHangUp = 16;
     private const nuint LinuxUnreadBytes = 0x541b;
-    private const int WindowsHandle = -11, WindowsBrokenPipe = 109, WindowsNoData = 232;
+    private const int WindowsHandle = -11,
+        WindowsBrokenPipe = 109,
+        WindowsNoData = 232;
 
     private static readonly int WouldBlock = OperatingSystem.IsLinux() ? 11 : 35;
 
-    private readonly Stream? _windows = !OperatingSystem.IsWindows() ? null
+    private readonly Stream? _windows =
+        !OperatingSystem.IsWindows() ? null
         : Console.IsOutputRedirected ? new FileStream(new SafeFileHandle(GetStdHandle(WindowsHandle), false), FileAccess.Write, 0)
         : Console.OpenStandardOutput();
 
@@ -35,8 +45,11 @@ internal sealed unsafe partial class StandardOutput : Stream
         {
             // Only a pipe has a pipe size. For a file, the count would be the bytes that other processes have appended.
             var count = 0;
-            return OperatingSystem.IsLinux() && !_wasClosed && Control(Descriptor, LinuxPipeSize) > 0
-                && DeviceControl(Descriptor, LinuxUnreadBytes, &count) == 0 && count > 0;
+            return OperatingSystem.IsLinux()
+                && !_wasClosed
+                && Control(Descriptor, LinuxPipeSize) > 0
+                && DeviceControl(Descriptor, LinuxUnreadBytes, &count) == 0
+                && count > 0;
         }
     }
 
@@ -53,7 +66,11 @@ internal sealed unsafe partial class StandardOutput : Stream
     public override long Length => throw new NotSupportedException();
 
     /// <inheritdoc/>
-    public override long Position { get => throw new NotSupportedException(); set => throw new NotSupportedException(); }
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
 
     /// <summary>Opens standard output for text in UTF-8 without a byte order mark.</summary>
     public static StreamWriter OpenText(bool autoFlush) =>
@@ -74,7 +91,8 @@ internal sealed unsafe partial class StandardOutput : Stream
         {
             fixed (byte* bytes = buffer)
             {
-                var written = _wasClosed ? throw new IOException("cannot write to standard output: it is closed")
+                var written = _wasClosed
+                    ? throw new IOException("cannot write to standard output: it is closed")
                     : Write(Descriptor, bytes, (nuint)buffer.Length);
                 if (written >= 0)
                 {
@@ -90,7 +108,8 @@ internal sealed unsafe partial class StandardOutput : Stream
             }
             else if (error != Interrupted)
             {
-                throw error == BrokenPipe ? new BrokenPipeException()
+                throw error == BrokenPipe
+                    ? new BrokenPipeException()
                     : new IOException($"cannot write to standard output: {Marshal.GetPInvokeErrorMessage(error)}");
             }
         }
@@ -100,9 +119,7 @@ internal sealed unsafe partial class StandardOutput : Stream
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
+    public override void Flush() { }
 
     /// <inheritdoc/>
     public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
@@ -157,7 +174,8 @@ internal sealed unsafe partial class StandardOutput : Stream
     private struct PollRequest
     {
         public int Descriptor;
-        public short Events, Result;
+        public short Events,
+            Result;
     }
 }
 

@@ -68,7 +68,9 @@ internal sealed class Table(params string[] columns)
 
     private string FormatTable()
     {
-        var rows = _rows.Select(row => row.Select(FormatCell).ToArray()).Prepend([.. columns.Select(column => column.ToUpperInvariant())])
+        var rows = _rows
+            .Select(row => row.Select(FormatCell).ToArray())
+            .Prepend([.. columns.Select(column => column.ToUpperInvariant())])
             .ToList();
         var widths = columns.Select((_, column) => rows.Max(row => row[column].Length)).ToArray();
         var isNumber = columns.Select((_, column) => _rows.Exists(cells => cells[column] is long or int or double or ByteCount)).ToArray();
@@ -78,7 +80,11 @@ internal sealed class Table(params string[] columns)
             for (var i = 0; i < row.Length; i++)
             {
                 // Numbers are right-aligned.
-                text.Append(isNumber[i] ? row[i].PadLeft(widths[i]) : i + 1 < row.Length ? row[i].PadRight(widths[i]) : row[i])
+                text.Append(
+                        isNumber[i] ? row[i].PadLeft(widths[i])
+                        : i + 1 < row.Length ? row[i].PadRight(widths[i])
+                        : row[i]
+                    )
                     .Append(i + 1 < row.Length ? "  " : "\n");
             }
         }
@@ -86,16 +92,17 @@ internal sealed class Table(params string[] columns)
         return text.ToString();
     }
 
-    private static string FormatCell(object? cell) => cell switch
-    {
-        null => "-",
-        _ when cell == Unknown => "unknown",
-        string text => Terminal.Escape(Encoding.UTF8.GetBytes(text)),
-        bool isTrue => isTrue ? "yes" : "no",
-        IEnumerable<int> numbers => string.Join(',', numbers),
-        string[] texts => FormatCell(string.Join("; ", texts)),
-        _ => Convert.ToString(cell, CultureInfo.InvariantCulture)!,
-    };
+    private static string FormatCell(object? cell) =>
+        cell switch
+        {
+            null => "-",
+            _ when cell == Unknown => "unknown",
+            string text => Terminal.Escape(Encoding.UTF8.GetBytes(text)),
+            bool isTrue => isTrue ? "yes" : "no",
+            IEnumerable<int> numbers => string.Join(',', numbers),
+            string[] texts => FormatCell(string.Join("; ", texts)),
+            _ => Convert.ToString(cell, CultureInfo.InvariantCulture)!,
+        };
 
     private void WriteRow(Utf8JsonWriter json, object?[] row)
     {

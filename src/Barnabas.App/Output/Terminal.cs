@@ -47,7 +47,8 @@ internal static class Terminal
     }
 
     // Bidirectional formatting characters can change how the text appears.
-    private static bool IsPrintable(Rune rune) => !Rune.IsControl(rune)
-        && Rune.GetUnicodeCategory(
-            rune) is not (UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Format);
+    private static bool IsPrintable(Rune rune) =>
+        !Rune.IsControl(rune)
+        && Rune.GetUnicodeCategory(rune)
+            is not (UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Format);
 }

@@ -12,8 +12,11 @@ internal static class OptionChecks
         option.HelpName ??= "N";
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [var token] && long.TryParse(token.Value, CultureInfo.InvariantCulture, out var value)
-                && (value < min || value > max))
+            if (
+                result.Tokens is [var token]
+                && long.TryParse(token.Value, CultureInfo.InvariantCulture, out var value)
+                && (value < min || value > max)
+            )
             {
                 result.AddError($"{option.Name} {token.Value}: expected a whole number from {min} to {max}");
             }

@@ -10,34 +10,64 @@ internal static class Suggestions
     /// </summary>
     private static readonly (string Command, string Option, string Others)[] ForeignOptions =
     [
-        ("start", "--listen", "--port -p --host --address --bind --bootstrap-server"), ("start", "--config", "--override --set -c"),
-        ("start", "--data", "--data-dir --dir -d --log-dirs --log-dir"), ("start", "--nodes", "--brokers --replicas -n"),
-        ("start", "--verbose", "--debug -v"), ("start", "--quiet", "--silent -q"), ("start", "--tls", "--ssl --cert"),
+        ("start", "--listen", "--port -p --host --address --bind --bootstrap-server"),
+        ("start", "--config", "--override --set -c"),
+        ("start", "--data", "--data-dir --dir -d --log-dirs --log-dir"),
+        ("start", "--nodes", "--brokers --replicas -n"),
+        ("start", "--verbose", "--debug -v"),
+        ("start", "--quiet", "--silent -q"),
+        ("start", "--tls", "--ssl --cert"),
         ("start", "--insecure-allow-public", "--insecure"),
-        ("consume", "--from", "--offset --start --since"), ("consume", "--count", "-c --max-messages --limit"),
-        ("consume", "--group", "-G --group-id"), ("consume", "--output", "-f --format -J"), ("consume", "--regex", "--include --pattern"),
-        ("consume", "--until", "--to --end"), ("produce", "--format", "-K --key-separator"),
+        ("consume", "--from", "--offset --start --since"),
+        ("consume", "--count", "-c --max-messages --limit"),
+        ("consume", "--group", "-G --group-id"),
+        ("consume", "--output", "-f --format -J"),
+        ("consume", "--regex", "--include --pattern"),
+        ("consume", "--until", "--to --end"),
+        ("produce", "--format", "-K --key-separator"),
         ("produce", "--compression", "--compression-codec"),
-        ("seek", "--to", "--to-offset --to-datetime --to-earliest --to-latest --offset"), ("trim", "--before", "--offset --to"),
-        ("reassign", "--file", "--reassignment-json-file"), ("reassign", "--to", "--broker-list"),
+        ("seek", "--to", "--to-offset --to-datetime --to-earliest --to-latest --offset"),
+        ("trim", "--before", "--offset --to"),
+        ("reassign", "--file", "--reassignment-json-file"),
+        ("reassign", "--to", "--broker-list"),
         ("reassign", "--wait", "--verify --watch"),
-        ("elect", "--unclean", "--election-type"), ("", "--ignore-racks", "--disable-rack-aware"),
-        ("", "--command-config", "-F --consumer.config --producer.config --config-file"), ("", "--brokers", "--broker-list --bootstrap"),
+        ("elect", "--unclean", "--election-type"),
+        ("", "--ignore-racks", "--disable-rack-aware"),
+        ("", "--command-config", "-F --consumer.config --producer.config --config-file"),
+        ("", "--brokers", "--broker-list --bootstrap"),
         ("", "-X", "--command-property --consumer-property --producer-property"),
     ];
 
     private static readonly (string Command, string Others)[] ForeignCommands =
     [
-        ("list", "ls"), ("describe", "show info get"), ("create", "add new"), ("add", "create"), ("delete", "rm remove"),
-        ("remove", "rm delete"), ("seek", "reset reset-offsets"), ("alter", "update alter-config"), ("trim", "trim-prefix delete-records"),
-        ("info", "status describe list metadata"), ("rebalance", "balance"), ("decommission", "drain unregister"), ("reassign", "move"),
+        ("list", "ls"),
+        ("describe", "show info get"),
+        ("create", "add new"),
+        ("add", "create"),
+        ("delete", "rm remove"),
+        ("remove", "rm delete"),
+        ("seek", "reset reset-offsets"),
+        ("alter", "update alter-config"),
+        ("trim", "trim-prefix delete-records"),
+        ("info", "status describe list metadata"),
+        ("rebalance", "balance"),
+        ("decommission", "drain unregister"),
+        ("reassign", "move"),
     ];
 
     /// <summary>The option of a command that an unknown option stands for, or null.</summary>
     public static string? FindOption(string command, string option, IReadOnlyCollection<string> known)
     {
-        if (ForeignOptions.FirstOrDefault(entry => (entry.Command == command || entry.Command == "") && known.Contains(entry.Option)
-            && entry.Others.Split(' ').Contains(option)).Option is { } equivalent)
+        if (
+            ForeignOptions
+                .FirstOrDefault(entry =>
+                    (entry.Command == command || entry.Command == "")
+                    && known.Contains(entry.Option)
+                    && entry.Others.Split(' ').Contains(option)
+                )
+                .Option is
+            { } equivalent
+        )
         {
             return equivalent;
         }
@@ -53,6 +83,8 @@ internal static class Suggestions
         ?? FindMisspelled(word, known);
 
     // The first letter must match: typos rarely change it, and unrelated words such as merge and purge are otherwise too similar.
-    private static string? FindMisspelled(string word, IEnumerable<string> known) => word.Length < 2 ? null
-        : NearestName.Find(word, known.Where(name => char.ToLowerInvariant(name[0]) == char.ToLowerInvariant(word[0])));
+    private static string? FindMisspelled(string word, IEnumerable<string> known) =>
+        word.Length < 2
+            ? null
+            : NearestName.Find(word, known.Where(name => char.ToLowerInvariant(name[0]) == char.ToLowerInvariant(word[0])));
 }

@@ -9,8 +9,11 @@ internal static class UsageErrors
 {
     /// <summary>Returns the first error in a command line, or null if it is valid.</summary>
     public static string? Find(ParseResult parsed, string[] args) =>
-        FindUnknownCommand(parsed.RootCommandResult.Command, args) ?? FindMissingSubcommand(parsed) ?? FindUnknownOption(parsed)
-        ?? FindInvalidAssignment(parsed, args) ?? (parsed.Errors is [var error, ..] ? Describe(error, parsed) : null);
+        FindUnknownCommand(parsed.RootCommandResult.Command, args)
+        ?? FindMissingSubcommand(parsed)
+        ?? FindUnknownOption(parsed)
+        ?? FindInvalidAssignment(parsed, args)
+        ?? (parsed.Errors is [var error, ..] ? Describe(error, parsed) : null);
 
     /// <summary>
     /// Reports a flag with a value (<c>--flag=value</c>) and an option with an empty value (<c>--option=</c>). The parser would treat the
@@ -68,24 +71,27 @@ internal static class UsageErrors
         {
             { IdentifierTokenCount: 0, Option.Required: true } => $"{name} needs {option.Name} {option.HelpName}",
             { Implicit: false, Tokens: [], IdentifierTokenCount: > 0 } => DescribeMissingValue(option),
-            { Tokens: [var given] } when (type == typeof(int) || type == typeof(long))
-                && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) =>
-                    $"{option.Name} {given.Value}: expected a whole number",
+            { Tokens: [var given] }
+                when (type == typeof(int) || type == typeof(long)) && !error.Message.StartsWith(option.Name, StringComparison.Ordinal) =>
+                $"{option.Name} {given.Value}: expected a whole number",
             _ => error.Message,
         };
     }
 
-    private static List<string> GetCommandNames(Command parent) =>
-        [.. parent.Subcommands.Select(command => command.Name)];
+    private static List<string> GetCommandNames(Command parent) => [.. parent.Subcommands.Select(command => command.Name)];
 
     private static string? FindUnknownCommand(Command root, string[] args)
     {
         var commands = GetCommandNames(root);
-        return args is not [var name, ..] || name.StartsWith('-') || commands.Contains(name) ? null
-            : $"unknown command '{name}'; " + (Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
-                : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
-                : $"the commands are {string.Join(", ", commands)}. Kafka's tools, such as kafka-topics.sh, "
-                    + $"also work with a running broker");
+        return args is not [var name, ..] || name.StartsWith('-') || commands.Contains(name)
+            ? null
+            : $"unknown command '{name}'; "
+                + (
+                    Suggestions.FindCommand(name, commands) is { } nearest ? $"did you mean '{nearest}'?"
+                    : File.Exists(name) ? $"did you mean 'barnabas start {name}'?"
+                    : $"the commands are {string.Join(", ", commands)}. Kafka's tools, such as kafka-topics.sh, "
+                        + $"also work with a running broker"
+                );
     }
 
     private static string? FindMissingSubcommand(ParseResult parsed)
@@ -98,10 +104,14 @@ internal static class UsageErrors
 
         var commands = GetCommandNames(parent);
         var name = parent is RootCommand ? "barnabas" : parent.Name;
-        return parsed.UnmatchedTokens is not [var word, ..] || word.StartsWith('-') ? $"{name} needs one of {string.Join(", ", commands)}"
-            : $"{name} has no command '{word}'; " + (Suggestions.FindCommand(word, commands) is { } nearest ? $"did you mean '{nearest}'?"
-                : name == "topic" && word is "produce" or "consume" ? $"did you mean 'barnabas {word}'?"
-                : $"the commands are {string.Join(", ", commands)}");
+        return parsed.UnmatchedTokens is not [var word, ..] || word.StartsWith('-')
+            ? $"{name} needs one of {string.Join(", ", commands)}"
+            : $"{name} has no command '{word}'; "
+                + (
+                    Suggestions.FindCommand(word, commands) is { } nearest ? $"did you mean '{nearest}'?"
+                    : name == "topic" && word is "produce" or "consume" ? $"did you mean 'barnabas {word}'?"
+                    : $"the commands are {string.Join(", ", commands)}"
+                );
     }
 
     // The parser would accept an unknown option as a topic or file name. Only a word after -- is meant as a name.
@@ -109,7 +119,9 @@ internal static class UsageErrors
     {
         var command = parsed.CommandResult.Command;
         var literals = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value).ToHashSet();
-        var values = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).Select(token => token.Value)
+        var values = command
+            .Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? [])
+            .Select(token => token.Value)
             .Where(word => !literals.Contains(word));
         if (values.Concat(parsed.UnmatchedTokens).FirstOrDefault(word => word.Length > 1 && word[0] == '-') is not { } option)
         {
@@ -121,11 +133,13 @@ internal static class UsageErrors
         option = option.Split('=')[0];
         var key = option.TrimStart('-').Replace('-', '.');
         return $"{command.Name} has no option {option}"
-            + (option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..] ? "; the topic is the first argument"
+            + (
+                option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..] ? "; the topic is the first argument"
                 : known.Contains(option) ? $" in this position; write options after '{command.Name}' and before any --"
                 : Suggestions.FindOption(command.Name, option, known) is { } nearest ? $"; did you mean {nearest}?"
                 : command.Arguments is [{ Name: "server.properties" }] && ConfigLoader.IsKnown(key)
                     ? $"; set a configuration key with --config {key}=VALUE"
-                : $"; the options are {string.Join(", ", visible.Select(candidate => candidate.Name).DefaultIfEmpty("--help"))}");
+                : $"; the options are {string.Join(", ", visible.Select(candidate => candidate.Name).DefaultIfEmpty("--help"))}"
+            );
     }
 }

@@ -13,9 +13,14 @@ namespace Barnabas.App.Records;
 /// <param name="ends">The exclusive end offset of each partition. The consumer must be able to reach it with its isolation level.</param>
 /// <param name="group">The group that assigns the partitions; null if they are assigned manually.</param>
 internal sealed class BoundedReader(
-    Consumer<byte[]?, byte[]?> consumer, Admin admin, IReadOnlyDictionary<TopicPartition, long> ends, string? group)
+    Consumer<byte[]?, byte[]?> consumer,
+    Admin admin,
+    IReadOnlyDictionary<TopicPartition, long> ends,
+    string? group
+)
 {
-    private const int PollMs = 20, PollsPerClusterCheck = 25;
+    private const int PollMs = 20,
+        PollsPerClusterCheck = 25;
 
     /// <summary>Stops reading a partition at an offset, so that a commit records that offset. Ignores a revoked partition.</summary>
     public static void TrySeekAndPause(Consumer<byte[]?, byte[]?> consumer, TopicPartition partition, long offset)
@@ -65,7 +70,9 @@ internal sealed class BoundedReader(
     }
 
     private static async ValueTask<bool> MoveNextAsync(
-        IAsyncEnumerator<ConsumeRecord<byte[]?, byte[]?>> records, CancellationTokenSource stop)
+        IAsyncEnumerator<ConsumeRecord<byte[]?, byte[]?>> records,
+        CancellationTokenSource stop
+    )
     {
         try
         {
@@ -113,7 +120,10 @@ internal sealed class BoundedReader(
     }
 
     private async Task<bool> IsRemainderUnreadableAsync(
-        Dictionary<TopicPartition, long> open, Dictionary<TopicPartition, long?> positions, CancellationToken cancellationToken)
+        Dictionary<TopicPartition, long> open,
+        Dictionary<TopicPartition, long?> positions,
+        CancellationToken cancellationToken
+    )
     {
         // A log that was truncated or recreated never reaches its former end. A deleted topic throws.
         foreach (var (partition, end) in await admin.Topics.GetEndOffsetsAsync(open.Keys, cancellationToken).ConfigureAwait(false))
@@ -131,7 +141,8 @@ internal sealed class BoundedReader(
             // The remaining partitions may belong to other members.
             var self = await consumer.Core.CallAsync(() => consumer.Core.Group?.Member.MemberId).ConfigureAwait(false);
             var described = await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false);
-            return described.State == GroupState.Stable && described.Members.FirstOrDefault(member => member.Id == self) is { } member
+            return described.State == GroupState.Stable
+                && described.Members.FirstOrDefault(member => member.Id == self) is { } member
                 && member.Partitions.All(partition => !open.TryGetValue(partition, out var end) || positions[partition] >= end);
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)

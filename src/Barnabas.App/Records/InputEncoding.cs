@@ -19,9 +19,13 @@ internal sealed class InputEncoding
     /// <summary>All encodings. Where one byte order mark starts with another, the longer one is first.</summary>
     public static IReadOnlyList<InputEncoding> All { get; } =
     [
-        Utf8, new("utf-32le", new UTF32Encoding(false, true, true)), new("utf-32be", new UTF32Encoding(true, true, true)),
-        new("utf-16le", new UnicodeEncoding(false, true, true)), new("utf-16be", new UnicodeEncoding(true, true, true)),
-        new(Windows1252, Encoding.Latin1), new("latin1", Encoding.Latin1),
+        Utf8,
+        new("utf-32le", new UTF32Encoding(false, true, true)),
+        new("utf-32be", new UTF32Encoding(true, true, true)),
+        new("utf-16le", new UnicodeEncoding(false, true, true)),
+        new("utf-16be", new UnicodeEncoding(true, true, true)),
+        new(Windows1252, Encoding.Latin1),
+        new("latin1", Encoding.Latin1),
     ];
 
     /// <summary>The value of <c>--encoding</c>.</summary>

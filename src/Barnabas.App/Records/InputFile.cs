@@ -54,7 +54,8 @@ internal sealed class InputFile : IDisposable
     public static InputFile Open(string path, InputOptions options)
     {
         CheckExists(path);
-        return path == "-" ? new InputFile("standard input", Console.OpenStandardInput(), options)
+        return path == "-"
+            ? new InputFile("standard input", Console.OpenStandardInput(), options)
             : new InputFile(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite), options);
     }
 
@@ -89,7 +90,8 @@ internal sealed class InputFile : IDisposable
         {
             var line = await _reader.ReadAsync(cancellationToken).ConfigureAwait(false);
             return line is { } bytes ? (_encoding is null ? bytes : Decode(bytes))
-                : Line == 1 && _options.Delimiter is [] ? ReadOnlyMemory<byte>.Empty : line;
+                : Line == 1 && _options.Delimiter is [] ? ReadOnlyMemory<byte>.Empty
+                : line;
         }
         catch (LineTooLongException)
         {
@@ -120,8 +122,12 @@ internal sealed class InputFile : IDisposable
     private ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> bytes)
     {
         // UTF-16 is detected by its zero bytes, because ASCII text in UTF-16 is also valid UTF-8.
-        if (Line == 1 && _encoding == InputEncoding.Utf8 && bytes.Span is [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..] or [13, 0]
-            && bytes.Span.Count((byte)0) >= bytes.Length / 3)
+        if (
+            Line == 1
+            && _encoding == InputEncoding.Utf8
+            && bytes.Span is [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..] or [13, 0]
+            && bytes.Span.Count((byte)0) >= bytes.Length / 3
+        )
         {
             throw Fail($"the input seems to be UTF-16 without a byte order mark; {_options.EncodingAdvice}");
         }

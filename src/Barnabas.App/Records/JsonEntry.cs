@@ -18,8 +18,10 @@ internal sealed class JsonEntry
     private readonly JsonElement _value;
 
     private JsonEntry(string location, JsonElement value) =>
-        (_location, _value) =
-            (location, value.ValueKind == JsonValueKind.Object ? value : throw new InvalidDataException($"{location}: expected an object"));
+        (_location, _value) = (
+            location,
+            value.ValueKind == JsonValueKind.Object ? value : throw new InvalidDataException($"{location}: expected an object")
+        );
 
     /// <summary>Reads the entries of a list, from a file in any encoding with a byte order mark, or in UTF-8.</summary>
     /// <exception cref="InvalidDataException">The file has another form.</exception>
@@ -32,9 +34,14 @@ internal sealed class JsonEntry
         {
             using var document = JsonDocument.Parse(text, new JsonDocumentOptions { AllowDuplicateProperties = false });
             var root = new JsonEntry(file.Name, document.RootElement.Clone());
-            return root._value.TryGetProperty("version", out _) && root.GetNumber("version") != 1 ? throw root.Fail("\"version\" must be 1")
-                : [.. root.Get(list, JsonValueKind.Array, "a list").EnumerateArray()
-                    .Select((entry, index) => new JsonEntry($"{file.Name}, entry {index + 1}", entry))];
+            return root._value.TryGetProperty("version", out _) && root.GetNumber("version") != 1
+                ? throw root.Fail("\"version\" must be 1")
+                :
+                [
+                    .. root.Get(list, JsonValueKind.Array, "a list")
+                        .EnumerateArray()
+                        .Select((entry, index) => new JsonEntry($"{file.Name}, entry {index + 1}", entry)),
+                ];
         }
         catch (JsonException exception)
         {
@@ -42,20 +49,25 @@ internal sealed class JsonEntry
                 InputFile.IsBlank(text.Span) ? $"{file.Name} is empty"
                 : exception.LineNumber is { } line
                     ? $"{file.Name}, line {line + 1}, column {exception.BytePositionInLine + 1}: this is not valid JSON"
-                : $"{file.Name}: {exception.Message}");
+                : $"{file.Name}: {exception.Message}"
+            );
         }
     }
 
     /// <summary>Reads the list <c>partitions</c>, whose entries have a <c>topic</c> and a <c>partition</c>, and must be distinct.</summary>
     /// <inheritdoc cref="ReadAsync"/>
     public static async Task<List<(TopicPartition Partition, JsonEntry Entry)>> ReadPartitionsAsync(
-        string path, CancellationToken cancellationToken)
+        string path,
+        CancellationToken cancellationToken
+    )
     {
         var seen = new HashSet<TopicPartition>();
         return (await ReadAsync(path, "partitions", cancellationToken).ConfigureAwait(false)).ConvertAll(entry =>
         {
             var partition = new TopicPartition(
-                entry.GetText("topic"), entry.ToId("partition", entry.Get("partition", JsonValueKind.Number, "a number")));
+                entry.GetText("topic"),
+                entry.ToId("partition", entry.Get("partition", JsonValueKind.Number, "a number"))
+            );
             return seen.Add(partition) ? (partition, entry) : throw entry.Fail($"{partition} is listed twice");
         });
     }
@@ -76,26 +88,30 @@ internal sealed class JsonEntry
 
     public string GetText(string name) => ToText(name, Get(name, JsonValueKind.String, "a string"));
 
-    public long GetNumber(string name) => Get(name, JsonValueKind.Number, "a number").TryGetInt64(out var number) ? number
-        : throw Fail($"\"{name}\" must be a whole number");
+    public long GetNumber(string name) =>
+        Get(name, JsonValueKind.Number, "a number").TryGetInt64(out var number) ? number : throw Fail($"\"{name}\" must be a whole number");
 
     /// <summary>Returns a list of numbers that are not negative.</summary>
     public List<int> GetIds(string name) => [.. Get(name, JsonValueKind.Array, "a list").EnumerateArray().Select(item => ToId(name, item))];
 
     /// <summary>Returns an optional list of strings.</summary>
-    public List<string>? GetTextsOrNull(string name) => !_value.TryGetProperty(name, out _) ? null
-        : [.. Get(name, JsonValueKind.Array, "a list").EnumerateArray().Select(item => ToText(name, item))];
+    public List<string>? GetTextsOrNull(string name) =>
+        !_value.TryGetProperty(name, out _)
+            ? null
+            : [.. Get(name, JsonValueKind.Array, "a list").EnumerateArray().Select(item => ToText(name, item))];
 
     /// <summary>Creates the error for this entry.</summary>
     public InvalidDataException Fail(string problem) => new($"{_location}: {problem}");
 
     private JsonElement Get(string name, JsonValueKind kind, string expected) =>
         !_value.TryGetProperty(name, out var value) ? throw Fail($"\"{name}\" is missing")
-        : value.ValueKind == kind ? value : throw Fail($"\"{name}\" must be {expected}");
+        : value.ValueKind == kind ? value
+        : throw Fail($"\"{name}\" must be {expected}");
 
     private int ToId(string name, JsonElement value) =>
-        value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var id) && id >= 0 ? id
-        : throw Fail($"\"{name}\" has {value.GetRawText()}, but needs a whole number from 0");
+        value.ValueKind == JsonValueKind.Number && value.TryGetInt32(out var id) && id >= 0
+            ? id
+            : throw Fail($"\"{name}\" has {value.GetRawText()}, but needs a whole number from 0");
 
     private string ToText(string name, JsonElement value)
     {

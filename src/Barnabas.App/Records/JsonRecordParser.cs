@@ -33,7 +33,8 @@ internal static class JsonRecordParser
         try
         {
             using var document = JsonDocument.Parse(text);
-            return document.RootElement.ValueKind == JsonValueKind.Object ? Parse(document.RootElement)
+            return document.RootElement.ValueKind == JsonValueKind.Object
+                ? Parse(document.RootElement)
                 : throw new FormatException("""expected an object such as {"key":"k","value":"v"}""");
         }
         catch (JsonException exception)
@@ -80,8 +81,10 @@ internal static class JsonRecordParser
                 case "type" when field.Value.ToString() is "Commit" or "Abort" && json.TryGetProperty("coordinatorEpoch", out _):
                     return (record, JsonRecordKind.Marker);
                 case RecordJson.Journal when json.TryGetProperty("offset", out _):
-                    throw new FormatException("this is a dump of a schedule topic, which also has the records that were already released; "
-                        + "export the waiting records with 'barnabas schedule list TOPIC -o jsonl' instead");
+                    throw new FormatException(
+                        "this is a dump of a schedule topic, which also has the records that were already released; "
+                            + "export the waiting records with 'barnabas schedule list TOPIC -o jsonl' instead"
+                    );
                 case "topic":
                     record = record with { Topic = field.Value.ToString() };
                     break;
@@ -93,8 +96,10 @@ internal static class JsonRecordParser
                 case var name when isListing && ScheduledRecordJson.IsScheduleField(name):
                     break;
                 default:
-                    throw new FormatException($"the field '{field.Name}' is unknown; a record has key, value, headers, time, topic, "
-                        + "partition and offset. To write each line as a value, remove -i");
+                    throw new FormatException(
+                        $"the field '{field.Name}' is unknown; a record has key, value, headers, time, topic, "
+                            + "partition and offset. To write each line as a value, remove -i"
+                    );
             }
         }
 
@@ -112,7 +117,9 @@ internal static class JsonRecordParser
         var text = field.Value.ToString();
         return field.Value.ValueKind == JsonValueKind.Null || text == "-1" ? -1
             : (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var ms) || RecordTime.TryParse(text, out ms))
-                && ms >= 0 && ms <= RecordTime.MaxMs ? ms
+            && ms >= 0
+            && ms <= RecordTime.MaxMs
+                ? ms
             : throw new FormatException($"'{text}' is not a time since 1970; use Unix milliseconds, or a form like 2026-01-31T10:00:00Z");
     }
 
@@ -120,7 +127,8 @@ internal static class JsonRecordParser
     {
         if (headers.ValueKind is JsonValueKind.Null or JsonValueKind.Object)
         {
-            return headers.ValueKind == JsonValueKind.Null ? []
+            return headers.ValueKind == JsonValueKind.Null
+                ? []
                 : [.. headers.EnumerateObject().Select(header => KeyValuePair.Create(header.Name, ReadText(header.Value)))];
         }
 
@@ -131,8 +139,16 @@ internal static class JsonRecordParser
         }
 
         // kcat alternates names and values in one array.
-        return [.. items.Chunk(2).Select(pair => pair is [{ ValueKind: JsonValueKind.String } name, var value]
-            ? KeyValuePair.Create(name.GetString()!, ReadText(value)) : throw InvalidHeaders())];
+        return
+        [
+            .. items
+                .Chunk(2)
+                .Select(pair =>
+                    pair is [{ ValueKind: JsonValueKind.String } name, var value]
+                        ? KeyValuePair.Create(name.GetString()!, ReadText(value))
+                        : throw InvalidHeaders()
+                ),
+        ];
     }
 
     private static KeyValuePair<string, byte[]?> ReadHeader(JsonElement header)
@@ -153,8 +169,7 @@ internal static class JsonRecordParser
         return new(name ?? throw InvalidHeaders(), value);
     }
 
-    private static FormatException InvalidHeaders() =>
-        new("""the headers must be [{"name":"h","value":"1"}], ["h","1"] or {"h":"1"}""");
+    private static FormatException InvalidHeaders() => new("""the headers must be [{"name":"h","value":"1"}], ["h","1"] or {"h":"1"}""");
 
     private static byte[]? ReadBytes(JsonProperty field) =>
         !field.Name.EndsWith(Base64, StringComparison.Ordinal) || field.Value.ValueKind == JsonValueKind.Null ? ReadText(field.Value)
@@ -162,6 +177,8 @@ internal static class JsonRecordParser
         : throw new FormatException($"the field '{field.Name}' is not valid base64");
 
     // Numbers, arrays and objects are stored as their JSON text.
-    private static byte[]? ReadText(JsonElement value) => value.ValueKind == JsonValueKind.Null ? null
-        : Encoding.UTF8.GetBytes(value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText());
+    private static byte[]? ReadText(JsonElement value) =>
+        value.ValueKind == JsonValueKind.Null
+            ? null
+            : Encoding.UTF8.GetBytes(value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText());
 }

@@ -29,7 +29,8 @@ internal sealed class JsonRecordReader(int maxBytes)
                 continue;
             }
 
-            var text = line.Span.TrimEnd(" \t"u8) is [(byte)'{'] ? await ReadIndentedAsync(file, cancellationToken).ConfigureAwait(false)
+            var text = line.Span.TrimEnd(" \t"u8) is [(byte)'{']
+                ? await ReadIndentedAsync(file, cancellationToken).ConfigureAwait(false)
                 : line;
             try
             {

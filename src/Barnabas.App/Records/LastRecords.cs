@@ -10,7 +10,10 @@ internal static class LastRecords
 {
     /// <summary>Returns the offset after the last record that the consumer's isolation level lets it read, for each partition.</summary>
     public static async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(
-        Consumer<byte[]?, byte[]?> consumer, IEnumerable<TopicPartition> partitions, CancellationToken cancellationToken)
+        Consumer<byte[]?, byte[]?> consumer,
+        IEnumerable<TopicPartition> partitions,
+        CancellationToken cancellationToken
+    )
     {
         const int concurrency = 64;
         var ends = new Dictionary<TopicPartition, long>();
@@ -31,8 +34,12 @@ internal static class LastRecords
     /// if it has fewer.
     /// </summary>
     public static async Task<Dictionary<TopicPartition, long>> FindAsync(
-        Admin admin, ConsumerOptions options, IReadOnlyDictionary<TopicPartition, long> starts, long count,
-        CancellationToken cancellationToken)
+        Admin admin,
+        ConsumerOptions options,
+        IReadOnlyDictionary<TopicPartition, long> starts,
+        long count,
+        CancellationToken cancellationToken
+    )
     {
         var consumer = CreateConsumer(options);
         await using var _ = consumer.ConfigureAwait(false);

@@ -5,7 +5,8 @@ namespace Barnabas.App.Records;
 internal sealed class LineReader(Stream input)
 {
     private byte[] _buffer = new byte[64 * 1024];
-    private int _start, _end;
+    private int _start,
+        _end;
     private bool _isAtEnd;
 
     /// <summary>The line delimiter. If it is empty, the whole stream is one line.</summary>
@@ -37,7 +38,7 @@ internal sealed class LineReader(Stream input)
     /// <exception cref="LineTooLongException">The line is longer than <see cref="MaxBytes"/>.</exception>
     public async ValueTask<ReadOnlyMemory<byte>?> ReadAsync(CancellationToken cancellationToken)
     {
-        for (var searched = 0; ;)
+        for (var searched = 0; ; )
         {
             var (index, available) = (FindDelimiter(searched), _end - _start);
             var length = index >= 0 ? index : available;
@@ -87,7 +88,10 @@ internal sealed class LineReader(Stream input)
         }
 
         // A read from a terminal or a pipe cannot be cancelled, only abandoned.
-        var read = await input.ReadAsync(_buffer.AsMemory(_end), cancellationToken).AsTask().WaitAsync(cancellationToken)
+        var read = await input
+            .ReadAsync(_buffer.AsMemory(_end), cancellationToken)
+            .AsTask()
+            .WaitAsync(cancellationToken)
             .ConfigureAwait(false);
         (_end, _isAtEnd) = (_end + read, read == 0);
     }

@@ -20,8 +20,10 @@ internal sealed class LineRecordReader(RecordTemplate? template, bool warns)
             if (template is null)
             {
                 WarnIf(
-                    file.Line == 1 && line.Span is [0xef, 0xbb, 0xbf, ..] or [0xff, 0xfe, ..] or [0xfe, 0xff, ..] or [.., (byte)'\r'], file,
-                    "a byte order mark or CRLF line endings become part of the records; --encoding utf-8 removes them");
+                    file.Line == 1 && line.Span is [0xef, 0xbb, 0xbf, ..] or [0xff, 0xfe, ..] or [0xfe, 0xff, ..] or [.., (byte)'\r'],
+                    file,
+                    "a byte order mark or CRLF line endings become part of the records; --encoding utf-8 removes them"
+                );
                 return new PlainRecord(null, -1, -1, -1, null, line.ToArray(), []);
             }
 

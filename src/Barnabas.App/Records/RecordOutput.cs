@@ -9,13 +9,12 @@ namespace Barnabas.App.Records;
 internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
 {
     private const int BufferBytes = 64 * 1024;
-    private readonly ArrayBufferWriter<byte> _lines = new(), _escaped = new();
+    private readonly ArrayBufferWriter<byte> _lines = new(),
+        _escaped = new();
 
     /// <summary>Writes to standard output.</summary>
     public RecordOutput()
-        : this(new StandardOutput(), !Console.IsOutputRedirected)
-    {
-    }
+        : this(new StandardOutput(), !Console.IsOutputRedirected) { }
 
     /// <summary>The buffer, to which callers append complete records.</summary>
     public IBufferWriter<byte> Lines => _lines;
@@ -50,7 +49,8 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
     /// <exception cref="BrokenPipeException">The reader has exited without reading all of it.</exception>
     public async Task WaitForReaderAsync()
     {
-        const int pollMs = 5, maxPolls = 200;
+        const int pollMs = 5,
+            maxPolls = 200;
         for (var polls = 0; polls < maxPolls && output is StandardOutput { HasUnreadBytes: true } pipe; polls++)
         {
             // HasUnreadBytes is checked again, because the reader may have read the rest and exited since the first check.
@@ -67,7 +67,8 @@ internal sealed class RecordOutput(Stream output, bool isTerminal) : IDisposable
     /// <exception cref="BrokenPipeException">The reader has exited without reading all of it.</exception>
     public void WaitUntilRead(CancellationToken cancellationToken)
     {
-        const int yields = 200, maxSleepMs = 20;
+        const int yields = 200,
+            maxSleepMs = 20;
         for (var polls = 0L; output is StandardOutput { HasUnreadBytes: true } pipe; polls++)
         {
             if (pipe.IsBroken && pipe.HasUnreadBytes)

@@ -12,12 +12,14 @@ internal sealed class RecordPosition
     public const string HelpName = "POSITION";
 
     /// <summary>The forms that <see cref="Parse"/> accepts.</summary>
-    public const string Forms = "start (earliest), end (latest), an offset, -10 for the last 10 records of each partition, -1h30m for a "
+    public const string Forms =
+        "start (earliest), end (latest), an offset, -10 for the last 10 records of each partition, -1h30m for a "
         + "time before now, 2026-01-31T10:00 (UTC unless a zone such as +02:00 follows), or @1769853600000 (Unix time)";
 
     private const long SmallestUnixTime = 1_000_000_000;
 
-    private readonly string _option, _text;
+    private readonly string _option,
+        _text;
     private readonly long _number;
     private readonly Kind _kind;
 
@@ -57,10 +59,14 @@ internal sealed class RecordPosition
             _ when TryParseDigits(text, out var offset) => (Kind.Offset, offset),
             ['-', .. var rest] when TryParseDigits(rest, out var count) => (Kind.LastRecords, count),
             ['-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (Kind.Time, Math.Max(NowMs - durationMs, 0)),
-            ['@', '-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) =>
-                (Kind.Time, Math.Max(NowMs - durationMs, 0)),
-            ['@', .. { Length: 10 or 13 } rest] when TryParseDigits(rest, out var time) =>
-                (Kind.Time, rest.Length == 10 ? time * 1000 : time),
+            ['@', '-', .. var rest] when RecordTime.TryParseDuration(rest, out var durationMs) => (
+                Kind.Time,
+                Math.Max(NowMs - durationMs, 0)
+            ),
+            ['@', .. { Length: 10 or 13 } rest] when TryParseDigits(rest, out var time) => (
+                Kind.Time,
+                rest.Length == 10 ? time * 1000 : time
+            ),
             _ when RecordTime.TryParse(text is ['@', .. var date] ? date : text, out var timestampMs) => (Kind.Time, timestampMs),
             _ => throw new ArgumentException($"{option} '{text}' is not a position, or is ambiguous. Use {Forms}"),
         };
@@ -75,7 +81,11 @@ internal sealed class RecordPosition
     /// <exception cref="ArgumentException">The position is an offset after the end, and either looks like a time or
     /// <see cref="RejectsOffsetAfterEnd"/> is set.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> FindAsync(
-        Admin admin, TopicPartition[] partitions, ConsumerOptions consumerOptions, CancellationToken cancellationToken)
+        Admin admin,
+        TopicPartition[] partitions,
+        ConsumerOptions consumerOptions,
+        CancellationToken cancellationToken
+    )
     {
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         if (_kind == Kind.LastRecords)
@@ -85,16 +95,33 @@ internal sealed class RecordPosition
 
         // The end is read first: a record that arrives between the two requests must not be skipped.
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        var found = _kind != Kind.Time ? ends : await admin.Topics.GetOffsetsForTimeAsync(
-            partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancellationToken).ConfigureAwait(false);
+        var found =
+            _kind != Kind.Time
+                ? ends
+                : await admin
+                    .Topics.GetOffsetsForTimeAsync(partitions, DateTimeOffset.FromUnixTimeMilliseconds(_number), cancellationToken)
+                    .ConfigureAwait(false);
         if (_kind == Kind.Offset)
         {
             CheckOffset(partitions, ends);
         }
 
-        return partitions.ToDictionary(partition => partition, partition => Math.Max(starts[partition], Math.Min(
-            _kind switch { Kind.Start => 0, Kind.Offset => _number, _ => found.GetValueOrDefault(partition, long.MaxValue) },
-            ends[partition])));
+        return partitions.ToDictionary(
+            partition => partition,
+            partition =>
+                Math.Max(
+                    starts[partition],
+                    Math.Min(
+                        _kind switch
+                        {
+                            Kind.Start => 0,
+                            Kind.Offset => _number,
+                            _ => found.GetValueOrDefault(partition, long.MaxValue),
+                        },
+                        ends[partition]
+                    )
+                )
+        );
     }
 
     private static long NowMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
@@ -110,10 +137,15 @@ internal sealed class RecordPosition
         }
 
         var problem = $"{_option} {_text} is after the end of {first}, which is offset {ends[first]}";
-        var isLikeTime = _number >= SmallestUnixTime
+        var isLikeTime =
+            _number >= SmallestUnixTime
             || DateOnly.TryParseExact(
-                _text, ["yyyyMMdd", "ddMMyyyy", "MMddyyyy"], CultureInfo.InvariantCulture, DateTimeStyles.None, out var date)
-                && date.Year is >= 1970 and < 2200;
+                _text,
+                ["yyyyMMdd", "ddMMyyyy", "MMddyyyy"],
+                CultureInfo.InvariantCulture,
+                DateTimeStyles.None,
+                out var date
+            ) && date.Year is >= 1970 and < 2200;
         if (RejectsOffsetAfterEnd || (isLikeTime && shorter.Length == partitions.Length))
         {
             throw new ArgumentException($"{problem}. A plain number is an offset. Use {Forms}");

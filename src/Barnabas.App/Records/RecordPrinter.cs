@@ -15,7 +15,8 @@ internal delegate void WriteRecord(in PlainRecord record, IBufferWriter<byte> ou
 /// </summary>
 internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRecord write, RecordOutput output)
 {
-    private static readonly TimeSpan PipeCheckInterval = TimeSpan.FromMilliseconds(250), LastCommitTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan PipeCheckInterval = TimeSpan.FromMilliseconds(250),
+        LastCommitTimeout = TimeSpan.FromSeconds(3);
 
     private readonly Dictionary<TopicPartition, long> _firstOffsets = [];
 
@@ -66,11 +67,16 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private static RecordView CreateView(ConsumeRecord<byte[]?, byte[]?> record) => new()
-    {
-        Partition = record.Partition.Partition, Offset = record.Offset, TimestampMs = record.TimestampMs, Key = record.Key,
-        Value = record.Value, Headers = record.Headers.Read(),
-    };
+    private static RecordView CreateView(ConsumeRecord<byte[]?, byte[]?> record) =>
+        new()
+        {
+            Partition = record.Partition.Partition,
+            Offset = record.Offset,
+            TimestampMs = record.TimestampMs,
+            Key = record.Key,
+            Value = record.Value,
+            Headers = record.Headers.Read(),
+        };
 
     private async Task PrintAsync(CancellationToken cancellationToken)
     {
@@ -105,9 +111,16 @@ internal sealed class RecordPrinter(Consumer<byte[]?, byte[]?> consumer, WriteRe
 
             write(
                 new PlainRecord(
-                    record.Topic, record.Partition.Partition, record.Offset, record.TimestampMs, record.Key, record.Value,
-                    record.Headers.ToArray()),
-                output.Lines);
+                    record.Topic,
+                    record.Partition.Partition,
+                    record.Offset,
+                    record.TimestampMs,
+                    record.Key,
+                    record.Value,
+                    record.Headers.ToArray()
+                ),
+                output.Lines
+            );
             if (Commits)
             {
                 _firstOffsets.TryAdd(record.Partition, record.Offset);

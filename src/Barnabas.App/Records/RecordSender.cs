@@ -17,7 +17,9 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
 
     private readonly Queue<(ValueTask<RecordPlace> Result, string File, long Line)> _pending = new();
     private (Exception Cause, string Message)? _failure;
-    private long _failed, _writtenAfterFailure, _largestBytes = -1;
+    private long _failed,
+        _writtenAfterFailure,
+        _largestBytes = -1;
     private int _highestPartition = -1;
 
     /// <summary>True to wait for each record before the next is sent.</summary>
@@ -79,12 +81,14 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         if ((_failure ?? (unreadable is null ? null : (unreadable, unreadable.Message))) is var (cause, message))
         {
             var text = $"{message.TrimEnd('.')}. {DescribeOutcome()}";
-            throw cause is BarnabasException rejected ? new BarnabasException(rejected.Error, text, cause)
+            throw cause is BarnabasException rejected
+                ? new BarnabasException(rejected.Error, text, cause)
                 : new InvalidDataException(text, cause);
         }
     }
 
-    private string DescribeOutcome() => IsTransactional ? "The transaction is aborted: 0 records written"
+    private string DescribeOutcome() =>
+        IsTransactional ? "The transaction is aborted: 0 records written"
         : _writtenAfterFailure > 0 ? $"{FormatCount(Written)} written, {_writtenAfterFailure} of them after this line; {_failed} failed"
         : $"{FormatCount(Written)} written before this line";
 
@@ -93,7 +97,8 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
         while (_failure is null)
         {
             var reading = read(file, cancellationToken);
-            var next = reading.IsCompleted ? await reading.ConfigureAwait(false)
+            var next = reading.IsCompleted
+                ? await reading.ConfigureAwait(false)
                 : await WaitForInputAsync(reading.AsTask(), cancellationToken).ConfigureAwait(false);
             if (next is not { } record)
             {
@@ -136,7 +141,9 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
 
     // While the input is idle, pending results are collected, so that a failure is reported without waiting for another line.
     private async Task<ProduceRecord<byte[]?, byte[]?>?> WaitForInputAsync(
-        Task<ProduceRecord<byte[]?, byte[]?>?> reading, CancellationToken cancellationToken)
+        Task<ProduceRecord<byte[]?, byte[]?>?> reading,
+        CancellationToken cancellationToken
+    )
     {
         await ((Task)reading).WaitAsync(IdleTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await CollectAsync(reading.IsCompleted ? MaxPending : 0, cancellationToken).ConfigureAwait(false);

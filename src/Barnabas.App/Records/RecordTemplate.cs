@@ -10,10 +10,12 @@ namespace Barnabas.App.Records;
 internal sealed class RecordTemplate
 {
     /// <summary>The help text for the fields.</summary>
-    public const string Fields = "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (UTC), %T Unix milliseconds; "
+    public const string Fields =
+        "%k key, %v value, %h headers, %t topic, %p partition, %o offset, %d time (UTC), %T Unix milliseconds; "
         + "%k{hex}, %v{base64}; \\n \\t \\xNN; %% is %";
 
-    private const string Hex = "{hex}", Base64 = "{base64}";
+    private const string Hex = "{hex}",
+        Base64 = "{base64}";
     private const int MaxQuotedBytes = 100;
 
     private readonly List<Part> _parts;
@@ -25,7 +27,8 @@ internal sealed class RecordTemplate
     /// <exception cref="ArgumentException">An escape is invalid.</exception>
     public static byte[] ParseLiteral(string option, string text) =>
         TryParse(text.Replace("%", "%%", StringComparison.Ordinal), out var template, out var problem)
-            ? [.. template._parts.SelectMany(part => part.Literal)] : throw new ArgumentException($"{option} {problem}");
+            ? [.. template._parts.SelectMany(part => part.Literal)]
+            : throw new ArgumentException($"{option} {problem}");
 
     /// <summary>True if the template has a field, such as <c>k</c>.</summary>
     public bool Has(char field) => _parts.Exists(part => part.Field == field);
@@ -34,7 +37,8 @@ internal sealed class RecordTemplate
     public RecordTemplate WithDelimiter(byte[] delimiter) => new(_parts, delimiter);
 
     /// <summary>Returns this template with the given characters trimmed from its end, because input lines have no line ending.</summary>
-    public RecordTemplate WithoutLineEnd(ReadOnlySpan<byte> characters) => _parts is not [.., { Field: '\0' } last] ? this
+    public RecordTemplate WithoutLineEnd(ReadOnlySpan<byte> characters) =>
+        _parts is not [.., { Field: '\0' } last] ? this
         : last.Literal.AsSpan().TrimEnd(characters) is { Length: > 0 } rest ? new([.. _parts[..^1], new Part('\0', rest.ToArray())])
         : new(_parts[..^1]);
 
@@ -119,8 +123,11 @@ internal sealed class RecordTemplate
                     break;
                 case 'k' or 'v':
                     var bytes = (part.Field == 'k' ? record.Key : record.Value) ?? [];
-                    output.Write(part.Codec is null ? bytes
-                        : Encoding.ASCII.GetBytes(part.Codec == Hex ? Convert.ToHexStringLower(bytes) : Convert.ToBase64String(bytes)));
+                    output.Write(
+                        part.Codec is null
+                            ? bytes
+                            : Encoding.ASCII.GetBytes(part.Codec == Hex ? Convert.ToHexStringLower(bytes) : Convert.ToBase64String(bytes))
+                    );
                     break;
                 case 'h':
                     WriteHeaders(record, output);
@@ -210,8 +217,11 @@ internal sealed class RecordTemplate
     private static bool TryEscape(string text, ref int index, ArrayBufferWriter<byte> literal)
     {
         var code = text[++index];
-        if (code == 'x' && index + 2 < text.Length
-            && byte.TryParse(text.AsSpan(index + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var escaped))
+        if (
+            code == 'x'
+            && index + 2 < text.Length
+            && byte.TryParse(text.AsSpan(index + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var escaped)
+        )
         {
             literal.Write([escaped]);
             index += 2;
@@ -241,14 +251,15 @@ internal sealed class RecordTemplate
         }
     }
 
-    private static string FormatField(char field, in PlainRecord record) => field switch
-    {
-        't' => record.Topic ?? "",
-        'p' => record.Partition.ToString(CultureInfo.InvariantCulture),
-        'o' => record.Offset.ToString(CultureInfo.InvariantCulture),
-        'T' => record.TimestampMs.ToString(CultureInfo.InvariantCulture),
-        _ => record.TimestampMs < 0 ? "" : RecordTime.Format(record.TimestampMs),
-    };
+    private static string FormatField(char field, in PlainRecord record) =>
+        field switch
+        {
+            't' => record.Topic ?? "",
+            'p' => record.Partition.ToString(CultureInfo.InvariantCulture),
+            'o' => record.Offset.ToString(CultureInfo.InvariantCulture),
+            'T' => record.TimestampMs.ToString(CultureInfo.InvariantCulture),
+            _ => record.TimestampMs < 0 ? "" : RecordTime.Format(record.TimestampMs),
+        };
 
     /// <summary>A field, identified by its letter, or a literal, for which the letter is <c>\0</c>.</summary>
     private readonly record struct Part(char Field, byte[] Literal, string? Codec = null);

@@ -11,7 +11,10 @@ namespace Barnabas.App.Records;
 /// <summary>Writes and reads the JSON lines of <c>schedule list</c>: the fields of a record, plus its schedule. Stateless.</summary>
 internal static class ScheduledRecordJson
 {
-    private const string Due = "due", State = "state", Name = "name", Checks = "checks";
+    private const string Due = "due",
+        State = "state",
+        Name = "name",
+        Checks = "checks";
 
     /// <summary>Writes a record as one line.</summary>
     public static void Write(ScheduledRecord record, string state, IBufferWriter<byte> output)
@@ -34,8 +37,8 @@ internal static class ScheduledRecordJson
     }
 
     /// <summary>Whether an object is a line of a listing.</summary>
-    public static bool IsListing(JsonElement json) => json.TryGetProperty(Due, out _) && json.TryGetProperty(State, out var state)
-        && state.ToString() is "waiting" or "held" or "parked";
+    public static bool IsListing(JsonElement json) =>
+        json.TryGetProperty(Due, out _) && json.TryGetProperty(State, out var state) && state.ToString() is "waiting" or "held" or "parked";
 
     /// <summary>Whether a field of a listing describes the schedule rather than the record.</summary>
     public static bool IsScheduleField(string field) => field is Due or State or Name or Name + RecordJson.Base64 or Checks;
@@ -47,13 +50,22 @@ internal static class ScheduledRecordJson
     /// <exception cref="FormatException">The due time is invalid.</exception>
     public static List<KeyValuePair<string, byte[]?>> Reschedule(JsonElement json, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var result = headers.Where(header => header.Key is not (
-            ScheduleHeaders.DeliverAt or ScheduleHeaders.DelayMs or ScheduleHeaders.DelayLevel or ScheduleHeaders.Action)).ToList();
+        var result = headers
+            .Where(header =>
+                header.Key
+                    is not (ScheduleHeaders.DeliverAt or ScheduleHeaders.DelayMs or ScheduleHeaders.DelayLevel or ScheduleHeaders.Action)
+            )
+            .ToList();
         if (json.GetProperty(Due) is { ValueKind: not JsonValueKind.Null } due)
         {
-            result.Add(new(ScheduleHeaders.DeliverAt, RecordTime.TryParse(due.ToString(), out var dueMs)
-                ? Encoding.UTF8.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture))
-                : throw new FormatException($"the due time '{due}' is invalid; use a form like 2026-01-31T10:00:00Z")));
+            result.Add(
+                new(
+                    ScheduleHeaders.DeliverAt,
+                    RecordTime.TryParse(due.ToString(), out var dueMs)
+                        ? Encoding.UTF8.GetBytes(dueMs.ToString(CultureInfo.InvariantCulture))
+                        : throw new FormatException($"the due time '{due}' is invalid; use a form like 2026-01-31T10:00:00Z")
+                )
+            );
         }
 
         if (!json.GetProperty(State).ValueEquals("waiting"))

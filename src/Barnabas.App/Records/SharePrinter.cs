@@ -28,15 +28,24 @@ internal sealed class SharePrinter(ShareConsumer<byte[]?, byte[]?> consumer, Wri
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var records = consumer.ReadAsync(MaxCount, stop.Token).GetAsyncEnumerator(stop.Token);
         await using var _ = records.ConfigureAwait(false);
-        while (records.MoveNextAsync() is var next
-            && (next.IsCompleted ? await next.ConfigureAwait(false) : await WaitAsync(next.AsTask(), stop).ConfigureAwait(false)))
+        while (
+            records.MoveNextAsync() is var next
+            && (next.IsCompleted ? await next.ConfigureAwait(false) : await WaitAsync(next.AsTask(), stop).ConfigureAwait(false))
+        )
         {
             var record = records.Current;
             write(
                 new PlainRecord(
-                    record.Topic, record.Partition.Partition, record.Offset, record.TimestampMs, record.Key, record.Value,
-                    record.Headers.ToArray()),
-                output.Lines);
+                    record.Topic,
+                    record.Partition.Partition,
+                    record.Offset,
+                    record.TimestampMs,
+                    record.Key,
+                    record.Value,
+                    record.Headers.ToArray()
+                ),
+                output.Lines
+            );
             output.Flush();
             output.WaitUntilRead(cancellationToken);
             consumer.Acknowledge(record, Acknowledgement);

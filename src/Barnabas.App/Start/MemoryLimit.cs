@@ -8,7 +8,10 @@ namespace Barnabas.App.Start;
 /// </summary>
 internal static partial class MemoryLimit
 {
-    private const int TrimThresholdOption = -1, MapThresholdOption = -3, MaxArenasOption = -8, ThreadStackBytes = 2 << 20;
+    private const int TrimThresholdOption = -1,
+        MapThresholdOption = -3,
+        MaxArenasOption = -8,
+        ThreadStackBytes = 2 << 20;
 
     /// <summary>The lower of the container's limit and the address space limit, in bytes.</summary>
     public static long Bytes => Math.Min(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes, ResourceLimits.AddressSpaceBytes);

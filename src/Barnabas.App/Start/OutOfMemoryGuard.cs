@@ -11,7 +11,8 @@ namespace Barnabas.App.Start;
 /// </summary>
 internal static unsafe partial class OutOfMemoryGuard
 {
-    private const int StandardError = 2, ExitCode = 1;
+    private const int StandardError = 2,
+        ExitCode = 1;
 
     // Allocated in advance, because no memory is available when it is needed.
     private static byte[] _message = [];
@@ -19,8 +20,10 @@ internal static unsafe partial class OutOfMemoryGuard
     /// <summary>Exits the process at the first <see cref="OutOfMemoryException"/> from now on.</summary>
     /// <param name="advice">The second half of the message. The default is for a broker.</param>
     public static void Install(
-        string advice = "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, "
-            + "or reduce the number of groups, producers and partitions")
+        string advice =
+            "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, "
+            + "or reduce the number of groups, producers and partitions"
+    )
     {
         var megabytes = MemoryLimit.Bytes >> 20;
         _message = Encoding.UTF8.GetBytes($"barnabas: out of memory: the process reached its limit of {megabytes} MB. {advice}\n");

@@ -7,7 +7,8 @@ namespace Barnabas.App.Start;
 /// <summary>Measures how long this process has been running, including the runtime's startup. Stateless.</summary>
 internal static unsafe partial class ProcessAge
 {
-    private const int StartTimeField = 22, ClockBoottime = 7;
+    private const int StartTimeField = 22,
+        ClockBoottime = 7;
     private const double TicksPerSecond = 100; // USER_HZ, the unit of times in /proc.
     private const long ExecThresholdMs = 3000;
 

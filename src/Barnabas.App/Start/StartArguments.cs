@@ -31,26 +31,28 @@ internal sealed record StartArguments(
     string? User = null,
     string? PasswordFile = null,
     string? Tls = null,
-    string? Save = null)
+    string? Save = null
+)
 {
     /// <summary>The internal option that marks a node of a local cluster. It must directly follow <c>start</c>.</summary>
     public const string MemberOption = "--member";
 
     /// <summary>Converts the arguments and the environment to the inputs of the configuration loader.</summary>
-    public ConfigInputs ToInputs(IEnumerable<KeyValuePair<string, string>> environment) => new()
-    {
-        File = File,
-        Environment = environment,
-        Flags = Settings ?? [],
-        Data = Data,
-        Listen = Listen,
-        AllowPublic = AllowPublic,
-        IsStrict = IsStrict,
-        User = User,
-        Tls = Tls,
-        HasConsole = true,
-        IsLocalClusterNode = IsMember,
-    };
+    public ConfigInputs ToInputs(IEnumerable<KeyValuePair<string, string>> environment) =>
+        new()
+        {
+            File = File,
+            Environment = environment,
+            Flags = Settings ?? [],
+            Data = Data,
+            Listen = Listen,
+            AllowPublic = AllowPublic,
+            IsStrict = IsStrict,
+            User = User,
+            Tls = Tls,
+            HasConsole = true,
+            IsLocalClusterNode = IsMember,
+        };
 
     /// <summary>
     /// Converts the arguments back to a command line. Omits <see cref="Nodes"/>, <see cref="IsMember"/>, <see cref="User"/>,

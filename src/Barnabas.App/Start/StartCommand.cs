@@ -28,12 +28,19 @@ internal static class StartCommand
         GcTrigger.Start();
         OutOfMemoryGuard.Install();
         var isJson = Console.IsOutputRedirected;
-        var minLevel = arguments.Verbose ? LogLevel.Debug : arguments.Quiet ? LogLevel.Warn : LogLevel.Info;
+        var minLevel =
+            arguments.Verbose ? LogLevel.Debug
+            : arguments.Quiet ? LogLevel.Warn
+            : LogLevel.Info;
         var log = new OperatorLog(Console.OpenStandardOutput(), isJson, minLevel);
-        MemoryMonitor.Changed = isShort => log.Warn("memory", isShort
-            ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; "
-                + "give the broker more memory"
-            : "memory has recovered: new groups, transactional IDs and topics are accepted again");
+        MemoryMonitor.Changed = isShort =>
+            log.Warn(
+                "memory",
+                isShort
+                    ? "memory is nearly exhausted: new groups, transactional IDs and topics are rejected, and other requests continue; "
+                        + "give the broker more memory"
+                    : "memory has recovered: new groups, transactional IDs and topics are accepted again"
+            );
         try
         {
             var config = ConfigLoader.Load(arguments.ToInputs(ReadEnvironment()), warning => log.Warn(ConfigurationSource, warning));
@@ -66,7 +73,12 @@ internal static class StartCommand
     }
 
     private static async Task<int> RunUntilStoppedAsync(
-        BrokerConfig config, StartedBroker broker, OperatorLog log, Task<PosixSignal> stopRequested, ParentPipe? parent)
+        BrokerConfig config,
+        StartedBroker broker,
+        OperatorLog log,
+        Task<PosixSignal> stopRequested,
+        ParentPipe? parent
+    )
     {
         StartupBanner.Show(config, broker, ProcessAge.GetMs(), log);
         ServiceManager.NotifyReady(log);

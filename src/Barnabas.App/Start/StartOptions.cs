@@ -14,39 +14,57 @@ internal sealed class StartOptions
 {
     private readonly Argument<string?> _file = new("server.properties")
     {
-        Description = "A Kafka configuration file. Default: single-node settings", Arity = ArgumentArity.ZeroOrOne,
+        Description = "A Kafka configuration file. Default: single-node settings",
+        Arity = ArgumentArity.ZeroOrOne,
     };
 
     private readonly Option<string?> _data = CreateValue("--data", "DIR", "The data directory. Default: ./data");
 
     private readonly Option<string?> _listen = CreateValue(
-        "--listen", "[HOST:]PORT",
-        "The address for clients. The controller uses the next port, and port 0 selects free ports. Default: 127.0.0.1:9092");
+        "--listen",
+        "[HOST:]PORT",
+        "The address for clients. The controller uses the next port, and port 0 selects free ports. Default: 127.0.0.1:9092"
+    );
 
     private readonly Option<string?> _nodes = CreateValue(
-        "--nodes", "N",
-        "Run a local cluster of 3 or 5 nodes with replication factor 3, on consecutive ports starting at that of --listen. Default: 1");
+        "--nodes",
+        "N",
+        "Run a local cluster of 3 or 5 nodes with replication factor 3, on consecutive ports starting at that of --listen. Default: 1"
+    );
 
     private readonly Option<string?> _user = CreateValue(
-        "--user", "NAME",
-        "Require SASL/SCRAM authentication. A new cluster creates this super user, and reads the password from a prompt or standard input");
+        "--user",
+        "NAME",
+        "Require SASL/SCRAM authentication. A new cluster creates this super user, and reads the password from a prompt or standard input"
+    );
 
-    private readonly Option<string?> _passwordFile =
-        CreateValue(PasswordInput.FileOption, "FILE", "Read the password of --user from the first line of a file");
+    private readonly Option<string?> _passwordFile = CreateValue(
+        PasswordInput.FileOption,
+        "FILE",
+        "Read the password of --user from the first line of a file"
+    );
 
-    private readonly Option<string?> _save =
-        CreateValue(CredentialsFile.Option, "FILE", "Generate the password of --user, and write a client properties file");
+    private readonly Option<string?> _save = CreateValue(
+        CredentialsFile.Option,
+        "FILE",
+        "Generate the password of --user, and write a client properties file"
+    );
 
     private readonly Option<string?> _tls = CreateValue("--tls", "FILE", "Enable TLS, with the node's key and certificate from this file");
 
-    private readonly Option<string[]> _config =
-        new("--config") { Description = "Set a configuration key; repeatable", HelpName = "KEY=VALUE" };
+    private readonly Option<string[]> _config = new("--config")
+    {
+        Description = "Set a configuration key; repeatable",
+        HelpName = "KEY=VALUE",
+    };
     private readonly Option<bool> _strict = CreateFlag("--strict", "Fail on unknown configuration keys instead of warning");
     private readonly Option<bool> _verbose = CreateFlag("--verbose", "Log debug messages and stack traces");
     private readonly Option<bool> _quiet = CreateFlag("--quiet", "Log only warnings and errors");
 
-    private readonly Option<bool> _allowPublic =
-        CreateFlag("--insecure-allow-public", "Allow listeners without authentication on non-loopback addresses");
+    private readonly Option<bool> _allowPublic = CreateFlag(
+        "--insecure-allow-public",
+        "Allow listeners without authentication on non-loopback addresses"
+    );
 
     private readonly Option<bool> _member = new(StartArguments.MemberOption) { Arity = ArgumentArity.Zero, Hidden = true };
 
@@ -56,7 +74,21 @@ internal sealed class StartOptions
         Command = command;
         command.Add(_file);
         Option[] options =
-            [_data, _listen, _nodes, _user, _passwordFile, _save, _tls, _config, _strict, _verbose, _quiet, _allowPublic, _member];
+        [
+            _data,
+            _listen,
+            _nodes,
+            _user,
+            _passwordFile,
+            _save,
+            _tls,
+            _config,
+            _strict,
+            _verbose,
+            _quiet,
+            _allowPublic,
+            _member,
+        ];
         foreach (var option in options)
         {
             command.Add(option);
@@ -102,10 +134,21 @@ internal sealed class StartOptions
         }
 
         return new StartArguments(
-            GetLast(result.GetResult(_file)), GetValue(_data), GetValue(_listen), settings, IsSet(_verbose), IsSet(_quiet),
+            GetLast(result.GetResult(_file)),
+            GetValue(_data),
+            GetValue(_listen),
+            settings,
+            IsSet(_verbose),
+            IsSet(_quiet),
             IsSet(_allowPublic),
-            IsSet(_strict), ParseNodeCount(GetValue(_nodes)), IsSet(_member), GetValue(_user), GetValue(_passwordFile), GetValue(_tls),
-            GetValue(_save));
+            IsSet(_strict),
+            ParseNodeCount(GetValue(_nodes)),
+            IsSet(_member),
+            GetValue(_user),
+            GetValue(_passwordFile),
+            GetValue(_tls),
+            GetValue(_save)
+        );
 
         string? GetValue(Option option) => GetLast(result.GetResult(option));
         bool IsSet(Option option) => result.GetResult(option) is { Implicit: false };
@@ -122,17 +165,20 @@ internal sealed class StartOptions
 
     /// <summary>Returns 0 for text that is not a number.</summary>
     private static int ParseNodeCount(string? text) =>
-        text is null ? 1 : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count : 0;
+        text is null ? 1
+        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) ? count
+        : 0;
 
-    private static string? FindSettingError(string setting) => setting.IndexOf('=') switch
-    {
-        <= 0 when File.Exists(setting) => $"--config sets one key; pass a file as an argument: barnabas start {setting}",
-        <= 0 => $"--config {setting}: expected KEY=VALUE",
-        var equals when ConfigLoader.IsSecret(setting[..equals]) && !setting.AsSpan(equals + 1).StartsWith("${") =>
-            $"--config {setting[..equals]}: other users of this host can read a command line; put the secret in a properties file or an "
-            + "environment variable",
-        _ => null,
-    };
+    private static string? FindSettingError(string setting) =>
+        setting.IndexOf('=') switch
+        {
+            <= 0 when File.Exists(setting) => $"--config sets one key; pass a file as an argument: barnabas start {setting}",
+            <= 0 => $"--config {setting}: expected KEY=VALUE",
+            var equals when ConfigLoader.IsSecret(setting[..equals]) && !setting.AsSpan(equals + 1).StartsWith("${") =>
+                $"--config {setting[..equals]}: other users of this host can read a command line; put the secret in a properties file or "
+                    + "an environment variable",
+            _ => null,
+        };
 
     private string? FindError(CommandResult result)
     {
@@ -159,7 +205,8 @@ internal sealed class StartOptions
 
             foreach (var token in given.Tokens)
             {
-                var error = token.Value.Length == 0 ? UsageErrors.DescribeMissingValue(option)
+                var error =
+                    token.Value.Length == 0 ? UsageErrors.DescribeMissingValue(option)
                     : option == _config ? FindSettingError(token.Value)
                     : option == _nodes && !LocalClusterPlan.IsSupportedCount(ParseNodeCount(token.Value))
                         ? $"--nodes {token.Value}: expected {LocalClusterPlan.SupportedCounts}; "

@@ -27,8 +27,10 @@ internal static class StartupBanner
         var banner = new StringBuilder();
         banner.Append("Barnabas ").Append(ProgramVersion.Text).Append('\n');
         banner.Append(broker.Nodes > 1 ? $"  nodes       1 to {broker.Nodes}\n" : $"  node        {config.NodeId}\n");
-        banner.Append(broker.Clients.Count > 0 ? "  clients     " : "  controller  ")
-            .AppendJoin(", ", broker.Clients.Count > 0 ? broker.Clients : broker.Controllers).Append('\n');
+        banner
+            .Append(broker.Clients.Count > 0 ? "  clients     " : "  controller  ")
+            .AppendJoin(", ", broker.Clients.Count > 0 ? broker.Clients : broker.Controllers)
+            .Append('\n');
         if (broker.Consoles.Count > 0)
         {
             banner.Append("  console     ").AppendJoin(", ", broker.Consoles).Append('\n');
@@ -109,7 +111,9 @@ internal static class StartupBanner
 
         // Testcontainers and scripts wait for one of these texts in the output of a container.
         json.WriteString(
-            "kafka", $"[KafkaServer id={config.NodeId}] started, Kafka Server started, Transitioning from RECOVERY to RUNNING");
+            "kafka",
+            $"[KafkaServer id={config.NodeId}] started, Kafka Server started, Transitioning from RECOVERY to RUNNING"
+        );
     }
 
     private static void WriteAddresses(Utf8JsonWriter json, string name, IReadOnlyList<HostAndPort> addresses)

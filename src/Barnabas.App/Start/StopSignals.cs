@@ -57,8 +57,11 @@ internal sealed class StopSignals : IDisposable
         if (!_hasStarted)
         {
             using var output = Console.OpenStandardError();
-            output.Write(Encoding.UTF8.GetBytes(
-                $"barnabas: received {StopRequested.Result} during startup; exiting. The next start resumes the recovery\n"));
+            output.Write(
+                Encoding.UTF8.GetBytes(
+                    $"barnabas: received {StopRequested.Result} during startup; exiting. The next start resumes the recovery\n"
+                )
+            );
             Environment.Exit(GetExitCode(StopRequested.Result));
         }
     }
@@ -101,10 +104,12 @@ internal sealed class StopSignals : IDisposable
     }
 
     /// <summary>Returns the exit code that a shell reports for a process that the signal killed.</summary>
-    private static int GetExitCode(PosixSignal signal) => 128 + signal switch
-    {
-        PosixSignal.SIGHUP => 1,
-        PosixSignal.SIGINT => 2,
-        _ => 15,
-    };
+    private static int GetExitCode(PosixSignal signal) =>
+        128
+        + signal switch
+        {
+            PosixSignal.SIGHUP => 1,
+            PosixSignal.SIGINT => 2,
+            _ => 15,
+        };
 }

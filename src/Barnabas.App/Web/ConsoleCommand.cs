@@ -18,33 +18,43 @@ internal sealed class ConsoleCommand
 {
     private readonly Option<string?> _listen = new("--listen")
     {
-        Description = $"The address of the console. Default: {ConsoleConfig.DefaultListen}", HelpName = "[HOST:]PORT",
+        Description = $"The address of the console. Default: {ConsoleConfig.DefaultListen}",
+        HelpName = "[HOST:]PORT",
     };
 
     private readonly Option<string?> _url = new("--url")
     {
-        Description = "The public URL behind a proxy, which sets the allowed host, the origin and the path prefix", HelpName = "URL",
+        Description = "The public URL behind a proxy, which sets the allowed host, the origin and the path prefix",
+        HelpName = "URL",
     };
 
     private readonly Option<string?> _tls = new("--tls")
     {
-        Description = "Use HTTPS, with the key and the certificate from this PEM file", HelpName = "FILE",
+        Description = "Use HTTPS, with the key and the certificate from this PEM file",
+        HelpName = "FILE",
     };
 
     private readonly Option<bool> _readOnly = new("--read-only") { Description = "Reject every change" };
 
     private readonly Option<bool> _allowPublic = new("--insecure-allow-public")
     {
-        Description = "Allow an address other than loopback without sign-in and HTTPS", Arity = ArgumentArity.Zero,
+        Description = "Allow an address other than loopback without sign-in and HTTPS",
+        Arity = ArgumentArity.Zero,
     };
 
     public static Command CreateCommand()
     {
         var self = new ConsoleCommand();
-        var command =
-            new Command("console", "Serve the web console for a cluster. With SASL settings that lack credentials, visitors sign in")
+        var command = new Command(
+            "console",
+            "Serve the web console for a cluster. With SASL settings that lack credentials, visitors sign in"
+        )
         {
-            self._listen, self._url, self._tls, self._readOnly, self._allowPublic,
+            self._listen,
+            self._url,
+            self._tls,
+            self._readOnly,
+            self._allowPublic,
         };
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(self.RunAsync);
@@ -64,24 +74,31 @@ internal sealed class ConsoleCommand
         }
     }
 
-    private static SaslMechanism[] GetSignInMechanisms(ClientSecurity security) => security switch
-    {
-        { Username.Length: > 0 } or { TokenProvider: not null } or { Sasl: SaslMechanism.None, NeedsSasl: not true } => [],
-        { Sasl: SaslMechanism.None } => [SaslMechanism.ScramSha512, SaslMechanism.ScramSha256, SaslMechanism.Plain],
-        _ => [security.Sasl],
-    };
+    private static SaslMechanism[] GetSignInMechanisms(ClientSecurity security) =>
+        security switch
+        {
+            { Username.Length: > 0 } or { TokenProvider: not null } or { Sasl: SaslMechanism.None, NeedsSasl: not true } => [],
+            { Sasl: SaslMechanism.None } => [SaslMechanism.ScramSha512, SaslMechanism.ScramSha256, SaslMechanism.Plain],
+            _ => [security.Sasl],
+        };
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (connection, url) =
-            (ConnectionOptions.Shared, parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null);
+        var (connection, url) = (
+            ConnectionOptions.Shared,
+            parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null
+        );
         var client = await connection.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false);
         var mechanisms = GetSignInMechanisms(client.Security);
         var certificate = parsed.GetValue(_tls) is { } file ? ReadCertificate(file) : null;
         var endPoint = ListenerReader.ReadEndPoint(
-            parsed.GetValue(_listen) ?? ConsoleConfig.DefaultListen, "the console",
+            parsed.GetValue(_listen) ?? ConsoleConfig.DefaultListen,
+            "the console",
             parsed.GetValue(_allowPublic) || (mechanisms.Length > 0 && certificate is not null),
-            "use a loopback address, --tls with SASL settings that lack credentials", _listen.Name, HostResolver.System);
+            "use a loopback address, --tls with SASL settings that lack credentials",
+            _listen.Name,
+            HostResolver.System
+        );
         if (mechanisms.Length == 0)
         {
             // Wrong settings are reported now, instead of on every page.
@@ -90,27 +107,33 @@ internal sealed class ConsoleCommand
         }
 
         var settings = connection.GetSettings(parsed);
-        var server = new ConsoleServer(ListenSocket.Open(endPoint, NodeConsole.Backlog), new ConsoleOptions
-        {
-            ConfigureClient = options => settings.Configure(options).OnWarning = null,
-            Commands = new ConsoleCommands(),
-            OnError = (page, error) => ErrorOutput.Report($"{page} failed: {error}"),
-            ConnectionArguments =
-            [
-                .. settings.Brokers == ClientSettings.DefaultBrokers
-                    ? []
-                    : (string[])[ConnectionOptions.BrokerOptions[0], settings.Brokers],
-                .. client.Security.UseTls || client.Security.NeedsSasl == true
-                    ? [ConnectionOptions.FileOption, "client.properties"]
-                    : (string[])[],
-            ],
-            Mechanisms = mechanisms,
-            SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
-            GetCertificate = certificate is null ? null : () => certificate, Url = url, IsReadOnly = parsed.GetValue(_readOnly),
-            HostNames = HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) && address.Host is not ("0.0.0.0" or "::")
-                ? [address.Host]
-                : [],
-        });
+        var server = new ConsoleServer(
+            ListenSocket.Open(endPoint, NodeConsole.Backlog),
+            new ConsoleOptions
+            {
+                ConfigureClient = options => settings.Configure(options).OnWarning = null,
+                Commands = new ConsoleCommands(),
+                OnError = (page, error) => ErrorOutput.Report($"{page} failed: {error}"),
+                ConnectionArguments =
+                [
+                    .. settings.Brokers == ClientSettings.DefaultBrokers
+                        ? []
+                        : (string[])[ConnectionOptions.BrokerOptions[0], settings.Brokers],
+                    .. client.Security.UseTls || client.Security.NeedsSasl == true
+                        ? [ConnectionOptions.FileOption, "client.properties"]
+                        : (string[])[],
+                ],
+                Mechanisms = mechanisms,
+                SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
+                GetCertificate = certificate is null ? null : () => certificate,
+                Url = url,
+                IsReadOnly = parsed.GetValue(_readOnly),
+                HostNames =
+                    HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) && address.Host is not ("0.0.0.0" or "::")
+                        ? [address.Host]
+                        : [],
+            }
+        );
         await using (server.ConfigureAwait(false))
         {
             parsed.InvocationConfiguration.Output.WriteLine($"Console {server.Address} for the cluster at {settings.Brokers}");

@@ -26,7 +26,9 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
 
     private static readonly (string Name, SaslMechanism Mechanism)[] PreferredMechanisms =
     [
-        ("SCRAM-SHA-512", SaslMechanism.ScramSha512), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("PLAIN", SaslMechanism.Plain),
+        ("SCRAM-SHA-512", SaslMechanism.ScramSha512),
+        ("SCRAM-SHA-256", SaslMechanism.ScramSha256),
+        ("PLAIN", SaslMechanism.Plain),
         ("OAUTHBEARER", SaslMechanism.OAuthBearer),
     ];
 
@@ -87,12 +89,17 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
                     ? []
                     : (string[])[ConnectionOptions.FileOption, "client.properties"],
             ],
-            Mechanisms = [.. PreferredMechanisms.Where(each => enabled.Contains(each.Name, StringComparer.OrdinalIgnoreCase))
-                .Select(each => each.Mechanism)],
+            Mechanisms =
+            [
+                .. PreferredMechanisms
+                    .Where(each => enabled.Contains(each.Name, StringComparer.OrdinalIgnoreCase))
+                    .Select(each => each.Mechanism),
+            ],
             GetCertificate = settings.UsesTls
                 ? () => contexts.GetValue(tls!.Stores.Keystore!, Client.Options.TlsSettings.CreateContext)
                 : null,
-            Url = url, HostNames = [.. clients.Prepend(settings.Listener).Select(listener => listener.Advertised.Host)],
+            Url = url,
+            HostNames = [.. clients.Prepend(settings.Listener).Select(listener => listener.Advertised.Host)],
             IsReadOnly = config.Boolean(ConsoleConfig.ReadOnlyKey),
         };
     }

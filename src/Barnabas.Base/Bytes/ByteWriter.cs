@@ -183,7 +183,9 @@ public sealed class ByteWriter(int capacityBytes = 512) : IBufferWriter<byte>, I
     private void Grow(int additionalBytes)
     {
         var size = Math.Max(
-            Math.Max(checked(Length + additionalBytes), MinCapacityBytes), (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength));
+            Math.Max(checked(Length + additionalBytes), MinCapacityBytes),
+            (int)Math.Min((long)_buffer.Length * 2, Array.MaxLength)
+        );
         var grown = ArrayPool<byte>.Shared.Rent(size);
         _buffer.AsSpan(0, Length).CopyTo(grown);
         if (_buffer.Length > 0)

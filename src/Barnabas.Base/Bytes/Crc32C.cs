@@ -20,10 +20,14 @@ public static class Crc32C
     /// <summary>Below this size the serial code is faster, and startup does not need to compile the vector code.</summary>
     internal const int MinFoldBytes = 512;
 
-    private const ulong By2048Low = 0xdcb17aa4, By2048High = 0xb9e02b86;
-    private const ulong By1536Low = 0xa87ab8a8, By1536High = 0xab7aff2a;
-    private const ulong By512Low = 0x740eef02, By512High = 0x9e4addf8;
-    private const ulong By384Low = 0x1c291d04, By384High = 0xddc0152b;
+    private const ulong By2048Low = 0xdcb17aa4,
+        By2048High = 0xb9e02b86;
+    private const ulong By1536Low = 0xa87ab8a8,
+        By1536High = 0xab7aff2a;
+    private const ulong By512Low = 0x740eef02,
+        By512High = 0x9e4addf8;
+    private const ulong By384Low = 0x1c291d04,
+        By384High = 0xddc0152b;
 
     /// <summary>Returns the checksum of <paramref name="bytes"/>, which is 0 for empty input.</summary>
     public static uint Compute(ReadOnlySpan<byte> bytes) => Append(0, bytes);

@@ -15,7 +15,8 @@ public sealed class AgeClock
     /// <summary>How long a larger forward jump must persist before it is accepted.</summary>
     public const long TrustedAfterUs = 3_600_000_000;
 
-    private long _wallMs, _monotonicUs;
+    private long _wallMs,
+        _monotonicUs;
     private long _jumpedAtUs = -1;
 
     /// <summary>Creates a clock that trusts the given readings of the loop's wall clock and monotonic clock.</summary>

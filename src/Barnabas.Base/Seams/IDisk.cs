@@ -60,9 +60,7 @@ public interface IDisk
     void Rename(string from, string to);
 
     /// <summary>Makes the file read-only and readable only by its owner, if the file system supports such permissions.</summary>
-    void SetReadOnly(string path)
-    {
-    }
+    void SetReadOnly(string path) { }
 
     /// <summary>Resolves the symbolic links in a path. Components that do not exist yet are kept as written.</summary>
     string RealPath(string path) => path;
@@ -159,9 +157,7 @@ public sealed class DiskFullException : ResourceExhaustedException
 {
     /// <summary>Creates the exception from the system's error number and a message with the call, the path and the error text.</summary>
     public DiskFullException(string message, int errno)
-        : base(message, errno)
-    {
-    }
+        : base(message, errno) { }
 }
 
 /// <summary>
@@ -182,9 +178,7 @@ public sealed class CrossDeviceException : IOException
 {
     /// <summary>Creates the exception from a message with the path and the system's error text.</summary>
     public CrossDeviceException(string message, Exception? cause = null)
-        : base(message, cause)
-    {
-    }
+        : base(message, cause) { }
 }
 
 /// <summary>An open file. Reads and writes take explicit positions, so many threads can read while the owner appends.</summary>
@@ -204,9 +198,7 @@ public interface IDiskFile : IByteSource, IDisposable
     /// Starts loading a range into the page cache, if the system supports that. Unlike a read, it loads nothing beyond the range, and a
     /// later read of the range does not either. May block. Thread-safe.
     /// </summary>
-    void Prefetch(long position, int length)
-    {
-    }
+    void Prefetch(long position, int length) { }
 
     /// <summary>
     /// Returns whether the range can be read without waiting for the disk, or true if the system cannot report that cheaply. Thread-safe.

@@ -8,7 +8,10 @@ namespace Barnabas.Base.Seams;
 /// </summary>
 public sealed class Randomness
 {
-    private ulong _a, _b, _c, _d;
+    private ulong _a,
+        _b,
+        _c,
+        _d;
 
     /// <summary>Creates a stream that depends only on the seed.</summary>
     public Randomness(ulong seed)

@@ -53,9 +53,11 @@ public static class JaasParser
             var entries = new List<JaasEntry>();
             while (tokens.Next() is var next && next != '}')
             {
-                entries.Add(next == JaasTokenizer.WordToken
-                    ? ReadEntry(tokens)
-                    : throw new FormatException($"{DescribeSection()} is not closed with }};"));
+                entries.Add(
+                    next == JaasTokenizer.WordToken
+                        ? ReadEntry(tokens)
+                        : throw new FormatException($"{DescribeSection()} is not closed with }};")
+                );
             }
 
             if (tokens.Next() != ';')
@@ -96,7 +98,8 @@ public static class JaasParser
             if (tokens.Next() != '=' || tokens.Next() == JaasTokenizer.End || tokens.Word is not { } value)
             {
                 throw new FormatException(
-                    "an option's value is missing or needs quotes: write name=\"value\", and escape \" and \\ with \\");
+                    "an option's value is missing or needs quotes: write name=\"value\", and escape \" and \\ with \\"
+                );
             }
 
             options[key] = value;

@@ -75,17 +75,23 @@ internal sealed class JaasTokenizer(string text)
             }
 
             var isBlockComment = _position + 1 < text.Length && text[_position + 1] == '*';
-            var end = isBlockComment
-                ? text.IndexOf("*/", _position + 2, StringComparison.Ordinal)
-                : text.AsSpan(_position).IndexOfAny('\n', '\r') is >= 0 and var length ? _position + length : -1;
-            _position = end < 0 ? text.Length : isBlockComment ? end + 2 : end;
+            var end =
+                isBlockComment ? text.IndexOf("*/", _position + 2, StringComparison.Ordinal)
+                : text.AsSpan(_position).IndexOfAny('\n', '\r') is >= 0 and var length ? _position + length
+                : -1;
+            _position =
+                end < 0 ? text.Length
+                : isBlockComment ? end + 2
+                : end;
         }
     }
 
     private char SkipNumber()
     {
-        if (text[_position] == '-'
-            && (_position + 1 == text.Length || !(char.IsAsciiDigit(text[_position + 1]) || text[_position + 1] == '.')))
+        if (
+            text[_position] == '-'
+            && (_position + 1 == text.Length || !(char.IsAsciiDigit(text[_position + 1]) || text[_position + 1] == '.'))
+        )
         {
             _position++;
             return '-';
@@ -123,7 +129,17 @@ internal sealed class JaasTokenizer(string text)
         var c = text[_position++];
         if (c is < '0' or > '7')
         {
-            return c switch { 'a' => '\a', 'b' => '\b', 'f' => '\f', 'n' => '\n', 'r' => '\r', 't' => '\t', 'v' => '\v', _ => c };
+            return c switch
+            {
+                'a' => '\a',
+                'b' => '\b',
+                'f' => '\f',
+                'n' => '\n',
+                'r' => '\r',
+                't' => '\t',
+                'v' => '\v',
+                _ => c,
+            };
         }
 
         // An octal escape has up to three digits, and must fit in one byte.

@@ -152,7 +152,16 @@ public static class JavaProperties
                 continue;
             }
 
-            unescaped.Append(text[i] switch { 't' => '\t', 'n' => '\n', 'r' => '\r', 'f' => '\f', var other => other });
+            unescaped.Append(
+                text[i] switch
+                {
+                    't' => '\t',
+                    'n' => '\n',
+                    'r' => '\r',
+                    'f' => '\f',
+                    var other => other,
+                }
+            );
         }
 
         return unescaped.ToString();

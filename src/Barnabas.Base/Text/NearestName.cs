@@ -18,7 +18,12 @@ public static class NearestName
         }
 
         string? nearest = null;
-        var bestDistance = name.Length switch { < 5 => 2, < 12 => 3, _ => 4 };
+        var bestDistance = name.Length switch
+        {
+            < 5 => 2,
+            < 12 => 3,
+            _ => 4,
+        };
         foreach (var candidate in known)
         {
             if (Math.Abs(candidate.Length - name.Length) >= bestDistance)

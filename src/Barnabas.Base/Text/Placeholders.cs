@@ -32,7 +32,9 @@ public static class Placeholders
     {
         var start = value.IndexOf("${", StringComparison.Ordinal);
         var end = start < 0 ? -1 : value.IndexOf('}', start);
-        return start < 0 ? null : end < 0 ? value[start..] : value[start..(end + 1)];
+        return start < 0 ? null
+            : end < 0 ? value[start..]
+            : value[start..(end + 1)];
     }
 
     private static (int Start, int Length) Next(string value, int from)

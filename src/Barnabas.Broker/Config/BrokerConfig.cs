@@ -44,7 +44,10 @@ public sealed class BrokerConfig
     }
 
     private BrokerConfig(
-        Dictionary<string, ConfigSetting> settings, Dictionary<string, string> dynamicDefault, Dictionary<string, string> dynamic)
+        Dictionary<string, ConfigSetting> settings,
+        Dictionary<string, string> dynamicDefault,
+        Dictionary<string, string> dynamic
+    )
     {
         _static = settings;
         _dynamicDefault = dynamicDefault;
@@ -112,12 +115,14 @@ public sealed class BrokerConfig
     {
         if (items.Contains("*"))
         {
-            return items.Length == 1 ? null :
-                $"cordoned.log.dirs has {items.Length} entries, including *. Use * alone, or list directories.";
+            return items.Length == 1
+                ? null
+                : $"cordoned.log.dirs has {items.Length} entries, including *. Use * alone, or list directories.";
         }
 
         var missing = Array.FindAll(items, item => !LogDirs.Contains(DirectoryPath.Normalize(item)));
-        return missing.Length == 0 ? null
+        return missing.Length == 0
+            ? null
             : $"Cannot cordon {string.Join(", ", missing)}: not a log directory. Choose cordoned.log.dirs from log.dirs.";
     }
 
@@ -170,7 +175,9 @@ public sealed class BrokerConfig
 
     /// <summary>Returns a copy with other dynamic settings. Invalid, read-only and conflicting settings are ignored.</summary>
     public BrokerConfig WithDynamic(
-        IEnumerable<KeyValuePair<string, string>> forAllBrokers, IEnumerable<KeyValuePair<string, string>> forThisBroker)
+        IEnumerable<KeyValuePair<string, string>> forAllBrokers,
+        IEnumerable<KeyValuePair<string, string>> forThisBroker
+    )
     {
         var (clusterWide, perBroker) = (FilterValidDynamic(forAllBrokers), FilterValidDynamic(forThisBroker));
         var ignoredConflicts = new List<ConfigConflict>();
@@ -186,12 +193,19 @@ public sealed class BrokerConfig
         {
             var config = new BrokerConfig(_static, clusterWide, perBroker)
             {
-                Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = ignoredConflicts,
+                Listeners = Listeners,
+                HttpListen = HttpListen,
+                Controllers = Controllers,
+                IgnoredConflicts = ignoredConflicts,
             };
 
             // Only a configuration under review has conflicts among its static settings.
-            if (ConfigRelations.Find(config).FirstOrDefault(
-                found => found.Keys.Any(key => clusterWide.ContainsKey(key) || perBroker.ContainsKey(key))) is not { } conflict)
+            if (
+                ConfigRelations
+                    .Find(config)
+                    .FirstOrDefault(found => found.Keys.Any(key => clusterWide.ContainsKey(key) || perBroker.ContainsKey(key)))
+                is not { } conflict
+            )
             {
                 return config;
             }
@@ -218,36 +232,52 @@ public sealed class BrokerConfig
             }
         }
 
-        if (open.FirstOrDefault(listener => listener.IsController) is { } controller
-            && (controller.CanUseAnyPort || !settings.ContainsKey(QuorumServers.Key)))
+        if (
+            open.FirstOrDefault(listener => listener.IsController) is { } controller
+            && (controller.CanUseAnyPort || !settings.ContainsKey(QuorumServers.Key))
+        )
         {
-            settings[QuorumServers.Key] = new ConfigSetting(QuorumServers.Key, controller.Advertised.ToString(),
-                settings.GetValueOrDefault(QuorumServers.Key)?.Origin ?? SingleNodeProfile.Origin);
+            settings[QuorumServers.Key] = new ConfigSetting(
+                QuorumServers.Key,
+                controller.Advertised.ToString(),
+                settings.GetValueOrDefault(QuorumServers.Key)?.Origin ?? SingleNodeProfile.Origin
+            );
         }
 
         return new BrokerConfig(settings, _dynamicDefault, _dynamic)
         {
-            Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts,
+            Listeners = Listeners,
+            HttpListen = HttpListen,
+            Controllers = Controllers,
+            IgnoredConflicts = IgnoredConflicts,
             NewClusterId = NewClusterId,
             BootstrapUsers = BootstrapUsers,
         };
     }
 
     /// <summary>Returns a copy with additional users for cluster bootstrap. See <see cref="BootstrapUser"/>.</summary>
-    public BrokerConfig WithBootstrapUsers(IEnumerable<MetadataRecord> users) => new(_static, _dynamicDefault, _dynamic)
-    {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = Controllers, IgnoredConflicts = IgnoredConflicts,
-        NewClusterId = NewClusterId,
-        BootstrapUsers = [.. BootstrapUsers, .. users],
-    };
+    public BrokerConfig WithBootstrapUsers(IEnumerable<MetadataRecord> users) =>
+        new(_static, _dynamicDefault, _dynamic)
+        {
+            Listeners = Listeners,
+            HttpListen = HttpListen,
+            Controllers = Controllers,
+            IgnoredConflicts = IgnoredConflicts,
+            NewClusterId = NewClusterId,
+            BootstrapUsers = [.. BootstrapUsers, .. users],
+        };
 
     /// <summary>Returns a copy with controller addresses that do not come from a configuration key.</summary>
-    internal BrokerConfig WithControllers(IReadOnlyList<HostAndPort> controllers) => new(_static, _dynamicDefault, _dynamic)
-    {
-        Listeners = Listeners, HttpListen = HttpListen, Controllers = controllers, IgnoredConflicts = IgnoredConflicts,
-        NewClusterId = NewClusterId,
-        BootstrapUsers = BootstrapUsers,
-    };
+    internal BrokerConfig WithControllers(IReadOnlyList<HostAndPort> controllers) =>
+        new(_static, _dynamicDefault, _dynamic)
+        {
+            Listeners = Listeners,
+            HttpListen = HttpListen,
+            Controllers = controllers,
+            IgnoredConflicts = IgnoredConflicts,
+            NewClusterId = NewClusterId,
+            BootstrapUsers = BootstrapUsers,
+        };
 
     /// <summary>Returns the configuration of a topic with the given overrides. Invalid overrides are ignored.</summary>
     public TopicConfig GetTopicConfig(IEnumerable<KeyValuePair<string, string>> overrides)
@@ -312,7 +342,8 @@ public sealed class BrokerConfig
     /// <summary>Returns the explicitly set value with the highest precedence, or null if only the default applies.</summary>
     internal string? Find(string name) =>
         _dynamic.TryGetValue(name, out var value) || _dynamicDefault.TryGetValue(name, out value) ? value
-        : _static.TryGetValue(name, out var setting) ? setting.Value : null;
+        : _static.TryGetValue(name, out var setting) ? setting.Value
+        : null;
 
     /// <summary>Returns where a key was set at startup, for error messages.</summary>
     internal string GetOrigin(string name) => _static.TryGetValue(name, out var setting) ? setting.Origin : "the defaults";

@@ -56,9 +56,16 @@ public enum ConfigSource : sbyte
 /// <param name="IsInternal">Whether DescribeConfigs always omits the key.</param>
 /// <param name="IsListedWhenSet">Whether DescribeConfigs omits the key unless it is set.</param>
 public sealed record ConfigKey(
-    string Name, ConfigType Type, string? Default, ConfigUpdate Update, string ValidValues, string Description, string? Synonym,
+    string Name,
+    ConfigType Type,
+    string? Default,
+    ConfigUpdate Update,
+    string ValidValues,
+    string Description,
+    string? Synonym,
     bool IsInternal,
-    bool IsListedWhenSet)
+    bool IsListedWhenSet
+)
 {
     /// <summary>Whether the value must never be shown.</summary>
     public bool IsSensitive => Type == ConfigType.Password;

@@ -18,10 +18,18 @@ internal static class ConfigRelations
     /// <summary>The group settings that are bounded by group.KIND.min.NAME and group.KIND.max.NAME.</summary>
     private static readonly (string Kind, string Name)[] Bounded =
     [
-        ("consumer", "heartbeat.interval.ms"), ("consumer", "session.timeout.ms"), ("consumer", "assignment.interval.ms"),
-        ("share", "heartbeat.interval.ms"), ("share", "session.timeout.ms"), ("share", "assignment.interval.ms"),
-        ("share", "record.lock.duration.ms"), ("share", "partition.max.record.locks"), ("share", "delivery.count.limit"),
-        ("streams", "heartbeat.interval.ms"), ("streams", "session.timeout.ms"), ("streams", "assignment.interval.ms"),
+        ("consumer", "heartbeat.interval.ms"),
+        ("consumer", "session.timeout.ms"),
+        ("consumer", "assignment.interval.ms"),
+        ("share", "heartbeat.interval.ms"),
+        ("share", "session.timeout.ms"),
+        ("share", "assignment.interval.ms"),
+        ("share", "record.lock.duration.ms"),
+        ("share", "partition.max.record.locks"),
+        ("share", "delivery.count.limit"),
+        ("streams", "heartbeat.interval.ms"),
+        ("streams", "session.timeout.ms"),
+        ("streams", "assignment.interval.ms"),
     ];
 
     /// <summary>Pairs of keys in which the first value must not exceed the second.</summary>
@@ -36,9 +44,12 @@ internal static class ConfigRelations
     ];
 
     /// <summary>Returns the conflicts of a configuration with dynamic settings.</summary>
-    public static IEnumerable<ConfigConflict> Find(BrokerConfig config) => CheckValues(config).Concat(ClientCertificates.Find(config))
-        .Concat(config.Listeners.Select(listener => CheckSasl(config, listener)))
-        .Concat(ListenerReader.FindUnauthenticatedExposures(config)).OfType<ConfigConflict>();
+    public static IEnumerable<ConfigConflict> Find(BrokerConfig config) =>
+        CheckValues(config)
+            .Concat(ClientCertificates.Find(config))
+            .Concat(config.Listeners.Select(listener => CheckSasl(config, listener)))
+            .Concat(ListenerReader.FindUnauthenticatedExposures(config))
+            .OfType<ConfigConflict>();
 
     /// <summary>Returns the conflicts at startup, including those among read-only keys. Runs before the listeners are parsed.</summary>
     public static IEnumerable<ConfigConflict> FindAtStart(BrokerConfig config)
@@ -48,21 +59,28 @@ internal static class ConfigRelations
             CheckVoters(config),
             config.Network.OverridesError is { } overrides ? new ConfigConflict(["max.connections.per.ip.overrides"], overrides) : null,
             config.HasBroker && ReplicationConfig.ValidateSelector(config) is { } selector
-                ? new ConfigConflict(["replica.selector.class"], selector) : null,
+                ? new ConfigConflict(["replica.selector.class"], selector)
+                : null,
             AuthorizationConfig.Validate(config) is var (key, access) ? new ConfigConflict([key], access) : null,
             .. CheckValues(config),
             config.HasBroker && config.ValidateCordonedDirs(config.Items("cordoned.log.dirs")) is { } cordon
-                ? new ConfigConflict(["cordoned.log.dirs"], cordon) : null,
+                ? new ConfigConflict(["cordoned.log.dirs"], cordon)
+                : null,
             config.NodeId < 0 ? new ConfigConflict(["broker.id"], $"node.id is {config.NodeId}; set it to 0 or more") : null,
         ];
         return found.OfType<ConfigConflict>();
     }
 
     private static ConfigConflict?[] CheckValues(BrokerConfig config) =>
-    [
-        CheckNodeId(config), CheckLogs(config), CheckCleaner(config), CheckCodecs(config), CheckNetwork(config), CheckGroups(config),
-        CheckOrderedPairs(config),
-    ];
+        [
+            CheckNodeId(config),
+            CheckLogs(config),
+            CheckCleaner(config),
+            CheckCodecs(config),
+            CheckNetwork(config),
+            CheckGroups(config),
+            CheckOrderedPairs(config),
+        ];
 
     // At startup the listeners are not parsed yet; the node validates their SASL settings later.
     private static ConfigConflict? CheckSasl(BrokerConfig config, ListenerConfig listener)
@@ -74,8 +92,13 @@ internal static class ConfigRelations
         }
         catch (StartupException exception)
         {
-            string[] changed = [.. config.Dynamic.Keys.Concat(config.DynamicDefault.Keys)
-                .Where(key => key.Contains("sasl.", StringComparison.Ordinal)).Distinct()];
+            string[] changed =
+            [
+                .. config
+                    .Dynamic.Keys.Concat(config.DynamicDefault.Keys)
+                    .Where(key => key.Contains("sasl.", StringComparison.Ordinal))
+                    .Distinct(),
+            ];
             return changed.Length > 0 ? new ConfigConflict(changed, exception.Message) : null;
         }
     }
@@ -83,16 +106,26 @@ internal static class ConfigRelations
     private static ConfigConflict? CheckVoters(BrokerConfig config)
     {
         var voters = config.Items(QuorumServers.VotersKey);
-        return !config.HasController || voters.Length == 0
-            || Array.Exists(voters, voter => voter.StartsWith($"{config.NodeId}@", StringComparison.Ordinal)) ? null
-            : new ConfigConflict([QuorumServers.VotersKey], "this node is a controller, but controller.quorum.voters does not include it; "
-                + $"add {config.NodeId}@host:port, or set process.roles=broker");
+        return
+            !config.HasController
+            || voters.Length == 0
+            || Array.Exists(voters, voter => voter.StartsWith($"{config.NodeId}@", StringComparison.Ordinal))
+            ? null
+            : new ConfigConflict(
+                [QuorumServers.VotersKey],
+                "this node is a controller, but controller.quorum.voters does not include it; "
+                    + $"add {config.NodeId}@host:port, or set process.roles=broker"
+            );
     }
 
-    private static ConfigConflict? CheckNodeId(BrokerConfig config) => config.Long("broker.id") == config.NodeId ? null
-        : new ConfigConflict(
-            ["broker.id", "node.id"], $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
-            + "the same setting; remove broker.id");
+    private static ConfigConflict? CheckNodeId(BrokerConfig config) =>
+        config.Long("broker.id") == config.NodeId
+            ? null
+            : new ConfigConflict(
+                ["broker.id", "node.id"],
+                $"broker.id is {config.Text("broker.id")} and node.id is {config.NodeId}, but both name "
+                    + "the same setting; remove broker.id"
+            );
 
     private static ConfigConflict? CheckGroups(BrokerConfig config)
     {
@@ -102,8 +135,10 @@ internal static class ConfigRelations
             if (config.Long(heartbeat) >= config.Long(session))
             {
                 return new ConfigConflict(
-                    [session, heartbeat], $"{session} is {config.Long(session)}, but must be greater than {heartbeat} "
-                    + $"({config.Long(heartbeat)}), or members would expire between heartbeats; increase it");
+                    [session, heartbeat],
+                    $"{session} is {config.Long(session)}, but must be greater than {heartbeat} "
+                        + $"({config.Long(heartbeat)}), or members would expire between heartbeats; increase it"
+                );
             }
         }
 
@@ -135,9 +170,12 @@ internal static class ConfigRelations
     private static ConfigConflict? CheckPair(BrokerConfig config, string lesser, string greater)
     {
         var (low, high) = (config.Long(lesser), config.Long(greater));
-        return low <= high ? null
+        return low <= high
+            ? null
             : new ConfigConflict(
-                [lesser, greater], $"{lesser} is {low}, but must not exceed {greater} ({high}); decrease the first or increase the second");
+                [lesser, greater],
+                $"{lesser} is {low}, but must not exceed {greater} ({high}); decrease the first or increase the second"
+            );
     }
 
     private static ConfigConflict? CheckLogs(BrokerConfig config)
@@ -148,8 +186,11 @@ internal static class ConfigRelations
             {
                 if (time == 0)
                 {
-                    return new ConfigConflict([name], $"{name} is 0, which would delete every record at the next check; set it to 1 or "
-                        + "more, or to -1 to retain records forever");
+                    return new ConfigConflict(
+                        [name],
+                        $"{name} is 0, which would delete every record at the next check; set it to 1 or "
+                            + "more, or to -1 to retain records forever"
+                    );
                 }
 
                 break;
@@ -162,7 +203,8 @@ internal static class ConfigRelations
         }
 
         return config.LongOrNull("log.roll.jitter.ms") is < 0 and var jitter
-            ? new ConfigConflict(["log.roll.jitter.ms"], $"log.roll.jitter.ms is {jitter}; set it to 0 or more") : null;
+            ? new ConfigConflict(["log.roll.jitter.ms"], $"log.roll.jitter.ms is {jitter}; set it to 0 or more")
+            : null;
     }
 
     private static ConfigConflict? CheckCleaner(BrokerConfig config)
@@ -175,10 +217,13 @@ internal static class ConfigRelations
             return new ConfigConflict([Threads], $"{Threads} is {threads}; set it to 1 or more");
         }
 
-        return config.Long(Memory) / threads > MinCleanerThreadBytes ? null
+        return config.Long(Memory) / threads > MinCleanerThreadBytes
+            ? null
             : new ConfigConflict(
-                [Memory, Threads], $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
-                + $"thread needs more than {MinCleanerThreadBytes} bytes");
+                [Memory, Threads],
+                $"{Memory} is {config.Long(Memory)}, which is too small for {threads} cleaner threads; each "
+                    + $"thread needs more than {MinCleanerThreadBytes} bytes"
+            );
     }
 
     private static ConfigConflict? CheckCodecs(BrokerConfig config)
@@ -205,15 +250,20 @@ internal static class ConfigRelations
         const string Overrides = "max.connections.per.ip.overrides";
         if (config.Long(Idle) >= 0 && config.Long(Delay) >= config.Long(Idle))
         {
-            return new ConfigConflict([Idle, Delay], $"{Idle} is {config.Long(Idle)}, but must be greater than {Delay} "
-                + $"({config.Long(Delay)}); increase it, or set it to -1 for no limit");
+            return new ConfigConflict(
+                [Idle, Delay],
+                $"{Idle} is {config.Long(Idle)}, but must be greater than {Delay} "
+                    + $"({config.Long(Delay)}); increase it, or set it to -1 for no limit"
+            );
         }
 
         if (config.Long(QueuedBytes) > 0 && config.Long(QueuedBytes) < config.Long(MaxRequestBytes))
         {
             return new ConfigConflict(
-                [QueuedBytes, MaxRequestBytes], $"{QueuedBytes} is {config.Long(QueuedBytes)}, but must be at least {MaxRequestBytes} "
-                + $"({config.Long(MaxRequestBytes)}), or the largest request could never be read");
+                [QueuedBytes, MaxRequestBytes],
+                $"{QueuedBytes} is {config.Long(QueuedBytes)}, but must be at least {MaxRequestBytes} "
+                    + $"({config.Long(MaxRequestBytes)}), or the largest request could never be read"
+            );
         }
 
         return config.Long(PerIp) == 0 && config.Items(Overrides).Length == 0

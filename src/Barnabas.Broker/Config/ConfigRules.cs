@@ -32,16 +32,16 @@ public static class ConfigRules
     }
 
     /// <summary>Splits a list at commas and trims the items. Blank text is an empty list.</summary>
-    public static string[] Items(string value) =>
-        string.IsNullOrWhiteSpace(value) ? [] : value.Split(',', StringSplitOptions.TrimEntries);
+    public static string[] Items(string value) => string.IsNullOrWhiteSpace(value) ? [] : value.Split(',', StringSplitOptions.TrimEntries);
 
     /// <summary>Normalizes a value as DescribeConfigs reports it: trimmed, and without spaces around list separators.</summary>
-    public static string Normalize(ConfigKey key, string value) => key.Type switch
-    {
-        ConfigType.Boolean => value.Trim().ToLowerInvariant(),
-        ConfigType.List => string.Join(',', Items(value)),
-        _ => value.Trim(),
-    };
+    public static string Normalize(ConfigKey key, string value) =>
+        key.Type switch
+        {
+            ConfigType.Boolean => value.Trim().ToLowerInvariant(),
+            ConfigType.List => string.Join(',', Items(value)),
+            _ => value.Trim(),
+        };
 
     private static bool IsBoolean(string value)
     {
@@ -51,14 +51,21 @@ public static class ConfigRules
 
     private static string? ValidateInteger(ConfigKey key, string value, long min, long max, string type)
     {
-        if (!long.TryParse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
-            || number < min || number > max)
+        if (
+            !long.TryParse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+            || number < min
+            || number > max
+        )
         {
             return $"Use a whole number that fits in {type}";
         }
 
-        return ValidateRange(key.ValidValues, low => number < long.Parse(low, CultureInfo.InvariantCulture),
-            high => number > long.Parse(high, CultureInfo.InvariantCulture), value);
+        return ValidateRange(
+            key.ValidValues,
+            low => number < long.Parse(low, CultureInfo.InvariantCulture),
+            high => number > long.Parse(high, CultureInfo.InvariantCulture),
+            value
+        );
     }
 
     private static string? ValidateDouble(ConfigKey key, string value)
@@ -68,8 +75,12 @@ public static class ConfigRules
             return "Use a decimal number";
         }
 
-        return ValidateRange(key.ValidValues, low => !(number >= double.Parse(low, CultureInfo.InvariantCulture)),
-            high => !(number <= double.Parse(high, CultureInfo.InvariantCulture)), value);
+        return ValidateRange(
+            key.ValidValues,
+            low => !(number >= double.Parse(low, CultureInfo.InvariantCulture)),
+            high => !(number <= double.Parse(high, CultureInfo.InvariantCulture)),
+            value
+        );
     }
 
     /// <summary>
@@ -116,15 +127,15 @@ public static class ConfigRules
 
         if (valid.Contains("by_duration", StringComparison.Ordinal))
         {
-            return IsOffsetReset(value) ? null
+            return IsOffsetReset(value)
+                ? null
                 : $"{key.Name} does not accept '{value}'. Use earliest, latest, or a duration such as by_duration:PT1H.";
         }
 
         var anyCase = valid.StartsWith("any case ", StringComparison.Ordinal);
         var names = ParseAllowedValues(valid);
         var comparer = anyCase ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
-        return names.Contains(value, comparer) ? null
-            : $"Choose from {string.Join(", ", names)}{(anyCase ? " (in any case)" : "")}";
+        return names.Contains(value, comparer) ? null : $"Choose from {string.Join(", ", names)}{(anyCase ? " (in any case)" : "")}";
     }
 
     private static string? ValidateList(ConfigKey key, string value)
@@ -132,7 +143,8 @@ public static class ConfigRules
         var items = Items(value);
         if (key.ValidValues == Throttled)
         {
-            return IsThrottledReplicas(items) ? null
+            return IsThrottledReplicas(items)
+                ? null
                 : $"{key.Name} does not accept [{string.Join(", ", items)}]. Use '*' to throttle every replica, "
                     + $"or name replicas as {Throttled}";
         }
@@ -178,8 +190,10 @@ public static class ConfigRules
         {
             var colon = item.IndexOf(':');
             // Kafka accepts empty items only in this list.
-            if (item.Length > 0
-                && (colon < 1 || colon == item.Length - 1 || !IsDigits(item.AsSpan(0, colon)) || !IsDigits(item.AsSpan(colon + 1))))
+            if (
+                item.Length > 0
+                && (colon < 1 || colon == item.Length - 1 || !IsDigits(item.AsSpan(0, colon)) || !IsDigits(item.AsSpan(colon + 1)))
+            )
             {
                 return false;
             }
@@ -188,9 +202,12 @@ public static class ConfigRules
         return true;
     }
 
-    private static bool IsOffsetReset(string value) => value is "latest" or "earliest"
-        || (value.StartsWith(ShareGroupSettings.DurationPrefix, StringComparison.Ordinal)
-            && IsoDuration.ParseMs(value.AsSpan(ShareGroupSettings.DurationPrefix.Length)) is not null);
+    private static bool IsOffsetReset(string value) =>
+        value is "latest" or "earliest"
+        || (
+            value.StartsWith(ShareGroupSettings.DurationPrefix, StringComparison.Ordinal)
+            && IsoDuration.ParseMs(value.AsSpan(ShareGroupSettings.DurationPrefix.Length)) is not null
+        );
 
     private static bool IsDigits(ReadOnlySpan<char> text) => !text.IsEmpty && text.IndexOfAnyExceptInRange('0', '9') < 0;
 }

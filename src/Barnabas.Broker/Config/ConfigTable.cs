@@ -115,9 +115,23 @@ public sealed class ConfigTable
             _ => ConfigUpdate.ClusterWide,
         };
         var isSynonym = mode is not ("-" or "read-only" or "cluster-wide" or "per-broker");
-        var value = fields[2] switch { "null" => null, "\"\"" => "", var text => text };
+        var value = fields[2] switch
+        {
+            "null" => null,
+            "\"\"" => "",
+            var text => text,
+        };
         return new ConfigKey(
-            fields[0], ParseType(fields[1]), value, update, fields[4] ?? "", doc, isSynonym ? mode : null, isInternal, isListedWhenSet);
+            fields[0],
+            ParseType(fields[1]),
+            value,
+            update,
+            fields[4] ?? "",
+            doc,
+            isSynonym ? mode : null,
+            isInternal,
+            isListedWhenSet
+        );
     }
 
     private static void ReadFields(ReadOnlySpan<byte> line, string[] fields, ref int count)

@@ -11,10 +11,14 @@ namespace Barnabas.Broker.Config;
 /// <param name="IsDefault">Whether the operator did not configure the address, so that a busy port is no error.</param>
 internal sealed record ConsoleConfig(IPEndPoint EndPoint, ListenerConfig Listener, bool UsesTls, bool IsDefault)
 {
-    public const string ListenKey = "barnabas.console.listen", UrlKey = "barnabas.console.url", ReadOnlyKey = "barnabas.console.read.only";
-    public const string DefaultListen = "127.0.0.1:9070", Off = "off";
+    public const string ListenKey = "barnabas.console.listen",
+        UrlKey = "barnabas.console.url",
+        ReadOnlyKey = "barnabas.console.read.only";
+    public const string DefaultListen = "127.0.0.1:9070",
+        Off = "off";
 
-    private const string ListenerKey = "barnabas.console.listener.name", TlsKey = "barnabas.console.tls";
+    private const string ListenerKey = "barnabas.console.listener.name",
+        TlsKey = "barnabas.console.tls";
 
     /// <summary>Returns the settings, or null if the console is off, or is on by default and has no listener that it can use.</summary>
     /// <exception cref="StartupException">The settings are invalid, or would expose the console without authentication and TLS.</exception>
@@ -27,8 +31,12 @@ internal sealed record ConsoleConfig(IPEndPoint EndPoint, ListenerConfig Listene
 
         var (origin, name) = (config.GetOrigin(ListenKey), config.Text(ListenerKey));
         var isDefault = origin == SingleNodeProfile.Origin;
-        if (config.Listeners.FirstOrDefault(each => IsUsable(config, each)
-            && (name is null || each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))) is not { } listener)
+        if (
+            config.Listeners.FirstOrDefault(each =>
+                IsUsable(config, each) && (name is null || each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            )
+            is not { } listener
+        )
         {
             const string Need = "a client listener that does not require client certificates, which a browser cannot pass on";
             return name is not null ? throw new StartupException($"{config.GetOrigin(ListenerKey)}: {ListenerKey}: {name} is not {Need}")
@@ -41,13 +49,19 @@ internal sealed record ConsoleConfig(IPEndPoint EndPoint, ListenerConfig Listene
         {
             throw new StartupException(
                 $"{config.GetOrigin(TlsKey)}: {TlsKey} needs the keystore of a listener with TLS, but {listener.Name} has none; "
-                + $"select another listener with {ListenerKey}");
+                    + $"select another listener with {ListenerKey}"
+            );
         }
 
         var isProtected = usesTls && listener.UsesSasl && !SaslConfigReader.AcceptsUnsignedTokens(config, listener.Name);
         var endPoint = ListenerReader.ReadEndPoint(
-            config.Text(ListenKey)!, ListenKey, config.AllowPublic || isProtected,
-            $"use a loopback address, a SASL_SSL listener with {TlsKey}=true", origin, HostResolver.System);
+            config.Text(ListenKey)!,
+            ListenKey,
+            config.AllowPublic || isProtected,
+            $"use a loopback address, a SASL_SSL listener with {TlsKey}=true",
+            origin,
+            HostResolver.System
+        );
         return new ConsoleConfig(endPoint, listener, usesTls, isDefault);
     }
 

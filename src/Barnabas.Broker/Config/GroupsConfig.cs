@@ -48,31 +48,34 @@ public sealed class GroupsConfig
         };
     }
 
-    private static ShareGroupConfig Share(BrokerConfig config) => new()
-    {
-        InitializeRetryIntervalMs = config.Int("group.share.initialize.retry.interval.ms"),
-        RecordLockDurationMs = config.Int("group.share.record.lock.duration.ms"),
-        RecordLockDurationBoundsMs = Bounds(config, "share", "record.lock.duration.ms"),
-        DeliveryCountLimit = config.Int("group.share.delivery.count.limit"),
-        DeliveryCountLimitBounds = Bounds(config, "share", "delivery.count.limit"),
-        MaxRecordLocks = config.Int("group.share.partition.max.record.locks"),
-        MaxRecordLocksBounds = Bounds(config, "share", "partition.max.record.locks"),
-        MaxReleaseBackoffMs = config.Int("group.share.max.release.backoff.ms"),
-    };
+    private static ShareGroupConfig Share(BrokerConfig config) =>
+        new()
+        {
+            InitializeRetryIntervalMs = config.Int("group.share.initialize.retry.interval.ms"),
+            RecordLockDurationMs = config.Int("group.share.record.lock.duration.ms"),
+            RecordLockDurationBoundsMs = Bounds(config, "share", "record.lock.duration.ms"),
+            DeliveryCountLimit = config.Int("group.share.delivery.count.limit"),
+            DeliveryCountLimitBounds = Bounds(config, "share", "delivery.count.limit"),
+            MaxRecordLocks = config.Int("group.share.partition.max.record.locks"),
+            MaxRecordLocksBounds = Bounds(config, "share", "partition.max.record.locks"),
+            MaxReleaseBackoffMs = config.Int("group.share.max.release.backoff.ms"),
+        };
 
-    private static StreamsGroupConfig Streams(BrokerConfig config) => new()
-    {
-        InitialRebalanceDelayMs = config.Int("group.streams.initial.rebalance.delay.ms"),
-        StandbyReplicas = config.Int("group.streams.num.standby.replicas"),
-        MaxStandbyReplicas = config.Int("group.streams.max.standby.replicas"),
-        RackAwareTags = config.Items("group.streams.rack.aware.assignment.tags"),
-        TaskOffsetIntervalMs = config.Int("group.streams.task.offset.interval.ms"),
-        MinTaskOffsetIntervalMs = config.Int("group.streams.min.task.offset.interval.ms"),
-        AcceptableRecoveryLag = config.Long("group.streams.acceptable.recovery.lag"),
-    };
+    private static StreamsGroupConfig Streams(BrokerConfig config) =>
+        new()
+        {
+            InitialRebalanceDelayMs = config.Int("group.streams.initial.rebalance.delay.ms"),
+            StandbyReplicas = config.Int("group.streams.num.standby.replicas"),
+            MaxStandbyReplicas = config.Int("group.streams.max.standby.replicas"),
+            RackAwareTags = config.Items("group.streams.rack.aware.assignment.tags"),
+            TaskOffsetIntervalMs = config.Int("group.streams.task.offset.interval.ms"),
+            MinTaskOffsetIntervalMs = config.Int("group.streams.min.task.offset.interval.ms"),
+            AcceptableRecoveryLag = config.Long("group.streams.acceptable.recovery.lag"),
+        };
 
     private static T WithMembership<T>(T settings, BrokerConfig config, string kind)
-        where T : MembershipConfig => settings with
+        where T : MembershipConfig =>
+        settings with
         {
             MaxGroupSize = config.Int($"group.{kind}.max.size"),
             HeartbeatIntervalMs = config.Int($"group.{kind}.heartbeat.interval.ms"),
@@ -87,10 +90,11 @@ public sealed class GroupsConfig
         (config.Int($"group.{kind}.min.{key}"), config.Int($"group.{kind}.max.{key}"));
 
     // Kafka's built-in assignors may also be specified by class name.
-    private static string GetAssignorName(string assignor) => assignor switch
-    {
-        "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => "uniform",
-        "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => "range",
-        _ => assignor,
-    };
+    private static string GetAssignorName(string assignor) =>
+        assignor switch
+        {
+            "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => "uniform",
+            "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => "range",
+            _ => assignor,
+        };
 }

@@ -29,14 +29,17 @@ internal static class InternalTopicSettings
             ReplicationFactor = replicationFactor,
             Configs =
             [
-                .. configs.Select(entry => new CreateTopicsRequest.CreatableTopicConfig { Name = entry.Key, Value = entry.Value })
+                .. configs
+                    .Select(entry => new CreateTopicsRequest.CreatableTopicConfig { Name = entry.Key, Value = entry.Value })
                     .OrderBy(entry => entry.Name, StringComparer.Ordinal),
             ],
         };
     }
 
-    private static InternalTopic GetReplication(BrokerConfig config, InternalTopicDefinition topic) => new(
-        topic.Name,
-        (short?)config.LongIfSet(topic.ReplicationFactorKey),
-        HasDefaultMinIsr: topic.MinIsrKey is { } key && config.LongIfSet(key) is null);
+    private static InternalTopic GetReplication(BrokerConfig config, InternalTopicDefinition topic) =>
+        new(
+            topic.Name,
+            (short?)config.LongIfSet(topic.ReplicationFactorKey),
+            HasDefaultMinIsr: topic.MinIsrKey is { } key && config.LongIfSet(key) is null
+        );
 }

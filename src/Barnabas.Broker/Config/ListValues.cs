@@ -6,8 +6,15 @@ internal static class ListValues
     /// <summary>The lists that must not be set to an empty value.</summary>
     private static readonly string[] NeverEmpty =
     [
-        "advertised.listeners", "controller.listener.names", "group.consumer.assignors", "group.coordinator.rebalance.protocols",
-        "group.share.assignors", "listeners", "log.dir", "log.dirs", "process.roles",
+        "advertised.listeners",
+        "controller.listener.names",
+        "group.consumer.assignors",
+        "group.coordinator.rebalance.protocols",
+        "group.share.assignors",
+        "listeners",
+        "log.dir",
+        "log.dirs",
+        "process.roles",
     ];
 
     /// <summary>Returns whether a list has a leading, trailing or doubled comma.</summary>
@@ -22,8 +29,7 @@ internal static class ListValues
         }
 
         return items.Length == 0 && Array.IndexOf(NeverEmpty, key.Name) >= 0
-            ? $"{key.Name} is an empty list. Add at least one entry"
-                + $"{(key.ValidValues.Length > 0 ? " from " + key.ValidValues : "")}."
+            ? $"{key.Name} is an empty list. Add at least one entry" + $"{(key.ValidValues.Length > 0 ? " from " + key.ValidValues : "")}."
             : null;
     }
 }

@@ -63,7 +63,13 @@ public sealed record PeerListener(string Name, SecurityProtocol Protocol)
 /// <param name="IsController">Whether this is a controller listener.</param>
 /// <param name="IsRestrictedToLoopback">Whether an empty host was restricted to loopback, which is reported to the operator.</param>
 public sealed record ListenerConfig(
-    string Name, SecurityProtocol Protocol, IPEndPoint Bind, HostAndPort Advertised, bool IsController, bool IsRestrictedToLoopback)
+    string Name,
+    SecurityProtocol Protocol,
+    IPEndPoint Bind,
+    HostAndPort Advertised,
+    bool IsController,
+    bool IsRestrictedToLoopback
+)
 {
     /// <summary>Whether connections use TLS.</summary>
     public bool UsesTls => Protocol is SecurityProtocol.Ssl or SecurityProtocol.SaslSsl;

@@ -1,6 +1,7 @@
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log.Compaction;
+
 namespace Barnabas.Broker.Config;
 
 /// <summary>The broker-wide log settings and the defaults for new topics. Immutable and thread-safe.</summary>
@@ -22,12 +23,21 @@ public sealed class LogsConfig
         var memory = new CleaningMemory(
             config.Long("log.cleaner.dedupe.buffer.size") / Math.Max(1, cleaners),
             config.Double("log.cleaner.io.buffer.load.factor"),
-            config.Int("log.cleaner.io.buffer.size") / Math.Max(1, cleaners));
+            config.Int("log.cleaner.io.buffer.size") / Math.Max(1, cleaners)
+        );
         Cleaner = new CleanerSettings(
-            config.Long("log.cleaner.backoff.ms"), config.Double("log.cleaner.io.max.bytes.per.second"), memory, cleaners);
+            config.Long("log.cleaner.backoff.ms"),
+            config.Double("log.cleaner.io.max.bytes.per.second"),
+            memory,
+            cleaners
+        );
         MaxReplicaLagTimeMs = config.Long("replica.lag.time.max.ms");
-        JournalMode =
-            config.Text("barnabas.log.journal") switch { "on" => JournalMode.On, "off" => JournalMode.Off, _ => JournalMode.Auto };
+        JournalMode = config.Text("barnabas.log.journal") switch
+        {
+            "on" => JournalMode.On,
+            "off" => JournalMode.Off,
+            _ => JournalMode.Auto,
+        };
     }
 
     /// <summary>When the shared journal is used.</summary>

@@ -55,7 +55,9 @@ internal sealed class MirrorConfig
 
     /// <summary>Returns the mirrors of a configuration.</summary>
     public static IEnumerable<MirrorConfig> ReadAll(BrokerConfig config) =>
-        config.DynamicDefault.Keys.Select(MirrorKeys.ParseBrokerKey).Where(parsed => parsed?.Key == MirrorKeys.BootstrapServers)
+        config
+            .DynamicDefault.Keys.Select(MirrorKeys.ParseBrokerKey)
+            .Where(parsed => parsed?.Key == MirrorKeys.BootstrapServers)
             .Select(parsed => new MirrorConfig(parsed!.Value.Mirror, config.DynamicDefault));
 
     /// <summary>Parses <c>HOST:PORT</c>. Returns null if either part is missing.</summary>

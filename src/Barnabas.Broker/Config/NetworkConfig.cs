@@ -56,11 +56,14 @@ public sealed class NetworkConfig
     {
         return new ListenerLimits
         {
-            MaxConnections = GetLimit("max.connections"), MaxConnectionRate = GetLimit("max.connection.creation.rate"),
+            MaxConnections = GetLimit("max.connections"),
+            MaxConnectionRate = GetLimit("max.connection.creation.rate"),
         };
 
-        int GetLimit(string key) => config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
-            ? int.Parse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture) : int.MaxValue;
+        int GetLimit(string key) =>
+            config.Find($"{ConfigLoader.ListenerPrefix}{name.ToLowerInvariant()}.{key}") is { } value
+                ? int.Parse(value.AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture)
+                : int.MaxValue;
     }
 
     private static string? ReadOverrides(string text, Dictionary<IPAddress, int> overrides)

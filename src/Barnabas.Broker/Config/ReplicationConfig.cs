@@ -59,7 +59,8 @@ public sealed class ReplicationConfig
 
     /// <summary>Returns an error message if <c>replica.selector.class</c> is unsupported; otherwise null.</summary>
     internal static string? ValidateSelector(BrokerConfig config) =>
-        config.Text("replica.selector.class") is null or "" or RackAware or "org.apache.kafka.common.replica.LeaderSelector" ? null
-        : $"replica.selector.class is {config.Text("replica.selector.class")}, a Java plugin that Barnabas cannot load; remove it, "
-            + $"or use {RackAware}";
+        config.Text("replica.selector.class") is null or "" or RackAware or "org.apache.kafka.common.replica.LeaderSelector"
+            ? null
+            : $"replica.selector.class is {config.Text("replica.selector.class")}, a Java plugin that Barnabas cannot load; remove it, "
+                + $"or use {RackAware}";
 }

@@ -44,8 +44,11 @@ public sealed class TopicConfig
         // Some broker keys have synonyms in other units. The first one that is set applies.
         return name switch
         {
-            "retention.ms" => Text(_broker.LongOrNull("log.retention.ms") ?? ToMilliseconds("log.retention.minutes", 60_000)
-                ?? ToMilliseconds("log.retention.hours", 3_600_000)),
+            "retention.ms" => Text(
+                _broker.LongOrNull("log.retention.ms")
+                    ?? ToMilliseconds("log.retention.minutes", 60_000)
+                    ?? ToMilliseconds("log.retention.hours", 3_600_000)
+            ),
             "segment.ms" => Text(_broker.LongOrNull("log.roll.ms") ?? ToMilliseconds("log.roll.hours", 3_600_000)),
             "segment.jitter.ms" => Text(_broker.LongOrNull("log.roll.jitter.ms") ?? ToMilliseconds("log.roll.jitter.hours", 3_600_000)),
             "flush.ms" => Text(_broker.LongOrNull("log.flush.interval.ms") ?? _broker.LongOrNull("log.flush.scheduler.interval.ms")),
@@ -57,15 +60,15 @@ public sealed class TopicConfig
     internal bool IsTrue(string name) => Value(name).AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the value of an int or long key.</summary>
-    internal long Long(string name) =>
-        long.Parse(Value(name).AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    internal long Long(string name) => long.Parse(Value(name).AsSpan().Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
     private LogConfig ReadLog()
     {
         var policies = ConfigRules.Items(Value("cleanup.policy") ?? "");
         return new LogConfig
         {
-            Cleanup = (policies.Contains("delete") ? CleanupPolicy.Delete : CleanupPolicy.None)
+            Cleanup =
+                (policies.Contains("delete") ? CleanupPolicy.Delete : CleanupPolicy.None)
                 | (policies.Contains("compact") ? CleanupPolicy.Compact : CleanupPolicy.None),
             TimestampType = Value("message.timestamp.type") == "LogAppendTime" ? TimestampType.LogAppendTime : TimestampType.CreateTime,
             TimestampBeforeMaxMs = Long("message.timestamp.before.max.ms"),
@@ -88,8 +91,7 @@ public sealed class TopicConfig
             DeleteRetentionMs = Long("delete.retention.ms"),
             MinCompactionLagMs = Long("min.compaction.lag.ms"),
             MaxCompactionLagMs = Long("max.compaction.lag.ms"),
-            MinCleanableDirtyRatio = double.Parse(
-                Value("min.cleanable.dirty.ratio")!, NumberStyles.Float, CultureInfo.InvariantCulture),
+            MinCleanableDirtyRatio = double.Parse(Value("min.cleanable.dirty.ratio")!, NumberStyles.Float, CultureInfo.InvariantCulture),
             Preallocate = IsTrue("preallocate"),
             ProducerIdExpirationMs = _broker.Transactions.ProducerIdExpirationMs,
             FlushOnAck = IsTrue("barnabas.flush.on.ack"),
@@ -98,15 +100,16 @@ public sealed class TopicConfig
         };
     }
 
-    private ScheduleSettings ReadSchedule(string target) => new(target)
-    {
-        DelayMs = Long(ScheduleSettings.DelayKey),
-        MaxDelayMs = Long(ScheduleSettings.MaxDelayKey),
-        CheckTopic = Value(ScheduleSettings.CheckTopicKey),
-        CheckAfterMs = Long(ScheduleSettings.CheckAfterKey),
-        CheckIntervalMs = Long(ScheduleSettings.CheckIntervalKey),
-        CheckAttempts = (int)Long(ScheduleSettings.CheckAttemptsKey),
-    };
+    private ScheduleSettings ReadSchedule(string target) =>
+        new(target)
+        {
+            DelayMs = Long(ScheduleSettings.DelayKey),
+            MaxDelayMs = Long(ScheduleSettings.MaxDelayKey),
+            CheckTopic = Value(ScheduleSettings.CheckTopicKey),
+            CheckAfterMs = Long(ScheduleSettings.CheckAfterKey),
+            CheckIntervalMs = Long(ScheduleSettings.CheckIntervalKey),
+            CheckAttempts = (int)Long(ScheduleSettings.CheckAttemptsKey),
+        };
 
     private static string? Text(long? number) => number?.ToString(CultureInfo.InvariantCulture);
 
@@ -114,15 +117,16 @@ public sealed class TopicConfig
     private long? ToMilliseconds(string name, long unitMs) =>
         _broker.LongOrNull(name) is { } number ? (number < 0 ? -1 : number * unitMs) : null;
 
-    private CompressionType? StoredCompression() => CompressionType switch
-    {
-        "uncompressed" => Protocol.Records.CompressionType.None,
-        "gzip" => Protocol.Records.CompressionType.Gzip,
-        "snappy" => Protocol.Records.CompressionType.Snappy,
-        "lz4" => Protocol.Records.CompressionType.Lz4,
-        "zstd" => Protocol.Records.CompressionType.Zstd,
-        _ => null,
-    };
+    private CompressionType? StoredCompression() =>
+        CompressionType switch
+        {
+            "uncompressed" => Protocol.Records.CompressionType.None,
+            "gzip" => Protocol.Records.CompressionType.Gzip,
+            "snappy" => Protocol.Records.CompressionType.Snappy,
+            "lz4" => Protocol.Records.CompressionType.Lz4,
+            "zstd" => Protocol.Records.CompressionType.Zstd,
+            _ => null,
+        };
 
     private int StoredLevel()
     {

@@ -17,8 +17,11 @@ namespace Barnabas.Broker.ControllerClient;
 /// <param name="awaitPartitions">Runs an action on the metadata loop once this broker has created its replicas of some topics, or after a
 /// timeout in milliseconds.</param>
 public sealed class AutoTopicCreator(
-    ControllerChannel controller, QuorumDriver quorum, Func<BrokerConfig> config,
-    Action<IReadOnlySet<string>, long, Action> awaitPartitions)
+    ControllerChannel controller,
+    QuorumDriver quorum,
+    Func<BrokerConfig> config,
+    Action<IReadOnlySet<string>, long, Action> awaitPartitions
+)
 {
     private const long TimeoutMs = 5_000;
 
@@ -91,30 +94,34 @@ public sealed class AutoTopicCreator(
         }
 
         var request = new CreateTopicsRequest { Topics = [Describe(name)] };
-        request.Topics[0].Configs.AddRange(
-            configs.Select(entry => new CreateTopicsRequest.CreatableTopicConfig { Name = entry.Key, Value = entry.Value }));
-        controller.Send<CreateTopicsResponse>(
-            request,
-            CreateTopicsRequest.HighestVersion,
-            TimeoutMs,
-            (error, response) =>
+        request
+            .Topics[0]
+            .Configs.AddRange(
+                configs.Select(entry => new CreateTopicsRequest.CreatableTopicConfig { Name = entry.Key, Value = entry.Value })
+            );
+        controller.Send<CreateTopicsResponse>(request, CreateTopicsRequest.HighestVersion, TimeoutMs, (error, response) =>
+        {
+            Action<ErrorCode>? waiting;
+            lock (_creating)
             {
-                Action<ErrorCode>? waiting;
-                lock (_creating)
-                {
-                    _creating.Remove(name, out waiting);
-                }
+                _creating.Remove(name, out waiting);
+            }
 
-                OnAttempt?.Invoke(name, response?.Topics[0].ErrorCode ?? error, response?.Topics[0].ErrorMessage);
-                waiting?.Invoke(response is null ? error : response.Topics[0].ErrorCode);
-            });
+            OnAttempt?.Invoke(name, response?.Topics[0].ErrorCode ?? error, response?.Topics[0].ErrorMessage);
+            waiting?.Invoke(response is null ? error : response.Topics[0].ErrorCode);
+        });
     }
 
     private CreateTopicsRequest.CreatableTopic Describe(string name)
     {
         if (InternalTopics.Find(name) is not { } topic)
         {
-            return new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
+            return new CreateTopicsRequest.CreatableTopic
+            {
+                Name = name,
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+            };
         }
 
         // The voters of a combined node are brokers too, although they may not have registered yet.

@@ -33,9 +33,11 @@ public sealed class ControllerChannel
 
     /// <summary>Returns a channel that follows the active controller to any node.</summary>
     internal static ControllerChannel Routed(QuorumDriver quorum, int nodeId, Authorizer? authorizer) =>
-        new(quorum, quorum.Dependencies.Peers is { } peers
-            ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId)
-            : null, authorizer);
+        new(
+            quorum,
+            quorum.Dependencies.Peers is { } peers ? new ControllerRouter(quorum, peers, Local(quorum, authorizer), nodeId) : null,
+            authorizer
+        );
 
     /// <summary>
     /// Sends a request. A failure yields an error code and no response; after REQUEST_TIMED_OUT, the change may still take effect.
@@ -46,22 +48,23 @@ public sealed class ControllerChannel
     /// <param name="done">Receives the result on the metadata loop.</param>
     /// <param name="caller">The client to authorize; null for this node's own requests.</param>
     public void Send<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller = null)
-        where TResponse : class, IMessage<TResponse> => _quorum.Post(() =>
-    {
-        if (timeoutMs <= 0)
+        where TResponse : class, IMessage<TResponse> =>
+        _quorum.Post(() =>
         {
-            done(ErrorCode.RequestTimedOut, null); // As in Kafka, a request without a positive timeout is not executed.
-            return;
-        }
+            if (timeoutMs <= 0)
+            {
+                done(ErrorCode.RequestTimedOut, null); // As in Kafka, a request without a positive timeout is not executed.
+                return;
+            }
 
-        if (_router is not null)
-        {
-            _router.Send(request, version, timeoutMs, done, caller);
-            return;
-        }
+            if (_router is not null)
+            {
+                _router.Send(request, version, timeoutMs, done, caller);
+                return;
+            }
 
-        Decide(request, version, timeoutMs, done, caller);
-    });
+            Decide(request, version, timeoutMs, done, caller);
+        });
 
     /// <summary>Fails the pending requests to other nodes.</summary>
     public void Close() => _quorum.Post(() => _router?.Close());
@@ -86,15 +89,21 @@ public sealed class ControllerChannel
             return;
         }
 
-        Execute<TResponse>(localRequest, version, timeoutMs, (error, response) =>
-        {
-            if (response is not null)
+        Execute<TResponse>(
+            localRequest,
+            version,
+            timeoutMs,
+            (error, response) =>
             {
-                admission.Amend?.Invoke(response);
-            }
+                if (response is not null)
+                {
+                    admission.Amend?.Invoke(response);
+                }
 
-            done(error, response);
-        }, caller);
+                done(error, response);
+            },
+            caller
+        );
     }
 
     private void Execute<TResponse>(IMessage request, short version, long timeoutMs, Action<ErrorCode, TResponse?> done, Caller? caller)
@@ -103,9 +112,10 @@ public sealed class ControllerChannel
         if (request is DescribeQuorumRequest localRequest)
         {
             var isLeader = _quorum.Status.IsLeader;
-            done(isLeader
-                ? ErrorCode.None
-                : ErrorCode.NotController, isLeader ? (TResponse)(IMessage)QuorumDescription.Create(_quorum, localRequest, version) : null);
+            done(
+                isLeader ? ErrorCode.None : ErrorCode.NotController,
+                isLeader ? (TResponse)(IMessage)QuorumDescription.Create(_quorum, localRequest, version) : null
+            );
             return;
         }
 
@@ -122,18 +132,25 @@ public sealed class ControllerChannel
             (error, response) =>
             {
                 loop.Timers.Cancel(timer!);
-                if (request is UpdateFeaturesRequest features && response is UpdateFeaturesResponse { ErrorCode: ErrorCode.None }
-                    && FeatureUpdates.UpgradesKRaftVersion(features))
+                if (
+                    request is UpdateFeaturesRequest features
+                    && response is UpdateFeaturesResponse { ErrorCode: ErrorCode.None }
+                    && FeatureUpdates.UpgradesKRaftVersion(features)
+                )
                 {
                     // The upgrade is posted instead of run inline, because this callback runs inside a commit.
-                    _quorum.Post(() => _quorum.VoterRequests.UpgradeToDynamicQuorum(
-                        (notLeader, errorResponse) =>
-                            done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)));
+                    _quorum.Post(() =>
+                        _quorum.VoterRequests.UpgradeToDynamicQuorum(
+                            (notLeader, errorResponse) =>
+                                done(notLeader, notLeader != ErrorCode.None ? null : (TResponse?)(IMessage?)errorResponse ?? response)
+                        )
+                    );
                     return;
                 }
 
                 done(error, response);
-            });
+            }
+        );
         timer = new ActionTimer(() => operation.Finish(ErrorCode.RequestTimedOut));
         loop.Timers.Set(timer, loop.DueIn(timeoutMs));
         _quorum.Decide(operation);

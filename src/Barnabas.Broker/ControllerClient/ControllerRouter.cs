@@ -15,7 +15,9 @@ namespace Barnabas.Broker.ControllerClient;
 /// </summary>
 internal sealed class ControllerRouter
 {
-    private const long RequestTimeoutMs = 30_000, HeartbeatTimeoutMs = 2_000, RetryMs = 50;
+    private const long RequestTimeoutMs = 30_000,
+        HeartbeatTimeoutMs = 2_000,
+        RetryMs = 50;
 
     private readonly QuorumDriver _quorum;
     private readonly ControllerChannel _local;
@@ -27,8 +29,10 @@ internal sealed class ControllerRouter
     {
         _quorum = quorum;
         _local = local;
-        _connections =
-            new PeerConnectionPool(peers.Transport, quorum.Loop, peers.Randomness, $"{nodeId}") { Authentication = peers.Credentials };
+        _connections = new PeerConnectionPool(peers.Transport, quorum.Loop, peers.Randomness, $"{nodeId}")
+        {
+            Authentication = peers.Credentials,
+        };
     }
 
     /// <summary>See <see cref="ControllerChannel.Send"/>.</summary>
@@ -54,13 +58,21 @@ internal sealed class ControllerRouter
         else if (_quorum.Node.Raft.IsLeader)
         {
             _local.Decide<TResponse>(
-                pending.Request, pending.Version, remainingMs, (error, response) => OnResult(pending, error, response), pending.Caller);
+                pending.Request,
+                pending.Version,
+                remainingMs,
+                (error, response) => OnResult(pending, error, response),
+                pending.Caller
+            );
         }
         else if (_quorum.Leader is { } leader)
         {
             // Heartbeats have a short timeout, which detects a hung controller and moves all pending requests to its successor.
-            ConnectTo(leader).Send(CreateCall(pending),
-                Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs));
+            ConnectTo(leader)
+                .Send(
+                    CreateCall(pending),
+                    Math.Min(remainingMs, pending.Request is BrokerHeartbeatRequest ? HeartbeatTimeoutMs : RequestTimeoutMs)
+                );
         }
         else
         {
@@ -98,13 +110,17 @@ internal sealed class ControllerRouter
         FrameCodec.WriteRequest(frame, pending.Request, pending.Version, 0, caller.ClientId);
         var envelope = new EnvelopeRequest
         {
-            RequestData = frame.Written.ToArray(), RequestPrincipal = ForwardedPrincipal.Write(caller.Principal),
+            RequestData = frame.Written.ToArray(),
+            RequestPrincipal = ForwardedPrincipal.Write(caller.Principal),
             ClientHostAddress = caller.Address.GetAddressBytes(),
         };
-        return new PeerCall<EnvelopeResponse>(envelope, (response, _) => OnResult(
-            pending,
-            response?.ErrorCode ?? ErrorCode.NetworkException,
-            response?.ResponseData is { } data ? FrameCodec.DecodeResponse<TResponse>(data, pending.Version, out var _) : null));
+        return new PeerCall<EnvelopeResponse>(envelope, (response, _) =>
+            OnResult(
+                pending,
+                response?.ErrorCode ?? ErrorCode.NetworkException,
+                response?.ResponseData is { } data ? FrameCodec.DecodeResponse<TResponse>(data, pending.Version, out var _) : null
+            )
+        );
     }
 
     private void OnResult<TResponse>(PendingRequest<TResponse> pending, ErrorCode error, TResponse? response)
@@ -121,19 +137,25 @@ internal sealed class ControllerRouter
     }
 
     // Returns the error to retry for a response to a broker's own request, or NONE. These APIs report NOT_CONTROLLER for the whole request.
-    private static ErrorCode GetRetriableError(IMessage? response) => response switch
-    {
-        null => ErrorCode.NetworkException,
-        BrokerRegistrationResponse { ErrorCode: ErrorCode.NotController or ErrorCode.InconsistentClusterId }
+    private static ErrorCode GetRetriableError(IMessage? response) =>
+        response switch
+        {
+            null => ErrorCode.NetworkException,
+            BrokerRegistrationResponse { ErrorCode: ErrorCode.NotController or ErrorCode.InconsistentClusterId }
             or BrokerHeartbeatResponse { ErrorCode: ErrorCode.NotController }
             or ControllerRegistrationResponse { ErrorCode: ErrorCode.NotController }
             or AllocateProducerIdsResponse { ErrorCode: ErrorCode.NotController }
             or AssignReplicasToDirsResponse { ErrorCode: ErrorCode.NotController }
             or AlterPartitionResponse { ErrorCode: ErrorCode.NotController }
             or CreateTopicsResponse { Topics: [{ ErrorCode: ErrorCode.NotController }, ..] } => ErrorCode.NotController,
-        _ => ErrorCode.None,
-    };
+            _ => ErrorCode.None,
+        };
 
     private sealed record PendingRequest<TResponse>(
-        IMessage Request, short Version, long DueUs, Action<ErrorCode, TResponse?> Done, Caller? Caller);
+        IMessage Request,
+        short Version,
+        long DueUs,
+        Action<ErrorCode, TResponse?> Done,
+        Caller? Caller
+    );
 }

@@ -44,9 +44,9 @@ public sealed class ProducerIdAllocator(ControllerChannel controller, int nodeId
     private void RequestBlock()
     {
         var request = new AllocateProducerIdsRequest { BrokerId = nodeId, BrokerEpoch = brokerEpoch() };
-        controller.Send<AllocateProducerIdsResponse>(
-            request, AllocateProducerIdsRequest.HighestVersion, long.MaxValue, (error, response) =>
-                OnBlock(response?.ErrorCode ?? error, response));
+        controller.Send<AllocateProducerIdsResponse>(request, AllocateProducerIdsRequest.HighestVersion, long.MaxValue, (error, response) =>
+            OnBlock(response?.ErrorCode ?? error, response)
+        );
     }
 
     private void OnBlock(ErrorCode error, AllocateProducerIdsResponse? block)

@@ -15,7 +15,8 @@ internal sealed class StreamsTopicCreator(ControllerChannel controller, IClock c
 
     // The controller rejects a request with more than 10,000 partitions.
     private const int MaxPartitionsPerRequest = 10_000;
-    private const int MaxAttempts = 10_000, MaxMessageLength = 1_000;
+    private const int MaxAttempts = 10_000,
+        MaxMessageLength = 1_000;
 
     // The attempts that are in progress or have failed recently, by topic.
     private readonly Dictionary<string, (long UntilUs, string? Failure)> _attempts = [];
@@ -57,8 +58,12 @@ internal sealed class StreamsTopicCreator(ControllerChannel controller, IClock c
         {
             var names = request.Topics.ConvertAll(topic => topic.Name);
             controller.Send<CreateTopicsResponse>(
-                request, CreateTopicsRequest.HighestVersion, TimeoutMs, (error, response) => Record(names, error, response, retryMs),
-                caller);
+                request,
+                CreateTopicsRequest.HighestVersion,
+                TimeoutMs,
+                (error, response) => Record(names, error, response, retryMs),
+                caller
+            );
         }
 
         return failures;

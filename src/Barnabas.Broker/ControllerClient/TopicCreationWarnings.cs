@@ -25,10 +25,13 @@ internal sealed class TopicCreationWarnings(OperatorLog log, Func<BrokerConfig> 
             return;
         }
 
-        log.Warn("metadata", error == ErrorCode.InvalidReplicationFactor
-            ? $"cannot create topic {topic}, and {impact}: {factorKey} is {config().Text(factorKey)}, "
-                + $"which exceeds the number of brokers; set it to 1 "
-                + "and restart"
-            : $"cannot create topic {topic}, and {impact}: {reason ?? error.ToString()}");
+        log.Warn(
+            "metadata",
+            error == ErrorCode.InvalidReplicationFactor
+                ? $"cannot create topic {topic}, and {impact}: {factorKey} is {config().Text(factorKey)}, "
+                    + $"which exceeds the number of brokers; set it to 1 "
+                    + "and restart"
+                : $"cannot create topic {topic}, and {impact}: {reason ?? error.ToString()}"
+        );
     }
 }

@@ -16,7 +16,11 @@ internal sealed class BrokerCoordinators
     public BrokerCoordinators(BrokerStageDependencies dependencies)
     {
         ProducerIds = new ProducerIdAllocator(
-            dependencies.Admin.Controller, dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Quorum.Publisher);
+            dependencies.Admin.Controller,
+            dependencies.Config.NodeId,
+            dependencies.BrokerEpoch,
+            dependencies.Quorum.Publisher
+        );
         Shares = CreateShareCoordinators(dependencies);
         ShareState = new ShareStateClient(Shares, dependencies.Config.NodeId, dependencies.ShareStateBrokers, dependencies.AutoTopics);
         Groups = new GroupCoordinators(
@@ -25,24 +29,27 @@ internal sealed class BrokerCoordinators
             dependencies.Config.Groups.Coordinator,
             new Loop("group-loading", dependencies.Threads.Background, dependencies.Clock),
             dependencies.Randomness.Split(),
-            message => dependencies.Log.Error("groups", message))
+            message => dependencies.Log.Error("groups", message)
+        )
         {
             ShareState = ShareState.Send,
             Progress = message => dependencies.Log.Info("groups", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = dependencies.HasValidSession,
         };
-        Transactions = new TransactionCoordinators(new TransactionCoordinatorsDependencies
-        {
-            Replicas = dependencies.Logs.Replicas.Table,
-            Metadata = dependencies.Quorum.Publisher,
-            Config = dependencies.Config.Transactions.Coordinator,
-            Background = new Loop("transaction-loading", dependencies.Threads.Background, dependencies.Clock),
-            Clock = dependencies.Clock,
-            NewProducerId = ProducerIds.Allocate,
-            Brokers = dependencies.Brokers,
-            Report = message => dependencies.Log.Error("transactions", message),
-        })
+        Transactions = new TransactionCoordinators(
+            new TransactionCoordinatorsDependencies
+            {
+                Replicas = dependencies.Logs.Replicas.Table,
+                Metadata = dependencies.Quorum.Publisher,
+                Config = dependencies.Config.Transactions.Coordinator,
+                Background = new Loop("transaction-loading", dependencies.Threads.Background, dependencies.Clock),
+                Clock = dependencies.Clock,
+                NewProducerId = ProducerIds.Allocate,
+                Brokers = dependencies.Brokers,
+                Report = message => dependencies.Log.Error("transactions", message),
+            }
+        )
         {
             Progress = message => dependencies.Log.Info("transactions", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
@@ -51,7 +58,8 @@ internal sealed class BrokerCoordinators
         Verifier = new TransactionVerifier(
             new TransactionCoordinatorClient(Transactions, dependencies.Config.NodeId, dependencies.Brokers).Submit,
             () => dependencies.Live.Broker.Transactions.VerifiesPartitions,
-            dependencies.Config.Transactions.MaxAddPartitionWaitMs);
+            dependencies.Config.Transactions.MaxAddPartitionWaitMs
+        );
         dependencies.Logs.Replicas.Changed += Groups.OnReplica;
         dependencies.Logs.Replicas.Changed += Transactions.OnReplica;
         dependencies.Logs.Replicas.Changed += Shares.OnReplica;
@@ -79,19 +87,22 @@ internal sealed class BrokerCoordinators
         Shares.Stop();
     }
 
-    private static ShareCoordinators CreateShareCoordinators(BrokerStageDependencies dependencies) => new(
-        dependencies.Logs.Replicas.Table,
-        dependencies.Quorum.Publisher,
-        new ShareCoordinatorConfig(
-            dependencies.Config.Int("share.coordinator.snapshot.update.records.per.snapshot"),
-            dependencies.Config.Int("share.coordinator.write.timeout.ms"),
-            dependencies.Config.Int("share.coordinator.cold.partition.snapshot.interval.ms"),
-            dependencies.Config.Int("share.coordinator.state.topic.prune.interval.ms")),
-        new Lazy<Loop>(() => new Loop("share-loading", dependencies.Threads.Background, dependencies.Clock)),
-        message => dependencies.Log.Error("shares", message))
-    {
-        Progress = message => dependencies.Log.Info("shares", message),
-        IsLowOnMemory = dependencies.IsLowOnMemory,
-        HasValidSession = dependencies.HasValidSession,
-    };
+    private static ShareCoordinators CreateShareCoordinators(BrokerStageDependencies dependencies) =>
+        new(
+            dependencies.Logs.Replicas.Table,
+            dependencies.Quorum.Publisher,
+            new ShareCoordinatorConfig(
+                dependencies.Config.Int("share.coordinator.snapshot.update.records.per.snapshot"),
+                dependencies.Config.Int("share.coordinator.write.timeout.ms"),
+                dependencies.Config.Int("share.coordinator.cold.partition.snapshot.interval.ms"),
+                dependencies.Config.Int("share.coordinator.state.topic.prune.interval.ms")
+            ),
+            new Lazy<Loop>(() => new Loop("share-loading", dependencies.Threads.Background, dependencies.Clock)),
+            message => dependencies.Log.Error("shares", message)
+        )
+        {
+            Progress = message => dependencies.Log.Info("shares", message),
+            IsLowOnMemory = dependencies.IsLowOnMemory,
+            HasValidSession = dependencies.HasValidSession,
+        };
 }

@@ -32,18 +32,22 @@ internal sealed class CoordinatorCall
     }
 
     /// <summary>Returns the client ID, host and permissions of the request's sender.</summary>
-    public static GroupCaller CreateCaller(Request request) => new(
-        System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
-    {
-        CanDescribe = request.Permissions is { } permissions
-            ? topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic)
-            : null,
-    };
+    public static GroupCaller CreateCaller(Request request) =>
+        new(System.Text.Encoding.UTF8.GetString(request.ClientId), "/" + request.Connection.RemoteEndPoint.Address, request.ApiVersion)
+        {
+            CanDescribe = request.Permissions is { } permissions
+                ? topic => permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, topic)
+                : null,
+        };
 
     /// <summary>Submits one operation for each group, and completes the request with their results, which keep the groups' order.</summary>
     public static void SubmitEach<TResult>(
-        Request request, GroupCoordinators coordinators, List<string> groupIds, Func<string, Action<TResult>, GroupRequest<TResult>> create,
-        Func<List<TResult>, IMessage> join)
+        Request request,
+        GroupCoordinators coordinators,
+        List<string> groupIds,
+        Func<string, Action<TResult>, GroupRequest<TResult>> create,
+        Func<List<TResult>, IMessage> join
+    )
         where TResult : class
     {
         if (groupIds.Count == 0)

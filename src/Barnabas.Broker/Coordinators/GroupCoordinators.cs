@@ -28,7 +28,13 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
     /// <param name="random">Generates member IDs.</param>
     /// <param name="report">Logs that a partition cannot be loaded. Called on any thread.</param>
     public GroupCoordinators(
-        ReplicaTable replicas, MetadataPublisher metadata, GroupConfig config, Loop background, Randomness random, Action<string> report)
+        ReplicaTable replicas,
+        MetadataPublisher metadata,
+        GroupConfig config,
+        Loop background,
+        Randomness random,
+        Action<string> report
+    )
         : base(GroupPartition.Topic, replicas, metadata, config)
     {
         _background = background;
@@ -77,7 +83,16 @@ public sealed class GroupCoordinators : PartitionCoordinators<GroupCoordinator, 
         var random = new Randomness(_seed + (ulong)replica.Partition.Partition);
         var coordinator = new GroupCoordinator(Config, replica.Shard.Loop, random, () => Image, _background, ShareState);
         var stateMachine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
-            replica, coordinator, new GroupRecordCodec(), errors, _background, _report) { Progress = Progress };
+            replica,
+            coordinator,
+            new GroupRecordCodec(),
+            errors,
+            _background,
+            _report
+        )
+        {
+            Progress = Progress,
+        };
         coordinator.Attach(operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs));
         return stateMachine;
     }

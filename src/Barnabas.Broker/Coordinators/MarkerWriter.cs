@@ -29,7 +29,12 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
         var markers = new MarkerAppend<TopicPartition>(results.Add, results.End);
         var remote = new Dictionary<int, List<TopicPartition>>();
         using var batch = MarkerBatch.Create(
-            markerRequest.ProducerId, markerRequest.Epoch, markerRequest.IsCommit, markerRequest.CoordinatorEpoch, clock.WallMs);
+            markerRequest.ProducerId,
+            markerRequest.Epoch,
+            markerRequest.IsCommit,
+            markerRequest.CoordinatorEpoch,
+            clock.WallMs
+        );
         var topics = image().Topics;
         foreach (var topicPartition in markerRequest.Partitions)
         {
@@ -48,7 +53,8 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
             else if (error == ErrorCode.NotLeaderOrFollower && brokers is not null && partition.Leader != PartitionImage.NoLeader)
             {
                 (remote.TryGetValue(partition.Leader, out var leaderPartitions) ? leaderPartitions : remote[partition.Leader] = []).Add(
-                    topicPartition);
+                    topicPartition
+                );
             }
             else
             {
@@ -78,11 +84,16 @@ internal sealed class MarkerWriter(ReplicaTable replicas, Func<MetadataImage> im
                     TransactionResult = markerRequest.IsCommit,
                     CoordinatorEpoch = markerRequest.CoordinatorEpoch,
                     TransactionVersion = (sbyte)markerRequest.TransactionVersion,
-                    Topics = [.. partitions.GroupBy(topicPartition => topicPartition.Topic)
-                        .Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
-                    {
-                        Name = topic.Key, PartitionIndexes = [.. topic.Select(topicPartition => topicPartition.Partition)],
-                    })],
+                    Topics =
+                    [
+                        .. partitions
+                            .GroupBy(topicPartition => topicPartition.Topic)
+                            .Select(topic => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
+                            {
+                                Name = topic.Key,
+                                PartitionIndexes = [.. topic.Select(topicPartition => topicPartition.Partition)],
+                            }),
+                    ],
                 },
             ],
         };

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.StateMachines;
+
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
@@ -17,7 +18,10 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     where TRecord : class
 {
     private static readonly StateMachineErrors Errors = new(
-        ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable);
+        ErrorCode.NotCoordinator,
+        ErrorCode.CoordinatorLoadInProgress,
+        ErrorCode.CoordinatorNotAvailable
+    );
 
     private readonly string _topic;
     private readonly ReplicaTable _replicas;
@@ -62,17 +66,19 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
             return;
         }
 
-        replica.Shard.Loop.Post(new ActionTask(() =>
-        {
-            if (!isPresent)
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
             {
-                replica.StateMachine?.OnRemoved();
-            }
-            else if (replica.StateMachine is null)
-            {
-                replica.Attach(Create(replica, Errors));
-            }
-        }));
+                if (!isPresent)
+                {
+                    replica.StateMachine?.OnRemoved();
+                }
+                else if (replica.StateMachine is null)
+                {
+                    replica.Attach(Create(replica, Errors));
+                }
+            })
+        );
     }
 
     /// <summary>Fails all waiting and future operations with NOT_COORDINATOR. Any thread may call it.</summary>
@@ -129,9 +135,10 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
         }
 
         var topic = Image.Topics.Find(_topic);
-        var replica = topic is null || !HasValidSession()
-            ? null
-            : _replicas.Find(topic.Id, CoordinatorPartition.GetPartition(name, topic.Partitions.Length));
+        var replica =
+            topic is null || !HasValidSession()
+                ? null
+                : _replicas.Find(topic.Id, CoordinatorPartition.GetPartition(name, topic.Partitions.Length));
         if (replica is null)
         {
             operation.Finish(ErrorCode.NotCoordinator);
@@ -160,8 +167,10 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     // retry.
     private void SubmitIfKnown(string name, Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted)
     {
-        if (FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine
-            && !Contains(stateMachine.Host.StateMachine, name))
+        if (
+            FindCoordinator(replica) is { Host.State: StateMachineStatus.Active } stateMachine
+            && !Contains(stateMachine.Host.StateMachine, name)
+        )
         {
             operation.Finish(ErrorCode.CoordinatorLoadInProgress);
         }
@@ -184,13 +193,15 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     {
         foreach (var replica in GetLeaderReplicas())
         {
-            replica.Shard.Loop.Post(new ActionTask(() =>
-            {
-                if (FindCoordinator(replica) is { } stateMachine)
+            replica.Shard.Loop.Post(
+                new ActionTask(() =>
                 {
-                    action(stateMachine);
-                }
-            }));
+                    if (FindCoordinator(replica) is { } stateMachine)
+                    {
+                        action(stateMachine);
+                    }
+                })
+            );
         }
     }
 

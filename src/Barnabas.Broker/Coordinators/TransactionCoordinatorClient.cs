@@ -41,11 +41,16 @@ internal sealed class TransactionCoordinatorClient(TransactionCoordinators local
                     ProducerId = parameters.ProducerId,
                     ProducerEpoch = parameters.Epoch,
                     VerifyOnly = parameters.VerifyOnly,
-                    Topics = [.. parameters.Partitions.GroupBy(topicPartition => topicPartition.Topic)
-                        .Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
-                    {
-                        Name = topic.Key, Partitions = [.. topic.Select(topicPartition => topicPartition.Partition)],
-                    })],
+                    Topics =
+                    [
+                        .. parameters
+                            .Partitions.GroupBy(topicPartition => topicPartition.Topic)
+                            .Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
+                            {
+                                Name = topic.Key,
+                                Partitions = [.. topic.Select(topicPartition => topicPartition.Partition)],
+                            }),
+                    ],
                 },
             ],
         };
@@ -62,7 +67,9 @@ internal sealed class TransactionCoordinatorClient(TransactionCoordinators local
         if (response is not { ErrorCode: ErrorCode.None, ResultsByTransaction: [var result] })
         {
             return new AddedPartitions(
-                response is { ErrorCode: not ErrorCode.None } failed ? failed.ErrorCode : ErrorCode.CoordinatorNotAvailable, []);
+                response is { ErrorCode: not ErrorCode.None } failed ? failed.ErrorCode : ErrorCode.CoordinatorNotAvailable,
+                []
+            );
         }
 
         var absent = new List<TopicPartition>();

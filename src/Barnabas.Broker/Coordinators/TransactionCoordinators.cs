@@ -45,10 +45,18 @@ public sealed record TransactionCoordinatorsDependencies
 /// </summary>
 public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies dependencies)
     : PartitionCoordinators<TransactionCoordinator, TransactionRecord, TransactionConfig>(
-        TransactionPartition.Topic, dependencies.Replicas, dependencies.Metadata, dependencies.Config)
+        TransactionPartition.Topic,
+        dependencies.Replicas,
+        dependencies.Metadata,
+        dependencies.Config
+    )
 {
-    private readonly MarkerWriter _markers =
-        new(dependencies.Replicas, () => dependencies.Metadata.Image, dependencies.Clock, dependencies.Brokers);
+    private readonly MarkerWriter _markers = new(
+        dependencies.Replicas,
+        () => dependencies.Metadata.Image,
+        dependencies.Clock,
+        dependencies.Brokers
+    );
 
     /// <summary>The current level of the feature <c>transaction.version</c>.</summary>
     public short TransactionVersion => Image.Features.GetLevel(SupportedFeatures.TransactionVersion);
@@ -56,21 +64,33 @@ public sealed class TransactionCoordinators(TransactionCoordinatorsDependencies 
     private protected override bool Contains(TransactionCoordinator stateMachine, string name) => stateMachine.Contains(name);
 
     private protected override PartitionStateMachine<TransactionCoordinator, TransactionRecord> Create(
-        Replica replica, StateMachineErrors errors)
+        Replica replica,
+        StateMachineErrors errors
+    )
     {
         var coordinator = new TransactionCoordinator(Config, replica.Shard.Loop);
         var stateMachine = new PartitionStateMachine<TransactionCoordinator, TransactionRecord>(
-            replica, coordinator, new TransactionRecordCodec(), errors, dependencies.Background,
-            dependencies.Report) { Progress = Progress };
-        coordinator.Attach(new TransactionDependencies
+            replica,
+            coordinator,
+            new TransactionRecordCodec(),
+            errors,
+            dependencies.Background,
+            dependencies.Report
+        )
         {
-            Submit = operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs),
-            TransactionVersion = () => TransactionVersion,
-            CoordinatorEpoch = () => replica.State.LeaderEpoch,
-            NewProducerId = dependencies.NewProducerId,
-            WriteMarkers = _markers.Write,
-            Report = dependencies.Report,
-        });
+            Progress = Progress,
+        };
+        coordinator.Attach(
+            new TransactionDependencies
+            {
+                Submit = operation => stateMachine.Host.Submit(operation, stateMachine.Loop.NowWallMs),
+                TransactionVersion = () => TransactionVersion,
+                CoordinatorEpoch = () => replica.State.LeaderEpoch,
+                NewProducerId = dependencies.NewProducerId,
+                WriteMarkers = _markers.Write,
+                Report = dependencies.Report,
+            }
+        );
         return stateMachine;
     }
 }

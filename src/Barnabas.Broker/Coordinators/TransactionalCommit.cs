@@ -17,7 +17,12 @@ namespace Barnabas.Broker.Coordinators;
 /// <param name="submitted">Called on the partition's loop once the operation is decided or rejected.</param>
 /// <param name="version">The request version.</param>
 internal sealed class TransactionalCommit(
-    Replica replica, TxnOffsetCommitRequest request, CommitInTransactionOperation operation, Action submitted, short version)
+    Replica replica,
+    TxnOffsetCommitRequest request,
+    CommitInTransactionOperation operation,
+    Action submitted,
+    short version
+)
 {
     /// <summary>Starts the commit. Any thread may call it.</summary>
     public void Begin(TransactionVerifier verifier) => replica.Shard.Loop.PostOrRun(new ActionTask(() => Verify(verifier)));
@@ -37,10 +42,17 @@ internal sealed class TransactionalCommit(
 
         // If a marker arrived during the verification, usually from the previous transaction, the client must retry so that the
         // verification is repeated. COORDINATOR_LOAD_IN_PROGRESS causes that retry; a more specific error would be fatal to the client.
-        verifier.VerifyOffsets(request.TransactionalId, producer, version, error => replica.Shard.Loop.Post(new ActionTask(() =>
-            Commit(error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId)
-                ? ErrorCode.CoordinatorLoadInProgress
-                : error))));
+        verifier.VerifyOffsets(request.TransactionalId, producer, version, error =>
+            replica.Shard.Loop.Post(
+                new ActionTask(() =>
+                    Commit(
+                        error == ErrorCode.None && !activeGuard.IsValid(replica, request.ProducerId)
+                            ? ErrorCode.CoordinatorLoadInProgress
+                            : error
+                    )
+                )
+            )
+        );
     }
 
     private void Commit(ErrorCode error)

@@ -23,12 +23,23 @@ internal static class InjectedErrorResponses
             ApiKey.CreateTopics => CreateTopics(MessageCodec.Decode<CreateTopicsRequest>(body, version), error),
             ApiKey.DeleteTopics => DeleteTopics(MessageCodec.Decode<DeleteTopicsRequest>(body, version), version, error),
             ApiKey.ApiVersions => new ApiVersionsResponse { ErrorCode = error },
-            ApiKey.JoinGroup => new JoinGroupResponse { ErrorCode = error, MemberId = "", ProtocolName = "", ProtocolType = "" },
+            ApiKey.JoinGroup => new JoinGroupResponse
+            {
+                ErrorCode = error,
+                MemberId = "",
+                ProtocolName = "",
+                ProtocolType = "",
+            },
             ApiKey.SyncGroup => new SyncGroupResponse { ErrorCode = error, Assignment = [] },
             ApiKey.Heartbeat => new HeartbeatResponse { ErrorCode = error },
             ApiKey.LeaveGroup => new LeaveGroupResponse { ErrorCode = error },
             ApiKey.ListGroups => new ListGroupsResponse { ErrorCode = error },
-            ApiKey.InitProducerId => new InitProducerIdResponse { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 },
+            ApiKey.InitProducerId => new InitProducerIdResponse
+            {
+                ErrorCode = error,
+                ProducerId = -1,
+                ProducerEpoch = -1,
+            },
             ApiKey.ConsumerGroupHeartbeat => new ConsumerGroupHeartbeatResponse { ErrorCode = error },
             ApiKey.ShareGroupHeartbeat => new ShareGroupHeartbeatResponse { ErrorCode = error },
             ApiKey.StreamsGroupHeartbeat => new StreamsGroupHeartbeatResponse { ErrorCode = error },
@@ -42,124 +53,172 @@ internal static class InjectedErrorResponses
         };
     }
 
-    private static ProduceResponse Produce(ProduceRequest request, ErrorCode error) => new()
-    {
-        Responses = request.TopicData.ConvertAll(topic => new ProduceResponse.TopicProduceResponse
+    private static ProduceResponse Produce(ProduceRequest request, ErrorCode error) =>
+        new()
         {
-            Name = topic.Name,
-            TopicId = topic.TopicId,
-            PartitionResponses = topic.PartitionData.ConvertAll(partition => new ProduceResponse.PartitionProduceResponse
+            Responses = request.TopicData.ConvertAll(topic => new ProduceResponse.TopicProduceResponse
             {
-                Index = partition.Index, ErrorCode = error, BaseOffset = -1,
-            }),
-        }),
-    };
-
-    private static FetchResponse Fetch(FetchRequest request, short version, ErrorCode error) => version >= 7
-        ? new FetchResponse { ErrorCode = error }
-        : new FetchResponse
-        {
-            Responses = request.Topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
-            {
-                Topic = topic.Topic,
-                Partitions = topic.Partitions.ConvertAll(partition => new FetchResponse.PartitionData
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                PartitionResponses = topic.PartitionData.ConvertAll(partition => new ProduceResponse.PartitionProduceResponse
                 {
-                    PartitionIndex = partition.Partition, ErrorCode = error, HighWatermark = -1, Records = [],
+                    Index = partition.Index,
+                    ErrorCode = error,
+                    BaseOffset = -1,
                 }),
             }),
         };
 
-    private static ListOffsetsResponse ListOffsets(ListOffsetsRequest request, ErrorCode error) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
-        {
-            Name = topic.Name,
-            Partitions = topic.Partitions.ConvertAll(partition => new ListOffsetsResponse.ListOffsetsPartitionResponse
+    private static FetchResponse Fetch(FetchRequest request, short version, ErrorCode error) =>
+        version >= 7
+            ? new FetchResponse { ErrorCode = error }
+            : new FetchResponse
             {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = error,
+                Responses = request.Topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
+                {
+                    Topic = topic.Topic,
+                    Partitions = topic.Partitions.ConvertAll(partition => new FetchResponse.PartitionData
+                    {
+                        PartitionIndex = partition.Partition,
+                        ErrorCode = error,
+                        HighWatermark = -1,
+                        Records = [],
+                    }),
+                }),
+            };
+
+    private static ListOffsetsResponse ListOffsets(ListOffsetsRequest request, ErrorCode error) =>
+        new()
+        {
+            Topics = request.Topics.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
+            {
+                Name = topic.Name,
+                Partitions = topic.Partitions.ConvertAll(partition => new ListOffsetsResponse.ListOffsetsPartitionResponse
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = error,
+                }),
             }),
-        }),
-    };
+        };
 
-    private static MetadataResponse Metadata(MetadataRequest request, ErrorCode error) => new()
-    {
-        Topics = (request.Topics ?? []).ConvertAll(topic => new MetadataResponse.MetadataResponseTopic
+    private static MetadataResponse Metadata(MetadataRequest request, ErrorCode error) =>
+        new()
         {
-            Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error,
-        }),
-    };
-
-    private static OffsetCommitResponse OffsetCommit(OffsetCommitRequest request, ErrorCode error) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new OffsetCommitResponse.OffsetCommitResponseTopic
-        {
-            Name = topic.Name,
-            TopicId = topic.TopicId,
-            Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+            Topics = (request.Topics ?? []).ConvertAll(topic => new MetadataResponse.MetadataResponseTopic
             {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = error,
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                ErrorCode = error,
             }),
-        }),
-    };
+        };
 
-    private static AddPartitionsToTxnResponse AddPartitionsToTxn(AddPartitionsToTxnRequest request, ErrorCode error) => new()
-    {
-        ErrorCode = error,
-        ResultsByTopicV3AndBelow = request.V3AndBelowTopics.ConvertAll(topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
+    private static OffsetCommitResponse OffsetCommit(OffsetCommitRequest request, ErrorCode error) =>
+        new()
         {
-            Name = topic.Name,
-            ResultsByPartition = topic.Partitions.ConvertAll(partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
+            Topics = request.Topics.ConvertAll(topic => new OffsetCommitResponse.OffsetCommitResponseTopic
             {
-                PartitionIndex = partition, PartitionErrorCode = error,
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = error,
+                }),
             }),
-        }),
-    };
+        };
 
-    private static TxnOffsetCommitResponse TxnOffsetCommit(TxnOffsetCommitRequest request, ErrorCode error) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
+    private static AddPartitionsToTxnResponse AddPartitionsToTxn(AddPartitionsToTxnRequest request, ErrorCode error) =>
+        new()
         {
-            Name = topic.Name,
-            TopicId = topic.TopicId,
-            Partitions = topic.Partitions.ConvertAll(partition => new TxnOffsetCommitResponse.TxnOffsetCommitResponsePartition
-            {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = error,
-            }),
-        }),
-    };
+            ErrorCode = error,
+            ResultsByTopicV3AndBelow = request.V3AndBelowTopics.ConvertAll(
+                topic => new AddPartitionsToTxnResponse.AddPartitionsToTxnTopicResult
+                {
+                    Name = topic.Name,
+                    ResultsByPartition = topic.Partitions.ConvertAll(
+                        partition => new AddPartitionsToTxnResponse.AddPartitionsToTxnPartitionResult
+                        {
+                            PartitionIndex = partition,
+                            PartitionErrorCode = error,
+                        }
+                    ),
+                }
+            ),
+        };
 
-    private static OffsetFetchResponse OffsetFetch(OffsetFetchRequest request, short version, ErrorCode error) => version >= 8
-        ? new OffsetFetchResponse
+    private static TxnOffsetCommitResponse TxnOffsetCommit(TxnOffsetCommitRequest request, ErrorCode error) =>
+        new()
         {
-            Groups = request.Groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
+            Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
             {
-                GroupId = group.GroupId, ErrorCode = error,
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                Partitions = topic.Partitions.ConvertAll(partition => new TxnOffsetCommitResponse.TxnOffsetCommitResponsePartition
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = error,
+                }),
             }),
-        }
-        : new OffsetFetchResponse { ErrorCode = error };
+        };
 
-    private static FindCoordinatorResponse FindCoordinator(FindCoordinatorRequest request, short version, ErrorCode error) => version >= 4
-        ? new FindCoordinatorResponse
+    private static OffsetFetchResponse OffsetFetch(OffsetFetchRequest request, short version, ErrorCode error) =>
+        version >= 8
+            ? new OffsetFetchResponse
+            {
+                Groups = request.Groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
+                {
+                    GroupId = group.GroupId,
+                    ErrorCode = error,
+                }),
+            }
+            : new OffsetFetchResponse { ErrorCode = error };
+
+    private static FindCoordinatorResponse FindCoordinator(FindCoordinatorRequest request, short version, ErrorCode error) =>
+        version >= 4
+            ? new FindCoordinatorResponse
+            {
+                Coordinators = request.CoordinatorKeys.ConvertAll(key => new FindCoordinatorResponse.Coordinator
+                {
+                    Key = key,
+                    NodeId = -1,
+                    Host = "",
+                    Port = -1,
+                    ErrorCode = error,
+                }),
+            }
+            : new FindCoordinatorResponse
+            {
+                ErrorCode = error,
+                NodeId = -1,
+                Host = "",
+                Port = -1,
+            };
+
+    private static CreateTopicsResponse CreateTopics(CreateTopicsRequest request, ErrorCode error) =>
+        new()
         {
-            Coordinators = request.CoordinatorKeys.ConvertAll(key => new FindCoordinatorResponse.Coordinator
+            Topics = request.Topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult
             {
-                Key = key, NodeId = -1, Host = "", Port = -1, ErrorCode = error,
+                Name = topic.Name,
+                ErrorCode = error,
             }),
-        }
-        : new FindCoordinatorResponse { ErrorCode = error, NodeId = -1, Host = "", Port = -1 };
+        };
 
-    private static CreateTopicsResponse CreateTopics(CreateTopicsRequest request, ErrorCode error) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, ErrorCode = error }),
-    };
-
-    private static DeleteTopicsResponse DeleteTopics(DeleteTopicsRequest request, short version, ErrorCode error) => new()
-    {
-        Responses = version >= 6
-            ? request.Topics.ConvertAll(topic => new DeleteTopicsResponse.DeletableTopicResult
-            {
-                Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error,
-            })
-            : request.TopicNames.ConvertAll(name => new DeleteTopicsResponse.DeletableTopicResult { Name = name, ErrorCode = error }),
-    };
+    private static DeleteTopicsResponse DeleteTopics(DeleteTopicsRequest request, short version, ErrorCode error) =>
+        new()
+        {
+            Responses =
+                version >= 6
+                    ? request.Topics.ConvertAll(topic => new DeleteTopicsResponse.DeletableTopicResult
+                    {
+                        Name = topic.Name,
+                        TopicId = topic.TopicId,
+                        ErrorCode = error,
+                    })
+                    : request.TopicNames.ConvertAll(name => new DeleteTopicsResponse.DeletableTopicResult
+                    {
+                        Name = name,
+                        ErrorCode = error,
+                    }),
+        };
 }

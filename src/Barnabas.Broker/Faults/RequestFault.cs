@@ -46,5 +46,9 @@ public sealed record RequestFault
 
     /// <summary>The former name of <see cref="TruncatesResponseAfterBytes"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int? CutsResponseAfterBytes { get => TruncatesResponseAfterBytes; init => TruncatesResponseAfterBytes = value; }
+    public int? CutsResponseAfterBytes
+    {
+        get => TruncatesResponseAfterBytes;
+        init => TruncatesResponseAfterBytes = value;
+    }
 }

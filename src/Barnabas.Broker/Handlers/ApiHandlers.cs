@@ -105,10 +105,23 @@ internal static class ApiHandlers
     private static readonly Api[] All =
     [
         Broker(node => new ProduceHandler(
-            node.Partitions, node.SlowBatches, node.Clock, node.Verifier, () => node.Admin.Config().ValidatesRecords, node.Traffic)),
+            node.Partitions,
+            node.SlowBatches,
+            node.Clock,
+            node.Verifier,
+            () => node.Admin.Config().ValidatesRecords,
+            node.Traffic
+        )),
         Broker(node => new FetchHandler(
-            node.Partitions, node.FetchSessions, node.ColdReads, node.Admin.Config().Network.MaxFetchBytes, node.IsrProposals.RequestCheck,
-            new ReplicationConfig(node.Admin.Config()).IsRackAware, node.LeaderThrottle, node.Traffic)),
+            node.Partitions,
+            node.FetchSessions,
+            node.ColdReads,
+            node.Admin.Config().Network.MaxFetchBytes,
+            node.IsrProposals.RequestCheck,
+            new ReplicationConfig(node.Admin.Config()).IsRackAware,
+            node.LeaderThrottle,
+            node.Traffic
+        )),
         Controller(admin => new QuorumFetchHandler(admin.Quorum, admin.ClusterId)),
         Broker(node => new ListOffsetsHandler(node.Partitions, node.Lookups)),
         Broker(node => new MetadataHandler(node.Admin, node.AutoTopics, node.DeletedTopics, node.LostLeaders)),
@@ -223,7 +236,7 @@ internal static class ApiHandlers
     private static Api ShareState<TRequest, TResponse>(ShareStateWire<TRequest, TResponse> wire)
         where TRequest : IMessage<TRequest>
         where TResponse : class, IMessage<TResponse> =>
-            Broker(node => new ShareStateHandler<TRequest, TResponse>(wire, node.ShareCoordinators));
+        Broker(node => new ShareStateHandler<TRequest, TResponse>(wire, node.ShareCoordinators));
 
     private static Api Controller(Func<AdminContext, IRequestHandler> create) => new(null, create);
 
@@ -231,5 +244,7 @@ internal static class ApiHandlers
 
     /// <summary>The handler factories of one API, for each kind of listener that serves it. Immutable.</summary>
     private sealed record Api(
-        Func<BrokerHandlerDependencies, IRequestHandler>? OnBroker, Func<AdminContext, IRequestHandler>? OnController);
+        Func<BrokerHandlerDependencies, IRequestHandler>? OnBroker,
+        Func<AdminContext, IRequestHandler>? OnController
+    );
 }

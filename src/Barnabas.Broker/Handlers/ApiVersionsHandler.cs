@@ -11,7 +11,10 @@ namespace Barnabas.Broker.Handlers;
 /// <param name="Finalized">The levels that the cluster has finalized.</param>
 /// <param name="FinalizedEpoch">The metadata offset of the finalized levels, or -1 if there is none.</param>
 public sealed record FeatureView(
-    IReadOnlyList<SupportedFeatureLevels> Supported, IReadOnlyList<FinalizedFeatureLevel> Finalized, long FinalizedEpoch)
+    IReadOnlyList<SupportedFeatureLevels> Supported,
+    IReadOnlyList<FinalizedFeatureLevel> Finalized,
+    long FinalizedEpoch
+)
 {
     public static FeatureView Empty { get; } = new([], [], -1);
 
@@ -24,7 +27,8 @@ public sealed record FeatureView(
         return new FeatureView(
             [.. SupportedFeatures.All.Select(f => new SupportedFeatureLevels(f.Name, f.Lowest, f.Highest))],
             [.. finalized.Select(f => new FinalizedFeatureLevel(f.Name, f.Level)).Append(kraft).Where(f => f.Level > 0)],
-            image.EndOffset - 1);
+            image.EndOffset - 1
+        );
     }
 }
 
@@ -54,11 +58,13 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         if (!request.IsVersionServed)
         {
             // The response uses version 0 and lists only ApiVersions, which is all that the client needs to retry.
-            request.Complete(new ApiVersionsResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion,
-                ApiKeys = [ToVersion(request.Connection.Listener.Handlers.Find((short)ApiKey.ApiVersions)!)],
-            });
+            request.Complete(
+                new ApiVersionsResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ApiKeys = [ToVersion(request.Connection.Listener.Handlers.Find((short)ApiKey.ApiVersions)!)],
+                }
+            );
             return;
         }
 
@@ -75,8 +81,11 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         }
 
         var error = CheckClusterAndNode(message);
-        request.Complete(error == ErrorCode.None
-            ? CreateResponse(request, PrivateApis.AreRequested(message)) : new ApiVersionsResponse { ErrorCode = error });
+        request.Complete(
+            error == ErrorCode.None
+                ? CreateResponse(request, PrivateApis.AreRequested(message))
+                : new ApiVersionsResponse { ErrorCode = error }
+        );
     }
 
     // From version 5, a client sends the cluster and node that it expects. Its bootstrap connections send neither.
@@ -96,8 +105,10 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
     {
         var response = new ApiVersionsResponse
         {
-            ApiKeys = request.Connection.Listener.Handlers.Served
-                .Where(api => listsPrivateApis || !ApiTable.Get(api.Handler.Key).IsPrivate).Select(ToVersion).ToList(),
+            ApiKeys = request
+                .Connection.Listener.Handlers.Served.Where(api => listsPrivateApis || !ApiTable.Get(api.Handler.Key).IsPrivate)
+                .Select(ToVersion)
+                .ToList(),
         };
         if (request.ApiVersion < 3)
         {
@@ -105,8 +116,8 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
         }
 
         var view = features();
-        response.SupportedFeatures = view.Supported
-
+        response.SupportedFeatures = view
+            .Supported
             // Before version 4, clients reject a minimum level of 0.
             .Where(feature => request.ApiVersion >= 4 || feature.Lowest > 0)
             .Select(feature => new ApiVersionsResponse.SupportedFeatureKey
@@ -114,14 +125,17 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
                 Name = feature.Name,
                 MinVersion = feature.Lowest,
                 MaxVersion = feature.Highest,
-            }).ToList();
+            })
+            .ToList();
         response.FinalizedFeaturesEpoch = view.FinalizedEpoch;
-        response.FinalizedFeatures = view.Finalized.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
-        {
-            Name = feature.Name,
-            MinVersionLevel = feature.Level,
-            MaxVersionLevel = feature.Level,
-        }).ToList();
+        response.FinalizedFeatures = view
+            .Finalized.Select(feature => new ApiVersionsResponse.FinalizedFeatureKey
+            {
+                Name = feature.Name,
+                MinVersionLevel = feature.Level,
+                MaxVersionLevel = feature.Level,
+            })
+            .ToList();
         return response;
     }
 
@@ -129,12 +143,13 @@ public sealed class ApiVersionsHandler(Func<FeatureView> features, string? clust
     /// Returns the advertised version range of an API. As in Kafka, Produce is advertised from version 0, because old versions of
     /// librdkafka disable compression if version 2 is missing.
     /// </summary>
-    private static ApiVersionsResponse.ApiVersion ToVersion(ServedApi api) => new()
-    {
-        ApiKey = (short)api.Handler.Key,
-        MinVersion = api.Handler.Key == ApiKey.Produce ? (short)0 : api.Lowest,
-        MaxVersion = api.Highest,
-    };
+    private static ApiVersionsResponse.ApiVersion ToVersion(ServedApi api) =>
+        new()
+        {
+            ApiKey = (short)api.Handler.Key,
+            MinVersion = api.Handler.Key == ApiKey.Produce ? (short)0 : api.Lowest,
+            MaxVersion = api.Highest,
+        };
 
     /// <summary>Whether the name consists of letters, digits, dots and hyphens, and starts and ends with a letter or digit.</summary>
     private static bool IsSoftwareName(string name)

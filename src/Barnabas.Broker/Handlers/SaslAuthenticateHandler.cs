@@ -13,7 +13,8 @@ public sealed class SaslAuthenticateHandler : IRequestHandler
     /// <inheritdoc/>
     public void Handle(Request request)
     {
-        var token = request.HasNoHeader ? request.Body.ToArray()
+        var token = request.HasNoHeader
+            ? request.Body.ToArray()
             : MessageCodec.Decode<SaslAuthenticateRequest>(request.Body, request.ApiVersion).AuthBytes;
         request.ReleaseBody();
         if (request.Connection.Authenticator is { } authenticator)
@@ -22,10 +23,13 @@ public sealed class SaslAuthenticateHandler : IRequestHandler
         }
         else
         {
-            request.Complete(new SaslAuthenticateResponse
-            {
-                ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "SaslAuthenticate request received after successful authentication",
-            });
+            request.Complete(
+                new SaslAuthenticateResponse
+                {
+                    ErrorCode = ErrorCode.IllegalSaslState,
+                    ErrorMessage = "SaslAuthenticate request received after successful authentication",
+                }
+            );
         }
     }
 }

@@ -28,9 +28,12 @@ public sealed class SaslHandshakeHandler() : MessageHandler<SaslHandshakeRequest
             request.Connection.CloseAfterResponses("the client requested a SASL mechanism that is not enabled");
         }
 
-        request.Complete(new SaslHandshakeResponse
-        {
-            ErrorCode = isEnabled ? ErrorCode.None : ErrorCode.UnsupportedSaslMechanism, Mechanisms = authenticator.Mechanisms,
-        });
+        request.Complete(
+            new SaslHandshakeResponse
+            {
+                ErrorCode = isEnabled ? ErrorCode.None : ErrorCode.UnsupportedSaslMechanism,
+                Mechanisms = authenticator.Mechanisms,
+            }
+        );
     }
 }

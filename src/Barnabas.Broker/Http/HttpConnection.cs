@@ -14,14 +14,20 @@ namespace Barnabas.Broker.Http;
 /// <param name="onError">Logs an exception from generating a response.</param>
 /// <param name="stoppingToken">Canceled when the server stops.</param>
 internal sealed class HttpConnection(
-    Socket socket, Func<string, Task<HttpReply?>> route, Action<string, Exception> onError, CancellationToken stoppingToken)
+    Socket socket,
+    Func<string, Task<HttpReply?>> route,
+    Action<string, Exception> onError,
+    CancellationToken stoppingToken
+)
 {
-    private const int MaxHeadBytes = 8 * 1024, MaxDrainBytes = 1 << 20;
+    private const int MaxHeadBytes = 8 * 1024,
+        MaxDrainBytes = 1 << 20;
 
     /// <summary>Longer than the usual scrape interval of one minute, so that scrapes reuse their connection.</summary>
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(90);
 
-    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10), SendTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan HeadTimeout = TimeSpan.FromSeconds(10),
+        SendTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
 
@@ -54,9 +60,7 @@ internal sealed class HttpConnection(
             try
             {
                 socket.NoDelay = true;
-                while (await ServeAsync().ConfigureAwait(false))
-                {
-                }
+                while (await ServeAsync().ConfigureAwait(false)) { }
 
                 await DrainAsync().ConfigureAwait(false);
             }
@@ -199,7 +203,7 @@ internal sealed class HttpConnection(
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
         timeout.CancelAfter(DrainTimeout);
-        for (var remaining = MaxDrainBytes; remaining > 0;)
+        for (var remaining = MaxDrainBytes; remaining > 0; )
         {
             var count = await socket.ReceiveAsync(_head, timeout.Token).ConfigureAwait(false);
             if (count == 0)
@@ -211,13 +215,14 @@ internal sealed class HttpConnection(
         }
     }
 
-    private static string GetReasonPhrase(int status) => status switch
-    {
-        200 => "OK",
-        400 => "Bad Request",
-        404 => "Not Found",
-        405 => "Method Not Allowed",
-        431 => "Request Header Fields Too Large",
-        _ => "Service Unavailable",
-    };
+    private static string GetReasonPhrase(int status) =>
+        status switch
+        {
+            200 => "OK",
+            400 => "Bad Request",
+            404 => "Not Found",
+            405 => "Method Not Allowed",
+            431 => "Request Header Fields Too Large",
+            _ => "Service Unavailable",
+        };
 }

@@ -34,8 +34,10 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsHttp10
     public static HttpRequestHead? Parse(ReadOnlySpan<byte> head)
     {
         var lines = Encoding.Latin1.GetString(head).Trim('\r', '\n').Split('\n');
-        if (lines[0].TrimEnd('\r').Split(' ') is not [{ Length: > 0 } method, { Length: > 0 } target, { Length: 8 } version]
-            || !version.StartsWith("HTTP/1.", StringComparison.Ordinal))
+        if (
+            lines[0].TrimEnd('\r').Split(' ') is not [{ Length: > 0 } method, { Length: > 0 } target, { Length: 8 } version]
+            || !version.StartsWith("HTTP/1.", StringComparison.Ordinal)
+        )
         {
             return null;
         }
@@ -53,11 +55,13 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsHttp10
             var (name, value) = (line[..colon], line[(colon + 1)..].Trim());
             if (name.Equals("Connection", StringComparison.OrdinalIgnoreCase))
             {
-                keepAlive = isHttp10 ? value.Equals("keep-alive", StringComparison.OrdinalIgnoreCase)
+                keepAlive = isHttp10
+                    ? value.Equals("keep-alive", StringComparison.OrdinalIgnoreCase)
                     : !value.Equals("close", StringComparison.OrdinalIgnoreCase);
             }
 
-            hasBody |= name.Equals("Transfer-Encoding", StringComparison.OrdinalIgnoreCase)
+            hasBody |=
+                name.Equals("Transfer-Encoding", StringComparison.OrdinalIgnoreCase)
                 || (name.Equals("Content-Length", StringComparison.OrdinalIgnoreCase) && value != "0");
         }
 

@@ -71,15 +71,16 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
         _metrics?.Dispose();
     }
 
-    private async Task<HttpReply?> RouteAsync(string path) => path switch
-    {
-        "/health/live" => await CheckLivenessAsync().ConfigureAwait(false),
-        "/health/ready" => CheckReadiness(),
-        "/metrics" => Volatile.Read(ref _metrics) is { } metrics
-            ? new HttpReply(200, PrometheusText.ContentType, metrics.WriteAsync())
-            : HttpReply.FromText(503, "the broker is starting"),
-        _ => null,
-    };
+    private async Task<HttpReply?> RouteAsync(string path) =>
+        path switch
+        {
+            "/health/live" => await CheckLivenessAsync().ConfigureAwait(false),
+            "/health/ready" => CheckReadiness(),
+            "/metrics" => Volatile.Read(ref _metrics) is { } metrics
+                ? new HttpReply(200, PrometheusText.ContentType, metrics.WriteAsync())
+                : HttpReply.FromText(503, "the broker is starting"),
+            _ => null,
+        };
 
     private HttpReply CheckReadiness()
     {

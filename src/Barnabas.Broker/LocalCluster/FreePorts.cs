@@ -10,7 +10,8 @@ namespace Barnabas.Broker.LocalCluster;
 internal static class FreePorts
 {
     // The range is below the ephemeral ports. Otherwise, a client that retries the port of a stopped node could connect to itself.
-    private const int First = 10_000, End = 20_000;
+    private const int First = 10_000,
+        End = 20_000;
 
     // Concurrent callers in this process get different ports, although none of them is listening yet.
     private static readonly Lock NextLock = new();

@@ -30,8 +30,10 @@ internal static class LocalClusterDirectories
     {
         if (disk.FileExists(Path.Join(directory, MetaProperties.FileName)))
         {
-            throw new StartupException($"{directory} holds the data of a single node: start it without --nodes, or give the {count} nodes "
-                + "another directory with --data");
+            throw new StartupException(
+                $"{directory} holds the data of a single node: start it without --nodes, or give the {count} nodes "
+                    + "another directory with --data"
+            );
         }
 
         if (disk.FileExists(directory))
@@ -51,7 +53,8 @@ internal static class LocalClusterDirectories
         }
 
         Validate(directory, found, count);
-        return found.Select(node => MetaProperties.Read(disk, GetNodeDirectory(directory, node))?.ClusterId)
+        return found
+            .Select(node => MetaProperties.Read(disk, GetNodeDirectory(directory, node))?.ClusterId)
             .FirstOrDefault(id => id is not null);
     }
 
@@ -62,20 +65,25 @@ internal static class LocalClusterDirectories
         {
             throw new StartupException(
                 $"{directory} holds the data of {found[^1]} nodes, not of {count}: start it with --nodes {found[^1]}, or "
-                + "choose another directory with --data");
+                    + "choose another directory with --data"
+            );
         }
 
         foreach (var node in Enumerable.Range(1, count).Except(found))
         {
             throw new StartupException(
                 $"the node directory {GetNodeDirectory(directory, node)} is missing: restore it, or create it as an empty "
-                + "directory, so that the node replicates its data from the other nodes");
+                    + "directory, so that the node replicates its data from the other nodes"
+            );
         }
     }
 
     private static List<int> FindNodeIds(IDisk disk, string directory) =>
         [.. disk.List(directory).Where(entry => entry.IsDirectory).Select(ParseNodeId).Where(number => number > 0).Order()];
 
-    private static int ParseNodeId(DiskEntry entry) => entry.Name.StartsWith(Prefix, StringComparison.Ordinal)
-        && int.TryParse(entry.Name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : 0;
+    private static int ParseNodeId(DiskEntry entry) =>
+        entry.Name.StartsWith(Prefix, StringComparison.Ordinal)
+        && int.TryParse(entry.Name.AsSpan(Prefix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : 0;
 }

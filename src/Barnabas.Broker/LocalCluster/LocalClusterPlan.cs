@@ -25,19 +25,23 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
     /// <summary>The supported node counts, for messages.</summary>
     public const string SupportedCounts = "1, 3 or 5";
 
-    private const string Loopback = "127.0.0.1", DirectoryKey = "log.dirs", HttpKey = "barnabas.http.listen";
+    private const string Loopback = "127.0.0.1",
+        DirectoryKey = "log.dirs",
+        HttpKey = "barnabas.http.listen";
 
     private static readonly string[] PerNodeKeys =
     [
-        "node.id", "process.roles", "listeners", "advertised.listeners", "metadata.log.dir", QuorumServers.VotersKey, QuorumServers.Key,
+        "node.id",
+        "process.roles",
+        "listeners",
+        "advertised.listeners",
+        "metadata.log.dir",
+        QuorumServers.VotersKey,
+        QuorumServers.Key,
     ];
 
     /// <summary>With these defaults, the cluster stays available and loses no record when one node fails.</summary>
-    private static readonly (string Key, string Value)[] Defaults =
-    [
-        ("default.replication.factor", "3"),
-        ("min.insync.replicas", "2"),
-    ];
+    private static readonly (string Key, string Value)[] Defaults = [("default.replication.factor", "3"), ("min.insync.replicas", "2")];
 
     /// <summary>Whether a node count is supported. An even count would add no fault tolerance.</summary>
     public static bool IsSupportedCount(int count) => count is 1 or 3 or 5;
@@ -51,7 +55,8 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
         {
             throw new StartupException(
                 $"{config.LogDirs[0]} holds the data of {count} nodes: start it with --nodes {count}, or choose another "
-                + "directory with --data");
+                    + "directory with --data"
+            );
         }
     }
 
@@ -75,36 +80,44 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
             Port = SelectFirstPort(config.Listeners.First(candidate => !candidate.IsController).Bind.Address, first.Port, count),
         };
         IDisk disk = new FileDisk();
-        var cluster = LocalClusterDirectories.Prepare(disk, config.LogDirs[0], count) ?? config.NewClusterId
+        var cluster = LocalClusterDirectories.Prepare(disk, config.LogDirs[0], count)
+            ?? config.NewClusterId
             ?? StorageFormatter.NewId().ToString();
         var controllers = Enumerable.Range(first.Port + count, count).ToArray();
         var voters = string.Join(',', controllers.Select((port, index) => $"{index + 1}@{Loopback}:{port}"));
-        return new LocalClusterPlan(cluster, [.. controllers.Select((controller, index) =>
-        {
-            var client = first with { Port = first.Port + index };
-            var settings = new Dictionary<string, string>(StringComparer.Ordinal)
-            {
-                ["node.id"] = $"{index + 1}",
-                ["listeners"] = $"{listener[..hostStart]}{client},CONTROLLER://{Loopback}:{controller}",
-                ["controller.listener.names"] = "CONTROLLER",
-                [QuorumServers.VotersKey] = voters,
-                [DirectoryKey] = LocalClusterDirectories.GetNodeDirectory(config.LogDirs[0], index + 1),
-            };
-            if (config.HttpListen is { } http)
-            {
-                settings[HttpKey] = new IPEndPoint(http.Address, http.Port == 0 ? 0 : http.Port + index).ToString();
-            }
+        return new LocalClusterPlan(
+            cluster,
+            [
+                .. controllers.Select(
+                    (controller, index) =>
+                    {
+                        var client = first with { Port = first.Port + index };
+                        var settings = new Dictionary<string, string>(StringComparer.Ordinal)
+                        {
+                            ["node.id"] = $"{index + 1}",
+                            ["listeners"] = $"{listener[..hostStart]}{client},CONTROLLER://{Loopback}:{controller}",
+                            ["controller.listener.names"] = "CONTROLLER",
+                            [QuorumServers.VotersKey] = voters,
+                            [DirectoryKey] = LocalClusterDirectories.GetNodeDirectory(config.LogDirs[0], index + 1),
+                        };
+                        if (config.HttpListen is { } http)
+                        {
+                            settings[HttpKey] = new IPEndPoint(http.Address, http.Port == 0 ? 0 : http.Port + index).ToString();
+                        }
 
-            foreach (var (key, value) in count == 1 ? [] : Defaults)
-            {
-                if (!IsSet(config, key))
-                {
-                    settings[key] = value;
-                }
-            }
+                        foreach (var (key, value) in count == 1 ? [] : Defaults)
+                        {
+                            if (!IsSet(config, key))
+                            {
+                                settings[key] = value;
+                            }
+                        }
 
-            return new LocalClusterNode(index + 1, client, controller, settings);
-        })]);
+                        return new LocalClusterNode(index + 1, client, controller, settings);
+                    }
+                ),
+            ]
+        );
     }
 
     private static void CheckKeys(BrokerConfig config, int count)
@@ -113,13 +126,16 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
         {
             throw new StartupException(
                 $"{config.GetOrigin(perNodeKeys[0])}: {string.Join(", ", perNodeKeys)} cannot be set for {count} nodes, because each "
-                + "node needs a different value; remove the per-node keys");
+                    + "node needs a different value; remove the per-node keys"
+            );
         }
 
         if (config.LogDirs.Length > 1)
         {
-            throw new StartupException($"{config.GetOrigin(DirectoryKey)}: {DirectoryKey} names {config.LogDirs.Length} directories, but "
-                + $"a cluster of {count} nodes needs exactly one, in which each node has a subdirectory; set it with --data");
+            throw new StartupException(
+                $"{config.GetOrigin(DirectoryKey)}: {DirectoryKey} names {config.LogDirs.Length} directories, but "
+                    + $"a cluster of {count} nodes needs exactly one, in which each node has a subdirectory; set it with --data"
+            );
         }
     }
 
@@ -135,13 +151,15 @@ public sealed record LocalClusterPlan(string ClusterId, IReadOnlyList<LocalClust
 
         var last = requested + (2 * count) - 1;
         return last > ushort.MaxValue
-            ? throw new StartupException(
-                $"{count} nodes need {2 * count} consecutive ports, which do not fit above {requested}; choose a lower port "
-                + "with --listen HOST:PORT")
+                ? throw new StartupException(
+                    $"{count} nodes need {2 * count} consecutive ports, which do not fit above {requested}; choose a lower port "
+                        + "with --listen HOST:PORT"
+                )
             : FreePorts.FindTaken(address, requested, 2 * count) is { } taken
-            ? throw new StartupException(
-                $"port {taken} is in use, and {count} nodes need the ports {requested} to {last}; stop the process that "
-                + "uses it, or choose other ports with --listen HOST:PORT")
+                ? throw new StartupException(
+                    $"port {taken} is in use, and {count} nodes need the ports {requested} to {last}; stop the process that "
+                        + "uses it, or choose other ports with --listen HOST:PORT"
+                )
             : requested;
     }
 }

@@ -40,17 +40,20 @@ internal static class BackgroundRecovery
 
         HashSet<TopicPartition> duplicates =
         [
-            .. directories.All.SelectMany(directory => directory.Files.Partitions.Concat(directory.Files.Futures))
-                .CountBy(found => found.Partition).Where(name => name.Value > 1).Select(name => name.Key),
+            .. directories
+                .All.SelectMany(directory => directory.Files.Partitions.Concat(directory.Files.Futures))
+                .CountBy(found => found.Partition)
+                .Where(name => name.Value > 1)
+                .Select(name => name.Key),
         ];
         return
         [
             .. from directory in crashed
-               from found in directory.Files.Partitions
-               where found.Error is null && !TopicNames.IsInternal(found.Partition.Topic) && !duplicates.Contains(found.Partition)
-               let topic = image.Topics.Find(found.Partition.Topic)
-               where topic?.Id == found.TopicId && topic?.Find(found.Partition.Partition)?.GetDirectory(nodeId) == directory.Id
-               select new RecoveringLog(directory, found),
+            from found in directory.Files.Partitions
+            where found.Error is null && !TopicNames.IsInternal(found.Partition.Topic) && !duplicates.Contains(found.Partition)
+            let topic = image.Topics.Find(found.Partition.Topic)
+            where topic?.Id == found.TopicId && topic?.Find(found.Partition.Partition)?.GetDirectory(nodeId) == directory.Id
+            select new RecoveringLog(directory, found),
         ];
     }
 

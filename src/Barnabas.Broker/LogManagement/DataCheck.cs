@@ -47,7 +47,7 @@ public sealed class DataCheck(string path)
         }
 
         return !_disk.DirectoryExists(_path)
-            ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
+                ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
             : _disk.FileExists(Path.Join(_path, MetaProperties.FileName)) ? CheckDirectory(_path, _ => true, cancellationToken)
             : _disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName))
                 ? CheckDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancellationToken)
@@ -61,8 +61,12 @@ public sealed class DataCheck(string path)
         foreach (var problem in Run(cancellationToken))
         {
             // A problem of the directory also applies to its files, and the shared journal may have records for any of them.
-            if (problem.Path == file || problem.Path == _path || Path.GetFileName(problem.Path) == JournalFormat.DirectoryName
-                || Path.GetFileName(problem.Path).Split('.')[0] == stem)
+            if (
+                problem.Path == file
+                || problem.Path == _path
+                || Path.GetFileName(problem.Path) == JournalFormat.DirectoryName
+                || Path.GetFileName(problem.Path).Split('.')[0] == stem
+            )
             {
                 yield return problem;
             }
@@ -102,7 +106,8 @@ public sealed class DataCheck(string path)
             yield return new DataProblem(
                 Path.Join(root, JournalFormat.DirectoryName),
                 "the shared journal may have records that the segments lack; run 'barnabas log replay' first to check those too",
-                "replays the journal");
+                "replays the journal"
+            );
         }
 
         foreach (var problem in CheckMetadata(root, isSelected))
@@ -110,8 +115,9 @@ public sealed class DataCheck(string path)
             yield return problem;
         }
 
-        foreach (var found in directory.Partitions.Where(
-            found => isSelected(found.Path) && found.Partition.Topic != TopicNames.ClusterMetadata))
+        foreach (
+            var found in directory.Partitions.Where(found => isSelected(found.Path) && found.Partition.Topic != TopicNames.ClusterMetadata)
+        )
         {
             cancellationToken.ThrowIfCancellationRequested();
             foreach (var problem in CheckPartition(root, found, directory.WasClean))
@@ -126,7 +132,8 @@ public sealed class DataCheck(string path)
     {
         var file = Path.Join(root, ".lock");
         return _disk.FileExists(file)
-            ? _disk.TryLock(file) ?? throw new IOException($"{root} is in use by a broker: stop the broker first, or check a copy") : null;
+            ? _disk.TryLock(file) ?? throw new IOException($"{root} is in use by a broker: stop the broker first, or check a copy")
+            : null;
     }
 
     private List<DataProblem> CheckMetadata(string root, Predicate<string> isSelected)
@@ -141,8 +148,9 @@ public sealed class DataCheck(string path)
         try
         {
             new QuorumStateFile(dryRunDisk, folder).Load();
-            var location = new MetadataLocation(dryRunDisk, root, new MetadataLogConfig(),
-                message => found.Add(new DataProblem(folder, message, "repairs this and continues")));
+            var location = new MetadataLocation(dryRunDisk, root, new MetadataLogConfig(), message =>
+                found.Add(new DataProblem(folder, message, "repairs this and continues"))
+            );
             var loaded = MetadataLoader.Load(location, new MetadataPublisher(), SystemClock.Instance.WallMs);
             _image = loaded.Replica.Images.Latest;
             LogCount += isSelected(folder) ? 1 : 0;
@@ -162,14 +170,22 @@ public sealed class DataCheck(string path)
             return [new DataProblem(found.Path, error, "leaves the partition offline")];
         }
 
-        var stray = _image.Topics.Count > 0 && (found.TopicId is not { } id || _image.Topics.Find(id)?.Name != found.Partition.Topic)
-            ? new[] { new DataProblem(
-                found.Path, "the metadata has no topic with this name and ID", "renames it with the suffix -stray and ignores it") } : [];
+        var stray =
+            _image.Topics.Count > 0 && (found.TopicId is not { } id || _image.Topics.Find(id)?.Name != found.Partition.Topic)
+                ? new[]
+                {
+                    new DataProblem(
+                        found.Path,
+                        "the metadata has no topic with this name and ID",
+                        "renames it with the suffix -stray and ignores it"
+                    ),
+                }
+                : [];
         return stray.Concat(CheckLog(found.Path, found.Partition, wasClean, dryRunDisk =>
-        {
-            using var directory = LogDirectory.Open(dryRunDisk, root, default);
-            return directory.OpenLog(found, GetConfig(found.Partition.Topic), SystemClock.Instance.WallMs);
-        }));
+            {
+                using var directory = LogDirectory.Open(dryRunDisk, root, default);
+                return directory.OpenLog(found, GetConfig(found.Partition.Topic), SystemClock.Instance.WallMs);
+            }));
     }
 
     private IEnumerable<DataProblem> CheckStandaloneLog(string folder)
@@ -190,18 +206,27 @@ public sealed class DataCheck(string path)
             var startupReport = Recover(start);
             Describe(folder, startupReport, found);
             var fullReport = Recover(dryRunDisk => OpenAll(dryRunDisk, folder, partition));
-            found.AddRange(fullReport.CorruptRanges.Where(problem => !IsKnown(problem, startupReport))
-                .Select(problem => ToProblem(folder, problem, Undetected)));
+            found.AddRange(
+                fullReport
+                    .CorruptRanges.Where(problem => !IsKnown(problem, startupReport))
+                    .Select(problem => ToProblem(folder, problem, Undetected))
+            );
             if (fullReport.BytesTruncated > 0 && startupReport.BytesTruncated == 0)
             {
                 found.Add(new DataProblem(folder, $"the last {fullReport.BytesTruncated} bytes of the log are corrupt", Undetected));
             }
 
             // Ignore the indexes of segments that recovery rescans, because a killed broker leaves them incomplete.
-            found.AddRange(IndexCheck.Run(_disk, folder, wasClean ? 0 : startupReport.SegmentsScanned)
-                .Where(index => !startupReport.Rebuilt.Contains(index))
-                .Select(index => new DataProblem(
-                    index, "the index does not match the records", "may trust it: delete the file, and the broker rebuilds it")));
+            found.AddRange(
+                IndexCheck
+                    .Run(_disk, folder, wasClean ? 0 : startupReport.SegmentsScanned)
+                    .Where(index => !startupReport.Rebuilt.Contains(index))
+                    .Select(index => new DataProblem(
+                        index,
+                        "the index does not match the records",
+                        "may trust it: delete the file, and the broker rebuilds it"
+                    ))
+            );
         }
         catch (IOException e)
         {
@@ -220,11 +245,17 @@ public sealed class DataCheck(string path)
         return opened.Report;
     }
 
-    private OpenedLog OpenAll(IDisk dryRunDisk, string folder, TopicPartition partition) => PartitionLog.Open(new LogOpenRequest
-    {
-        Disk = dryRunDisk, DirectoryPath = folder, Partition = partition, Config = GetConfig(partition.Topic),
-        NowMs = SystemClock.Instance.WallMs,
-    });
+    private OpenedLog OpenAll(IDisk dryRunDisk, string folder, TopicPartition partition) =>
+        PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = dryRunDisk,
+                DirectoryPath = folder,
+                Partition = partition,
+                Config = GetConfig(partition.Topic),
+                NowMs = SystemClock.Instance.WallMs,
+            }
+        );
 
     // Offset gaps are valid in compacted logs.
     private LogConfig GetConfig(string topic)
@@ -239,28 +270,42 @@ public sealed class DataCheck(string path)
         if (report.BytesTruncated > 0 && report.Lost.Count == 0)
         {
             found.Add(
-                new DataProblem(folder, $"the last {report.BytesTruncated} bytes of the log are not a complete batch", "truncates them"));
+                new DataProblem(folder, $"the last {report.BytesTruncated} bytes of the log are not a complete batch", "truncates them")
+            );
         }
 
-        found.AddRange(report.Lost.Select(lost => new DataProblem(
-            folder, $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are lost: they were not flushed when the host went down",
-            "keeps the records after them")));
         found.AddRange(
-            report.Rebuilt.Select(file => new DataProblem(file, "the file is missing or invalid", "rebuilds it from the records")));
-        found.AddRange(report.CorruptSwaps.Select(name => new DataProblem(
-            Path.Join(folder, name), "the compaction output is invalid", "deletes it and keeps the segments that it would have replaced")));
+            report.Lost.Select(lost => new DataProblem(
+                folder,
+                $"the records {lost.FirstOffset} to {lost.NextOffset - 1} are lost: they were not flushed when the host went down",
+                "keeps the records after them"
+            ))
+        );
         found.AddRange(
-            report.CorruptRanges.Select(problem => ToProblem(folder, problem, "leaves it in place and serves the records around it")));
+            report.Rebuilt.Select(file => new DataProblem(file, "the file is missing or invalid", "rebuilds it from the records"))
+        );
+        found.AddRange(
+            report.CorruptSwaps.Select(name => new DataProblem(
+                Path.Join(folder, name),
+                "the compaction output is invalid",
+                "deletes it and keeps the segments that it would have replaced"
+            ))
+        );
+        found.AddRange(
+            report.CorruptRanges.Select(problem => ToProblem(folder, problem, "leaves it in place and serves the records around it"))
+        );
     }
 
     private static bool IsKnown(CorruptRange problem, RecoveryReport report) =>
         report.CorruptRanges.Contains(problem)
-            || report.Lost.Any(lost => lost.FirstOffset <= problem.FirstOffset && problem.FirstOffset < lost.NextOffset);
+        || report.Lost.Any(lost => lost.FirstOffset <= problem.FirstOffset && problem.FirstOffset < lost.NextOffset);
 
-    private static DataProblem ToProblem(string folder, CorruptRange problem, string start) => new(
-        Path.Join(folder, $"{problem.SegmentBaseOffset:D20}.log"), $"{problem}, are corrupt", start);
+    private static DataProblem ToProblem(string folder, CorruptRange problem, string start) =>
+        new(Path.Join(folder, $"{problem.SegmentBaseOffset:D20}.log"), $"{problem}, are corrupt", start);
 
-    private static bool IsSegment(DiskEntry entry) => !entry.IsDirectory && entry.Name.Length == "00000000000000000000.log".Length
+    private static bool IsSegment(DiskEntry entry) =>
+        !entry.IsDirectory
+        && entry.Name.Length == "00000000000000000000.log".Length
         && entry.Name.EndsWith(".log", StringComparison.Ordinal);
 
     private static DataProblem ToStartupFailure(string path, Exception error) => new(path, error.Message, "fails and changes nothing");

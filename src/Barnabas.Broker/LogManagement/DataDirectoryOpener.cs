@@ -19,7 +19,13 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="VoterEndpoints">This node's voter endpoints, for formatting a new cluster.</param>
 /// <param name="Log">The operator log.</param>
 internal sealed record DataDirectoryOptions(
-    BrokerConfig Config, IDisk Disk, IClock Clock, Randomness Randomness, ImmutableArray<VoterEndpoint> VoterEndpoints, OperatorLog Log)
+    BrokerConfig Config,
+    IDisk Disk,
+    IClock Clock,
+    Randomness Randomness,
+    ImmutableArray<VoterEndpoint> VoterEndpoints,
+    OperatorLog Log
+)
 {
     /// <summary>The cluster that a node without data has discovered; null if discovery was not needed.</summary>
     public DiscoveredCluster? Cluster { get; init; }
@@ -82,14 +88,17 @@ internal static class DataDirectoryOpener
             if (config.NewClusterId is { } configuredId && configuredId != cluster.ClusterId)
             {
                 options.Log.Warn(
-                    "storage", $"CLUSTER_ID is {configuredId}, but {config.MetadataLogDir} belongs to cluster {cluster.ClusterId} and "
-                    + "keeps that ID; CLUSTER_ID applies only to new directories");
+                    "storage",
+                    $"CLUSTER_ID is {configuredId}, but {config.MetadataLogDir} belongs to cluster {cluster.ClusterId} and "
+                        + "keeps that ID; CLUSTER_ID applies only to new directories"
+                );
             }
 
             foreach (var path in empty)
             {
                 RunOrMarkOffline(options, path, offline, () =>
-                    LogDirectory.Format(options.Disk, path, cluster with { DirectoryId = options.Randomness.NextUuid() }));
+                    LogDirectory.Format(options.Disk, path, cluster with { DirectoryId = options.Randomness.NextUuid() })
+                );
                 Open(options, path, opened, offline);
                 Accept(options, opened, offline);
                 options.Log.Info("storage", $"formatted {path} for the cluster of {config.MetadataLogDir}");
@@ -132,31 +141,45 @@ internal static class DataDirectoryOpener
             configured = [(only, new HostAndPort(self.Host, self.Port))];
         }
 
-        return new VoterSet([.. configured.Select(voter => new Voter(
-            new ReplicaKey(voter.Id, Uuid.Zero), [new VoterEndpoint(self.Listener, voter.Address.Host, (ushort)voter.Address.Port)], 0,
-            1))]);
+        return new VoterSet([
+            .. configured.Select(voter => new Voter(
+                new ReplicaKey(voter.Id, Uuid.Zero),
+                [new VoterEndpoint(self.Listener, voter.Address.Host, (ushort)voter.Address.Port)],
+                0,
+                1
+            )),
+        ]);
     }
 
     private static bool IsEmpty(DataDirectoryOptions options, string path, Dictionary<string, IOException> offline)
     {
         var kind = DirectoryKind.Kafka;
-        RunOrMarkOffline(options, path, offline, () => kind = LogDirectory.Inspect(
-            options.Disk, path, entry => QuorumFormat.IsUnfinished(options.Disk, path, entry)));
+        RunOrMarkOffline(options, path, offline, () =>
+            kind = LogDirectory.Inspect(options.Disk, path, entry => QuorumFormat.IsUnfinished(options.Disk, path, entry))
+        );
         return kind == DirectoryKind.Empty;
     }
 
     private static void Open(
-        DataDirectoryOptions options, string path, Dictionary<string, LogDirectory> opened, Dictionary<string, IOException> offline)
+        DataDirectoryOptions options,
+        string path,
+        Dictionary<string, LogDirectory> opened,
+        Dictionary<string, IOException> offline
+    )
     {
         if (!offline.ContainsKey(path))
         {
             RunOrMarkOffline(options, path, offline, () =>
-                opened[path] = LogDirectory.Open(options.Disk, path, options.Randomness.NextUuid(), options.ForEach));
+                opened[path] = LogDirectory.Open(options.Disk, path, options.Randomness.NextUuid(), options.ForEach)
+            );
         }
     }
 
     private static void Accept(
-        DataDirectoryOptions options, Dictionary<string, LogDirectory> opened, Dictionary<string, IOException> offline)
+        DataDirectoryOptions options,
+        Dictionary<string, LogDirectory> opened,
+        Dictionary<string, IOException> offline
+    )
     {
         foreach (var (path, directory) in opened.ToList())
         {
@@ -194,7 +217,8 @@ internal static class DataDirectoryOpener
             {
                 throw new StartupException(
                     $"{path} and {ids[directory.Id]} have the same directory.id {directory.Id}: one is a copy of the other; "
-                    + "remove the copy from log.dirs");
+                        + "remove the copy from log.dirs"
+                );
             }
         }
     }
@@ -207,14 +231,16 @@ internal static class DataDirectoryOpener
         {
             throw new StartupException(
                 $"{other.Path} belongs to a cluster, but the metadata directory {empty} is empty; "
-                + "put the directory with the metadata log first in log.dirs, or set it as metadata.log.dir");
+                    + "put the directory with the metadata log first in log.dirs, or set it as metadata.log.dir"
+            );
         }
 
         if (options.Cluster is null && opened.Values.First() is var first && first.Meta.NodeId == options.Config.NodeId)
         {
             throw new StartupException(
                 $"{first.Path} belongs to a cluster, but the metadata directory {empty} is empty, and no other controller is "
-                + "configured to fetch the metadata from; mount or restore that directory, or correct log.dirs and metadata.log.dir");
+                    + "configured to fetch the metadata from; mount or restore that directory, or correct log.dirs and metadata.log.dir"
+            );
         }
     }
 
@@ -230,29 +256,37 @@ internal static class DataDirectoryOpener
             {
                 throw new StartupException(
                     $"{path} belongs to node {directory.Meta.NodeId}, but node.id is {config.NodeId}; "
-                    + $"set node.id={directory.Meta.NodeId}, or choose another directory with --data");
+                        + $"set node.id={directory.Meta.NodeId}, or choose another directory with --data"
+                );
             }
 
             if (directory.Meta.ClusterId != main.Meta.ClusterId)
             {
                 throw new StartupException(
                     $"{path} belongs to cluster {directory.Meta.ClusterId}, but {main.Path} to cluster {main.Meta.ClusterId}; "
-                    + "remove one of them from log.dirs");
+                        + "remove one of them from log.dirs"
+                );
             }
 
             if (directory != main && HasMetadata(directory))
             {
-                throw new StartupException(HasMetadata(main)
-                    ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, "
-                        + $"or an earlier metadata.log.dir; remove "
-                        + $"the copy from log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
-                    : $"the metadata log is in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}");
+                throw new StartupException(
+                    HasMetadata(main)
+                        ? $"{path} and {main.Path} both have a metadata log: one is a copy of the other, "
+                            + $"or an earlier metadata.log.dir; remove "
+                            + $"the copy from log.dirs, or move the older {MetadataLog.DirectoryName} elsewhere"
+                        : $"the metadata log is in {path}, but metadata.log.dir is {main.Path}; set metadata.log.dir={path}"
+                );
             }
         }
     }
 
     private static NodeDirectories CreateDirectories(
-        BrokerConfig config, Dictionary<string, LogDirectory> opened, Dictionary<string, IOException> offline) => new()
+        BrokerConfig config,
+        Dictionary<string, LogDirectory> opened,
+        Dictionary<string, IOException> offline
+    ) =>
+        new()
         {
             Metadata = opened[config.MetadataLogDir],
             Logs = [.. config.LogDirs.Where(opened.ContainsKey).Select(path => opened[path])],
@@ -278,13 +312,20 @@ internal static class DataDirectoryOpener
         }
         else
         {
-            QuorumFormat.Run(options.Disk, path, CreateVoter(options.Config, directoryId, options.VoterEndpoints), options.Clock.WallMs,
-                options.Config.BootstrapUsers);
+            QuorumFormat.Run(
+                options.Disk,
+                path,
+                CreateVoter(options.Config, directoryId, options.VoterEndpoints),
+                options.Clock.WallMs,
+                options.Config.BootstrapUsers
+            );
         }
 
         var clusterId = options.Cluster?.Id ?? options.Config.NewClusterId ?? options.Randomness.NextUuid().ToString();
         LogDirectory.Format(options.Disk, path, new MetaProperties(clusterId, options.Config.NodeId, directoryId));
         options.Log.Info(
-            "storage", $"formatted {path} for a new cluster of {(options.Config.HasPeers ? "several controllers" : "one node")}");
+            "storage",
+            $"formatted {path} for a new cluster of {(options.Config.HasPeers ? "several controllers" : "one node")}"
+        );
     }
 }

@@ -12,7 +12,8 @@ namespace Barnabas.Broker.LogManagement;
 /// </summary>
 internal sealed class DirectoryMaintenance
 {
-    private const int MinBatches = 8, MaxBatchLogs = 4000;
+    private const int MinBatches = 8,
+        MaxBatchLogs = 4000;
     private readonly Checkpoints _checkpoints;
     private readonly Func<IReadOnlyList<Replica>> _replicas;
     private readonly StartupLogLoader _loader;
@@ -20,8 +21,13 @@ internal sealed class DirectoryMaintenance
     private bool _hasFailedLogs;
 
     public DirectoryMaintenance(
-        ReplicaDirectory directory, LocalReplicas replicas, StartupLogLoader loader, Loop loop, MaintenanceIntervals times,
-        FreeSpaceMonitor space)
+        ReplicaDirectory directory,
+        LocalReplicas replicas,
+        StartupLogLoader loader,
+        Loop loop,
+        MaintenanceIntervals times,
+        FreeSpaceMonitor space
+    )
     {
         Directory = directory;
         _replicas = () => replicas.Table.Snapshot(directory.Health);
@@ -30,9 +36,19 @@ internal sealed class DirectoryMaintenance
         {
             GetArriving = () => replicas.Moves.GetArriving(directory),
         };
-        Maintenance = new LogMaintenance(loop, _replicas, times, new MaintenanceDisk(
-            directory.Health, _checkpoints.WriteRecoveryPoints, _checkpoints.WriteLogStarts, _checkpoints.WriteHighWatermarks,
-            _checkpoints.WriteCleanerOffsets, space));
+        Maintenance = new LogMaintenance(
+            loop,
+            _replicas,
+            times,
+            new MaintenanceDisk(
+                directory.Health,
+                _checkpoints.WriteRecoveryPoints,
+                _checkpoints.WriteLogStarts,
+                _checkpoints.WriteHighWatermarks,
+                _checkpoints.WriteCleanerOffsets,
+                space
+            )
+        );
         directory.Shards.SetMaintenance(Maintenance);
     }
 
@@ -53,7 +69,8 @@ internal sealed class DirectoryMaintenance
 
         // Few logs are synced file by file, on many threads. More logs need batches that are large enough to share a sync.
         var minLogs = replicas.Count < CachingDisk.DefaultMinSharedSync ? 1 : CachingDisk.DefaultMinSharedSync;
-        return replicas.Chunk(Math.Clamp(replicas.Count / MinBatches, minLogs, MaxBatchLogs))
+        return replicas
+            .Chunk(Math.Clamp(replicas.Count / MinBatches, minLogs, MaxBatchLogs))
             .Select(batch => new Action(() => RunIfHealthy(() => Replica.CloseLogs(batch, replicas.Count >= manyLogs))));
     }
 

@@ -24,10 +24,13 @@ internal static class DirectoryOverlapCheck
                 other = other == i ? Array.FindIndex(identities, i + 1, p => p == identity) : other;
                 if (other >= 0)
                 {
-                    throw new StartupException(isItself
-                        ? $"{paths[i]} and {paths[other]} are the same directory; use the same path for it in log.dirs and metadata.log.dir"
-                        : $"{paths[i]} is inside {paths[other]}, but a data directory may contain only partitions; "
-                            + "use directories that are not nested in log.dirs and metadata.log.dir");
+                    throw new StartupException(
+                        isItself
+                            ? $"{paths[i]} and {paths[other]} are the same directory; "
+                                + "use the same path for it in log.dirs and metadata.log.dir"
+                            : $"{paths[i]} is inside {paths[other]}, but a data directory may contain only partitions; "
+                                + "use directories that are not nested in log.dirs and metadata.log.dir"
+                    );
                 }
             }
         }

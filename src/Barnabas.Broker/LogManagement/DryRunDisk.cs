@@ -44,10 +44,13 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
     {
         var entries = disk.DirectoryExists(path) || !_createdDirectories.Contains(path) ? disk.List(path) : [];
         var changed = _changed.Where(c => Path.GetDirectoryName(c.Key) == path).ToDictionary(c => Path.GetFileName(c.Key), c => c.Value);
-        return [.. entries
-            .Where(entry => !changed.ContainsKey(entry.Name))
-            .Concat(changed.Where(c => c.Value is not null).Select(c => new DiskEntry(c.Key, false, c.Value!.Length, 0)))
-            .OrderBy(entry => entry.Name, StringComparer.Ordinal)];
+        return
+        [
+            .. entries
+                .Where(entry => !changed.ContainsKey(entry.Name))
+                .Concat(changed.Where(c => c.Value is not null).Select(c => new DiskEntry(c.Key, false, c.Value!.Length, 0)))
+                .OrderBy(entry => entry.Name, StringComparer.Ordinal),
+        ];
     }
 
     public void Rename(string from, string to)
@@ -61,9 +64,7 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 
     public void DeleteDirectory(string path) => _deletedDirectories.Add(path);
 
-    public void SyncDirectory(string path)
-    {
-    }
+    public void SyncDirectory(string path) { }
 
     public (long FreeBytes, long TotalBytes) GetSpace(string path) => disk.GetSpace(path);
 
@@ -116,18 +117,12 @@ internal sealed class DryRunDisk(IDisk disk) : IDisk, IDisposable
 
         public void Truncate(long length) => KeepInMemory(Math.Min(_tailStart, length), length);
 
-        public void Reserve(long length)
-        {
-        }
+        public void Reserve(long length) { }
 
-        public void Sync()
-        {
-        }
+        public void Sync() { }
 
         // The dry-run disk closes the underlying files.
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
 
         private void KeepInMemory(long start, long end)
         {

@@ -14,6 +14,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>The dependencies of a broker's partition logs.</summary>
@@ -29,8 +30,18 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Failures">Receives the failures of single partitions.</param>
 /// <param name="Overrides">The limits that the simulator lowers.</param>
 internal sealed record LogManagerDependencies(
-    NodeDirectories Directories, LiveConfig Config, INodeThreads Threads, IClock Clock, Randomness Randomness, BrokerLifecycle Lifecycle,
-    DirectoryReporter Reports, OperatorLog Log, Action<Exception> Failed, ContainedFailures Failures, LogOverrides Overrides);
+    NodeDirectories Directories,
+    LiveConfig Config,
+    INodeThreads Threads,
+    IClock Clock,
+    Randomness Randomness,
+    BrokerLifecycle Lifecycle,
+    DirectoryReporter Reports,
+    OperatorLog Log,
+    Action<Exception> Failed,
+    ContainedFailures Failures,
+    LogOverrides Overrides
+);
 
 /// <summary>
 /// Opens, maintains and closes a broker's partition logs, with their shards, replicas and cleaner. Owned by the caller that starts and
@@ -54,33 +65,38 @@ internal sealed class LogManager : IMetadataSubscriber
         Directories = new ReplicaDirectories(
             [.. dependencies.Directories.Logs.Select((files, i) => CreateDirectory(files, i))],
             dependencies.Directories.Offline.Keys,
-            path => dependencies.Config.Broker.IsCordoned(path));
-        _moves = new ReplicaMoves(new ReplicaMovesDependencies
-        {
-            // A turn copies at most a few MiB, because other work shares the background threads.
-            Loop = new Loop("moves", dependencies.Threads.Background, dependencies.Clock, maxTasksPerTurn: 4),
-            BytesPerSecond = () =>
-                dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
-            ChunkBytes = dependencies.Overrides.MoveChunkBytes,
-            Assign = (assignment, done) => dependencies.Reports.Assign([assignment], done),
-            Randomness = dependencies.Randomness.Split(),
-            Report = message => dependencies.Log.Warn("replicas", message),
-        });
-        Replicas = new LocalReplicas(new LocalReplicasDependencies
-        {
-            Moves = _moves,
-            NodeId = dependencies.Config.Broker.NodeId,
-            Loop = new Loop("replicas", dependencies.Threads.Background, dependencies.Clock),
-            Removals = new Loop("removals", dependencies.Threads.NewDiskHost(), dependencies.Clock),
-            SmallCreations = new Loop("small creations", dependencies.Threads.Background, dependencies.Clock),
-            LargeCreations = new Loop("large creations", dependencies.Threads.NewDiskHost(), dependencies.Clock),
-            Directories = Directories,
-            Assign = dependencies.Reports.Assign,
-            GetConfig = dependencies.Config.GetLogConfig,
-            AllowsUncleanElection = dependencies.Config.AllowsUncleanElection,
-            Randomness = dependencies.Randomness,
-            Report = message => dependencies.Log.Warn("replicas", message),
-        });
+            path => dependencies.Config.Broker.IsCordoned(path)
+        );
+        _moves = new ReplicaMoves(
+            new ReplicaMovesDependencies
+            {
+                // A turn copies at most a few MiB, because other work shares the background threads.
+                Loop = new Loop("moves", dependencies.Threads.Background, dependencies.Clock, maxTasksPerTurn: 4),
+                BytesPerSecond = () =>
+                    dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
+                ChunkBytes = dependencies.Overrides.MoveChunkBytes,
+                Assign = (assignment, done) => dependencies.Reports.Assign([assignment], done),
+                Randomness = dependencies.Randomness.Split(),
+                Report = message => dependencies.Log.Warn("replicas", message),
+            }
+        );
+        Replicas = new LocalReplicas(
+            new LocalReplicasDependencies
+            {
+                Moves = _moves,
+                NodeId = dependencies.Config.Broker.NodeId,
+                Loop = new Loop("replicas", dependencies.Threads.Background, dependencies.Clock),
+                Removals = new Loop("removals", dependencies.Threads.NewDiskHost(), dependencies.Clock),
+                SmallCreations = new Loop("small creations", dependencies.Threads.Background, dependencies.Clock),
+                LargeCreations = new Loop("large creations", dependencies.Threads.NewDiskHost(), dependencies.Clock),
+                Directories = Directories,
+                Assign = dependencies.Reports.Assign,
+                GetConfig = dependencies.Config.GetLogConfig,
+                AllowsUncleanElection = dependencies.Config.AllowsUncleanElection,
+                Randomness = dependencies.Randomness,
+                Report = message => dependencies.Log.Warn("replicas", message),
+            }
+        );
         _loader = new StartupLogLoader(dependencies, Replicas, Directories, Fail);
         _maintenance = [.. Directories.All.Select(CreateMaintenance)];
         Journals = [.. Directories.All.Select(CreateJournal)];
@@ -91,7 +107,9 @@ internal sealed class LogManager : IMetadataSubscriber
                 dependencies.Randomness.Split(),
                 () => new Loop("cleaner", dependencies.Threads.Cleaning, dependencies.Clock, maxTasksPerTurn: 1),
                 () => Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.WriteCleanerOffsets()),
-                message => dependencies.Log.Error("cleaner", message)));
+                message => dependencies.Log.Error("cleaner", message)
+            )
+        );
     }
 
     public ReplicaDirectories Directories { get; }
@@ -116,25 +134,25 @@ internal sealed class LogManager : IMetadataSubscriber
     /// while the logs are opened, nothing is started.
     /// </summary>
     public void Load(MetadataImage image, Action loaded) => _loader.Run(image, (logs, recovering) =>
-    {
-        if (Volatile.Read(ref _hasFailed))
         {
-            loaded();
-            return;
-        }
-
-        Replicas.Start(logs, recovering, image, () =>
-        {
-            _loader.RecoverRemaining(image);
-            Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.Start());
-            if (_dependencies.Config.Broker.Logs.CleanerEnabled)
+            if (Volatile.Read(ref _hasFailed))
             {
-                _cleaner.Start();
+                loaded();
+                return;
             }
 
-            loaded();
+            Replicas.Start(logs, recovering, image, () =>
+            {
+                _loader.RecoverRemaining(image);
+                Array.ForEach(_maintenance, maintenance => maintenance.Maintenance.Start());
+                if (_dependencies.Config.Broker.Logs.CleanerEnabled)
+                {
+                    _cleaner.Start();
+                }
+
+                loaded();
+            });
         });
-    });
 
     /// <summary>
     /// Stops every replica, closes its log and writes the checkpoints. <paramref name="closed"/> receives the directories that closed
@@ -154,16 +172,21 @@ internal sealed class LogManager : IMetadataSubscriber
                 Replicas.Stop,
                 done => AsyncSteps.RunConcurrently(Replicas.Table.Snapshot().GroupBy(replica => replica.Shard).Select(Retire), done),
                 done => AsyncSteps.RunConcurrently(Journals.Select<SharedJournal, Action<Action>>(journal => journal.Stop), done),
-                done => AsyncSteps.RunConcurrently(
-                    _maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop), done),
+                done =>
+                    AsyncSteps.RunConcurrently(
+                        _maintenance.Select<DirectoryMaintenance, Action<Action>>(maintenance => maintenance.Maintenance.Stop),
+                        done
+                    ),
             ],
-            () => CloseLogs(closed));
+            () => CloseLogs(closed)
+        );
     }
 
     /// <summary>Returns an error if no online directory has space for a new partition. Any thread may call it.</summary>
-    public ApiError CheckFreeSpace() => Directories.All.All(d => !d.IsOnline || d.Health.FreeSpace.IsFull)
-        ? new ApiError(Base.ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again.")
-        : ApiError.None;
+    public ApiError CheckFreeSpace() =>
+        Directories.All.All(d => !d.IsOnline || d.Health.FreeSpace.IsFull)
+            ? new ApiError(Base.ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again.")
+            : ApiError.None;
 
     private ReplicaDirectory CreateDirectory(LogDirectory files, int ordinal)
     {
@@ -191,12 +214,17 @@ internal sealed class LogManager : IMetadataSubscriber
             directory.Files,
             directory.Health.FreeSpace,
             () => config.Broker.Long("barnabas.disk.reserve.bytes"),
-            message => _dependencies.Log.Warn("storage", message));
+            message => _dependencies.Log.Warn("storage", message)
+        );
 
         // Maintenance has a dedicated thread, because a flush can take seconds, and a few directories could occupy all the background
         // threads that the metadata log needs. With one task per turn, checkpoints run even if many flushes are queued.
         var loop = new Loop(
-            $"maintenance {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock, maxTasksPerTurn: 1);
+            $"maintenance {directory.Files.Path}",
+            _dependencies.Threads.NewDiskHost(),
+            _dependencies.Clock,
+            maxTasksPerTurn: 1
+        );
         return new DirectoryMaintenance(directory, Replicas, _loader, loop, GetMaintenanceIntervals(config.Broker), space);
     }
 
@@ -211,35 +239,46 @@ internal sealed class LogManager : IMetadataSubscriber
         };
         return new SharedJournal(
             new JournalDependencies(
-                settings, directory.Files, directory.Health, CreateLoop("journal"), CreateLoop("journal deletions"),
-                _dependencies.Randomness.Split())
+                settings,
+                directory.Files,
+                directory.Health,
+                CreateLoop("journal"),
+                CreateLoop("journal deletions"),
+                _dependencies.Randomness.Split()
+            )
             {
                 CountPartitions = () => Replicas.Table.Snapshot(directory.Health).Count,
             },
-            directory.Shards.All);
+            directory.Shards.All
+        );
 
         Loop CreateLoop(string name) => new($"{name} {directory.Files.Path}", _dependencies.Threads.NewDiskHost(), _dependencies.Clock);
     }
 
-    private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) => new()
-    {
-        RetentionCheckMs = config.Logs.RetentionCheckIntervalMs,
-        InitialDelayMs = config.Logs.InitialTaskDelayMs,
-        RecoveryCheckpointMs = config.Logs.RecoveryPointIntervalMs,
-        LogStartCheckpointMs = config.Logs.LogStartIntervalMs,
-        HighWatermarkCheckpointMs = config.Logs.HighWatermarkIntervalMs,
-        ProducerExpiryCheckMs = config.Transactions.ProducerIdCheckIntervalMs,
-    };
-
-    private Action<Action> Retire(IGrouping<PartitionShard, Replica> replicas) => done => replicas.Key.Loop.Post(new ActionTask(() =>
-    {
-        foreach (var replica in replicas)
+    private static MaintenanceIntervals GetMaintenanceIntervals(BrokerConfig config) =>
+        new()
         {
-            replica.Retire(_stopping);
-        }
+            RetentionCheckMs = config.Logs.RetentionCheckIntervalMs,
+            InitialDelayMs = config.Logs.InitialTaskDelayMs,
+            RecoveryCheckpointMs = config.Logs.RecoveryPointIntervalMs,
+            LogStartCheckpointMs = config.Logs.LogStartIntervalMs,
+            HighWatermarkCheckpointMs = config.Logs.HighWatermarkIntervalMs,
+            ProducerExpiryCheckMs = config.Transactions.ProducerIdCheckIntervalMs,
+        };
 
-        done();
-    }));
+    private Action<Action> Retire(IGrouping<PartitionShard, Replica> replicas) =>
+        done =>
+            replicas.Key.Loop.Post(
+                new ActionTask(() =>
+                {
+                    foreach (var replica in replicas)
+                    {
+                        replica.Retire(_stopping);
+                    }
+
+                    done();
+                })
+            );
 
     private void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
@@ -247,7 +286,8 @@ internal sealed class LogManager : IMetadataSubscriber
         _dependencies.Threads.RunInParallel(
             batches.Count,
             i => batches[i](),
-            () => closed([.. _maintenance.Where(TryCloseDirectory).Select(maintenance => maintenance.Directory.Files)]));
+            () => closed([.. _maintenance.Where(TryCloseDirectory).Select(maintenance => maintenance.Directory.Files)])
+        );
     }
 
     private bool TryCloseDirectory(DirectoryMaintenance maintenance)
@@ -259,8 +299,11 @@ internal sealed class LogManager : IMetadataSubscriber
 
         if (error is not null)
         {
-            _dependencies.Log.Error("storage",
-                $"{maintenance.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup", error);
+            _dependencies.Log.Error(
+                "storage",
+                $"{maintenance.Directory.Files.Path} could not be closed cleanly; it will be recovered at the next startup",
+                error
+            );
         }
 
         return false;
@@ -276,9 +319,14 @@ internal sealed class LogManager : IMetadataSubscriber
         }
     }
 
-    private void OnDiskSpeedChanged(LogDirectory files, long elapsedUs) => _dependencies.Log.Warn("storage", elapsedUs > 0
-        ? $"a write to {files.Path} took {elapsedUs / 1000} ms; its partitions run on a dedicated thread until the disk is fast again"
-        : $"{files.Path} is fast again");
+    private void OnDiskSpeedChanged(LogDirectory files, long elapsedUs) =>
+        _dependencies.Log.Warn(
+            "storage",
+            elapsedUs > 0
+                ? $"a write to {files.Path} took {elapsedUs / 1000} ms; "
+                    + "its partitions run on a dedicated thread until the disk is fast again"
+                : $"{files.Path} is fast again"
+        );
 
     // Called on any thread, once per directory.
     private void OnDirectoryFailed(LogDirectory files, string operation, IOException error)
@@ -287,8 +335,12 @@ internal sealed class LogManager : IMetadataSubscriber
         _dependencies.Log.Error(
             "storage",
             $"{operation} failed: {error.Message}; {files.Path} is offline"
-            + (isFatal ? ", and the node cannot continue without it"
-                : "; the other directories remain online. Repair the disk, then restart the broker"));
+                + (
+                    isFatal
+                        ? ", and the node cannot continue without it"
+                        : "; the other directories remain online. Repair the disk, then restart the broker"
+                )
+        );
         var directory = Directories.All.First(d => d.Files == files);
         Replicas.FailAll(directory.Health, new ReplicaFailure(Base.ErrorCode.KafkaStorageError, error.Message));
         if (isFatal)

@@ -46,14 +46,18 @@ internal static class PartitionOwnership
         }
 
         var registration = current.Brokers.Find(nodeId);
-        var isRegistered = registration is { Directories: var ids }
-            && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
-        var reason = !hasKnown && !isRegistered ? "has never known this broker's directories"
+        var isRegistered =
+            registration is { Directories: var ids } && (ids.IsEmpty || directories.Any(directory => ids.Contains(directory.Id)));
+        var reason =
+            !hasKnown && !isRegistered ? "has never known this broker's directories"
             : cleanEpoch > (registration?.Epoch ?? current.EndOffset) ? "is older than this broker's last shutdown"
             : null;
-        return reason is null ? null : new StartupException(
-            $"the cluster's metadata {reason}, and lacks {unknown.Count} of its partitions, such as {unknown[0].Path}. The metadata was "
-            + "probably wiped or restored from an old copy. The partitions are unchanged. Restore the newest metadata, or see "
-            + "'Conflicting metadata histories' in docs/operate/controller-quorum.md");
+        return reason is null
+            ? null
+            : new StartupException(
+                $"the cluster's metadata {reason}, and lacks {unknown.Count} of its partitions, such as {unknown[0].Path}. The metadata "
+                    + "was probably wiped or restored from an old copy. The partitions are unchanged. Restore the newest metadata, or see "
+                    + "'Conflicting metadata histories' in docs/operate/controller-quorum.md"
+            );
     }
 }

@@ -26,7 +26,8 @@ internal sealed class RestoreDetector
     private const string EpochFileName = "broker-epoch";
 
     private readonly IDisk _disk;
-    private readonly string _directory, _path;
+    private readonly string _directory,
+        _path;
     private readonly int _nodeId;
     private readonly List<Uuid> _incarnations = [];
 
@@ -62,8 +63,12 @@ internal sealed class RestoreDetector
             // directory.
             var (registration, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
             _knownEpoch = registration?.Epoch ?? -1;
-            IsRestored = registration is not null && directories.Logs.Any(log => registration.Directories.Contains(log.Id)
-                && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < registration.Epoch : ReadEpoch(log) < lastStart));
+            IsRestored =
+                registration is not null
+                && directories.Logs.Any(log =>
+                    registration.Directories.Contains(log.Id)
+                    && (log.PreviousBrokerEpoch >= 0 ? log.PreviousBrokerEpoch < registration.Epoch : ReadEpoch(log) < lastStart)
+                );
             _knownTopics = IsRestored ? TopicsImage.Empty : loaded.Topics;
         }
 
@@ -80,8 +85,14 @@ internal sealed class RestoreDetector
     /// </summary>
     public void Detect(MetadataImage current)
     {
-        if (!IsRestored && _knownEpoch >= 0 && current.Brokers.Find(_nodeId) is { } last && last.Epoch > _knownEpoch
-            && !_incarnations.Contains(last.IncarnationId) && !_directories.Logs.All(log => log.PreviousBrokerEpoch == last.Epoch))
+        if (
+            !IsRestored
+            && _knownEpoch >= 0
+            && current.Brokers.Find(_nodeId) is { } last
+            && last.Epoch > _knownEpoch
+            && !_incarnations.Contains(last.IncarnationId)
+            && !_directories.Logs.All(log => log.PreviousBrokerEpoch == last.Epoch)
+        )
         {
             IsRestored = true;
             Store();
@@ -92,15 +103,21 @@ internal sealed class RestoreDetector
     /// Returns the replicas that the controller could still elect although other brokers may have newer records. Any thread may call it.
     /// </summary>
     public List<ReplicaAssignment> FindElectable(MetadataImage image) =>
-        !IsRestored || !image.Features.MetadataVersion.HasDirectories ? [] :
-    [
-        .. from topic in image.Topics.All
-           from entry in topic.Partitions.Index()
-           let partition = entry.Item
-           where partition.Replicas.Length > 1 && partition.Replicas.Contains(_nodeId) && !partition.CanBeReplicatedTo(_nodeId)
-               && partition.GetDirectory(_nodeId) != DirectoryIds.Outdated && !IsUnchanged(topic.Id, entry.Index, partition)
-           select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
-    ];
+        !IsRestored || !image.Features.MetadataVersion.HasDirectories
+            ? []
+            :
+            [
+                .. from topic in image.Topics.All
+                from entry in topic.Partitions.Index()
+                let partition = entry.Item
+                where
+                    partition.Replicas.Length > 1
+                    && partition.Replicas.Contains(_nodeId)
+                    && !partition.CanBeReplicatedTo(_nodeId)
+                    && partition.GetDirectory(_nodeId) != DirectoryIds.Outdated
+                    && !IsUnchanged(topic.Id, entry.Index, partition)
+                select new ReplicaAssignment(topic.Id, entry.Index, DirectoryIds.Outdated),
+            ];
 
     /// <summary>
     /// Records the broker epoch in the directories and deletes the <c>pending-start</c> file. Call it once the local metadata log has this
@@ -131,7 +148,8 @@ internal sealed class RestoreDetector
     // A disk that was only unmounted also misses a registration, so it looks restored. Its replica is still the newest if no leader has
     // been elected since.
     private bool IsUnchanged(Uuid topicId, int index, PartitionImage partition) =>
-        partition.Leader == PartitionImage.NoLeader && _knownTopics.Find(topicId)?.Find(index) is { } known
+        partition.Leader == PartitionImage.NoLeader
+        && _knownTopics.Find(topicId)?.Find(index) is { } known
         && partition.LeaderEpoch <= known.LeaderEpoch + (known.Leader == PartitionImage.NoLeader ? 0 : 1);
 
     // Returns null if the directory has no readable epoch.
@@ -150,6 +168,12 @@ internal sealed class RestoreDetector
         }
     }
 
-    private void Store() => SmallFile.Replace(_disk, _path, Encoding.UTF8.GetBytes(
-        string.Create(CultureInfo.InvariantCulture, $"0\n{_knownEpoch}\n{IsRestored}\n{string.Join('\n', _incarnations)}")));
+    private void Store() =>
+        SmallFile.Replace(
+            _disk,
+            _path,
+            Encoding.UTF8.GetBytes(
+                string.Create(CultureInfo.InvariantCulture, $"0\n{_knownEpoch}\n{IsRestored}\n{string.Join('\n', _incarnations)}")
+            )
+        );
 }

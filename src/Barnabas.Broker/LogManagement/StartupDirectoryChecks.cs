@@ -26,8 +26,13 @@ internal sealed class StartupDirectoryChecks
 
     /// <summary>Captures the metadata as it was loaded from disk, so it must run before Raft starts.</summary>
     public StartupDirectoryChecks(
-        NodeDependencies dependencies, BrokerConfig config, NodeDirectories directories, QuorumDriver driver, NodeFailure failure,
-        Func<DirectoryReporter> createReports)
+        NodeDependencies dependencies,
+        BrokerConfig config,
+        NodeDirectories directories,
+        QuorumDriver driver,
+        NodeFailure failure,
+        Func<DirectoryReporter> createReports
+    )
     {
         (_dependencies, _nodeId, _directories) = (dependencies, config.NodeId, directories);
         (_driver, _failure, _createReports) = (driver, failure, createReports);
@@ -35,7 +40,12 @@ internal sealed class StartupDirectoryChecks
         if (config.HasBroker && config.HasPeers)
         {
             _restore = new RestoreDetector(
-                dependencies.Disk, directories, _nodeId, driver.Dependencies.Node.Controller.IncarnationId, _loadedImage);
+                dependencies.Disk,
+                directories,
+                _nodeId,
+                driver.Dependencies.Node.Controller.IncarnationId,
+                _loadedImage
+            );
         }
     }
 
@@ -71,11 +81,13 @@ internal sealed class StartupDirectoryChecks
         }
 
         _dependencies.Log.Warn(
-            "storage", $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
-            + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the election "
-            + "that it names");
-        _createReports().Assign(
-            replicas, _ => new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(MarkOutdatedReplicas)(done)).Set(RetryMs));
+            "storage",
+            $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
+                + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
+                + "election that it names"
+        );
+        _createReports()
+            .Assign(replicas, _ => new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(MarkOutdatedReplicas)(done)).Set(RetryMs));
     }
 
     /// <summary>Records this startup in the directories, so that the next one can detect a restore.</summary>
@@ -92,17 +104,19 @@ internal sealed class StartupDirectoryChecks
     }
 
     private void RunInBackground(Action work, Action done) =>
-        new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(new ActionTask(() =>
-    {
-        try
-        {
-            work();
-        }
-        catch (IOException e)
-        {
-            _failure.Set(e);
-        }
+        new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(
+            new ActionTask(() =>
+            {
+                try
+                {
+                    work();
+                }
+                catch (IOException e)
+                {
+                    _failure.Set(e);
+                }
 
-        _driver.Post(done);
-    }));
+                _driver.Post(done);
+            })
+        );
 }

@@ -8,6 +8,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Recovery;
+
 namespace Barnabas.Broker.LogManagement;
 
 /// <summary>
@@ -15,7 +16,11 @@ namespace Barnabas.Broker.LogManagement;
 /// startup, one step at a time; any thread may call <see cref="Stop"/> and read <see cref="Recovering"/>.
 /// </summary>
 internal sealed class StartupLogLoader(
-    LogManagerDependencies dependencies, LocalReplicas replicas, ReplicaDirectories directories, Action<Exception> fail)
+    LogManagerDependencies dependencies,
+    LocalReplicas replicas,
+    ReplicaDirectories directories,
+    Action<Exception> fail
+)
 {
     private readonly Loop _loop = new("logs", dependencies.Threads.Background, dependencies.Clock);
     private Dictionary<string, LogConfig> _configs = [];
@@ -34,69 +39,96 @@ internal sealed class StartupLogLoader(
     /// and those that are left to <see cref="RecoverRemaining"/>.
     /// </summary>
     public void Run(MetadataImage image, Action<IReadOnlyList<FoundLog>, IReadOnlyList<RecoveringLog>> opened) =>
-        _loop.Post(new ActionTask(() =>
-        {
-            InitializeDirectories();
-            var recovering = BackgroundRecovery.Select(dependencies.Config.Broker, directories, image);
-            Volatile.Write(ref _recovering, recovering);
-            var later = recovering.Select(log => log.Found.Partition).ToHashSet();
-            var all = directories.All.SelectMany(directory => directory.Files.Partitions
-                .Where(partition => partition.Partition.Topic != TopicNames.ClusterMetadata && partition.Error is null)
-                .Select(partition => (Directory: directory, Partition: partition))).ToArray();
-            _configs = all.Select(log => log.Partition.Partition.Topic).Distinct()
-                .ToDictionary(topic => topic, topic => dependencies.Config.GetLogConfig(image, topic));
-            var found = Array.FindAll(all, log => !later.Contains(log.Partition.Partition));
-            var logs = new FoundLog?[found.Length];
-            if (found.Length == 0)
+        _loop.Post(
+            new ActionTask(() =>
             {
-                opened([], recovering);
-                return;
-            }
-
-            dependencies.Threads.RunInParallel(
-                found.Length,
-                i => logs[i] = Open(found[i].Directory, found[i].Partition, image),
-                () => opened([.. logs.OfType<FoundLog>()], recovering));
-        }));
-
-    /// <summary>Recovers the remaining logs, and passes each to the replicas. Call it once those have started.</summary>
-    public void RecoverRemaining(MetadataImage image) => _loop.Post(new ActionTask(() =>
-    {
-        var (logs, beganUs, next) = (_recovering, dependencies.Clock.MonotonicUs, -1);
-        _isRecovering = logs.Count > 0 && _stopped is null;
-        if (!_isRecovering)
-        {
-            return;
-        }
-
-        dependencies.Log.Info("recovery", $"recovering {logs.Count} logs in the background; each is served as soon as it is recovered");
-
-        // A shared counter keeps the order, however the threads divide the indexes.
-        dependencies.Threads.RunInParallel(
-            logs.Count, _ => Recover(logs[Interlocked.Increment(ref next)], image), () => _loop.Post(new ActionTask(() =>
-            {
-                if (_stopped is null)
+                InitializeDirectories();
+                var recovering = BackgroundRecovery.Select(dependencies.Config.Broker, directories, image);
+                Volatile.Write(ref _recovering, recovering);
+                var later = recovering.Select(log => log.Found.Partition).ToHashSet();
+                var all = directories
+                    .All.SelectMany(directory =>
+                        directory
+                            .Files.Partitions.Where(partition =>
+                                partition.Partition.Topic != TopicNames.ClusterMetadata && partition.Error is null
+                            )
+                            .Select(partition => (Directory: directory, Partition: partition))
+                    )
+                    .ToArray();
+                _configs = all.Select(log => log.Partition.Partition.Topic)
+                    .Distinct()
+                    .ToDictionary(topic => topic, topic => dependencies.Config.GetLogConfig(image, topic));
+                var found = Array.FindAll(all, log => !later.Contains(log.Partition.Partition));
+                var logs = new FoundLog?[found.Length];
+                if (found.Length == 0)
                 {
-                    dependencies.Log.Info("recovery", $"recovery ended after {(dependencies.Clock.MonotonicUs - beganUs) / 1000} ms");
+                    opened([], recovering);
+                    return;
                 }
 
-                _isRecovering = false;
-                _stopped?.Invoke();
-            })));
-    }));
+                dependencies.Threads.RunInParallel(
+                    found.Length,
+                    i => logs[i] = Open(found[i].Directory, found[i].Partition, image),
+                    () => opened([.. logs.OfType<FoundLog>()], recovering)
+                );
+            })
+        );
+
+    /// <summary>Recovers the remaining logs, and passes each to the replicas. Call it once those have started.</summary>
+    public void RecoverRemaining(MetadataImage image) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                var (logs, beganUs, next) = (_recovering, dependencies.Clock.MonotonicUs, -1);
+                _isRecovering = logs.Count > 0 && _stopped is null;
+                if (!_isRecovering)
+                {
+                    return;
+                }
+
+                dependencies.Log.Info(
+                    "recovery",
+                    $"recovering {logs.Count} logs in the background; each is served as soon as it is recovered"
+                );
+
+                // A shared counter keeps the order, however the threads divide the indexes.
+                dependencies.Threads.RunInParallel(
+                    logs.Count,
+                    _ => Recover(logs[Interlocked.Increment(ref next)], image),
+                    () =>
+                        _loop.Post(
+                            new ActionTask(() =>
+                            {
+                                if (_stopped is null)
+                                {
+                                    dependencies.Log.Info(
+                                        "recovery",
+                                        $"recovery ended after {(dependencies.Clock.MonotonicUs - beganUs) / 1000} ms"
+                                    );
+                                }
+
+                                _isRecovering = false;
+                                _stopped?.Invoke();
+                            })
+                        )
+                );
+            })
+        );
 
     /// <summary>Leaves the logs whose recovery has not begun to the next startup, and waits for the others.</summary>
     public void Stop(Action stopped)
     {
         Volatile.Write(ref _isStopping, true);
-        _loop.Post(new ActionTask(() =>
-        {
-            _stopped = stopped;
-            if (!_isRecovering)
+        _loop.Post(
+            new ActionTask(() =>
             {
-                stopped();
-            }
-        }));
+                _stopped = stopped;
+                if (!_isRecovering)
+                {
+                    stopped();
+                }
+            })
+        );
     }
 
     private void Recover(RecoveringLog log, MetadataImage image)
@@ -193,7 +225,8 @@ internal sealed class StartupLogLoader(
 
     // Returns whether another broker has all committed records, because its replica is in the ISR or is an eligible leader replica.
     private bool CanRefetch(PartitionDirectory found, MetadataImage image) =>
-        found.TopicId is { } topicId && image.Topics.Find(topicId)?.Find(found.Partition.Partition) is { } partition
+        found.TopicId is { } topicId
+        && image.Topics.Find(topicId)?.Find(found.Partition.Partition) is { } partition
         && partition.Isr.Concat(partition.EligibleLeaderReplicas).Any(id => id != dependencies.Config.Broker.NodeId);
 
     private void ReportOffline(PartitionDirectory partition, string reason) =>
@@ -204,20 +237,26 @@ internal sealed class StartupLogLoader(
         if (report.HoleOffset is { } hole)
         {
             dependencies.Log.Warn(
-                "recovery", $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
-                + "this replica fetches the records from the leader again");
+                "recovery",
+                $"{partition}: truncated the log to offset {hole}, where unflushed records are missing or corrupt; "
+                    + "this replica fetches the records from the leader again"
+            );
         }
         else if (report.BytesTruncated > 0)
         {
             dependencies.Log.Info(
-                "recovery", $"{partition}: truncated {report.BytesTruncated} bytes of an incomplete write at the end of the log");
+                "recovery",
+                $"{partition}: truncated {report.BytesTruncated} bytes of an incomplete write at the end of the log"
+            );
         }
 
         foreach (var lost in report.Lost)
         {
             dependencies.Log.Error(
-                "recovery", $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
-                + "been flushed when the host went down; the records after them are kept");
+                "recovery",
+                $"{partition} lost the records from {lost.FirstOffset} to {lost.NextOffset - 1}, which had not "
+                    + "been flushed when the host went down; the records after them are kept"
+            );
         }
 
         foreach (var file in report.Rebuilt)
@@ -227,8 +266,10 @@ internal sealed class StartupLogLoader(
 
         foreach (var name in report.CorruptSwaps)
         {
-            dependencies.Log.Error("recovery", $"{partition}: deleted the invalid compaction output {name}; the segments "
-                + "that it would have replaced are kept");
+            dependencies.Log.Error(
+                "recovery",
+                $"{partition}: deleted the invalid compaction output {name}; the segments " + "that it would have replaced are kept"
+            );
         }
 
         foreach (var range in report.CorruptRanges)

@@ -58,9 +58,20 @@ public static class StorageFormatter
         {
             var listener = GetControllerListener(config).Name;
             id = voters.FirstOrDefault(voter => voter.NodeId == config.NodeId)?.DirectoryId ?? id;
-            QuorumFormat.Run(disk, path, new VoterSet([.. voters.Select(voter => new Voter(
-                new ReplicaKey(voter.NodeId, voter.DirectoryId),
-                [new VoterEndpoint(listener, voter.Address.Host, (ushort)voter.Address.Port)], 0, 1))]), nowMs, config.BootstrapUsers);
+            QuorumFormat.Run(
+                disk,
+                path,
+                new VoterSet([
+                    .. voters.Select(voter => new Voter(
+                        new ReplicaKey(voter.NodeId, voter.DirectoryId),
+                        [new VoterEndpoint(listener, voter.Address.Host, (ushort)voter.Address.Port)],
+                        0,
+                        1
+                    )),
+                ]),
+                nowMs,
+                config.BootstrapUsers
+            );
         }
         else
         {

@@ -43,8 +43,14 @@ public sealed class OperatorLog
 
     private OperatorLog(OperatorLog parent, int node)
     {
-        (_lock, _output, _isJson, _minLevel, _time, _node) =
-            (parent._lock, parent._output, parent._isJson, parent._minLevel, parent._time, node);
+        (_lock, _output, _isJson, _minLevel, _time, _node) = (
+            parent._lock,
+            parent._output,
+            parent._isJson,
+            parent._minLevel,
+            parent._time,
+            node
+        );
     }
 
     /// <summary>A log that writes nothing.</summary>
@@ -91,7 +97,9 @@ public sealed class OperatorLog
 
     // The stack trace is included only at debug level.
     private string? FormatException(Exception? exception) =>
-        exception is null ? null : IsEnabled(LogLevel.Debug) ? exception.ToString() : $"{exception.GetType().Name}: {exception.Message}";
+        exception is null ? null
+        : IsEnabled(LogLevel.Debug) ? exception.ToString()
+        : $"{exception.GetType().Name}: {exception.Message}";
 
     private void Write(LogLevel level, string source, string message, string? detail, Action<Utf8JsonWriter>? fields)
     {
@@ -104,7 +112,7 @@ public sealed class OperatorLog
         if (!_isJson)
         {
             var clock = now.ToLocalTime().ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
-            var line = $"{clock} {GetLevelName(level),-5} {(_node > 0 ? $"node {_node}, " : "")}{source}: {message}";
+            var line = $"{clock} {GetLevelName(level), -5} {(_node > 0 ? $"node {_node}, " : "")}{source}: {message}";
             WriteLine(Encoding.UTF8.GetBytes(detail is null ? line + "\n" : $"{line}: {detail}\n"));
             return;
         }
@@ -135,13 +143,14 @@ public sealed class OperatorLog
         WriteLine(buffer.WrittenSpan);
     }
 
-    private static string GetLevelName(LogLevel level) => level switch
-    {
-        LogLevel.Debug => "debug",
-        LogLevel.Info => "info",
-        LogLevel.Warn => "warn",
-        _ => "error",
-    };
+    private static string GetLevelName(LogLevel level) =>
+        level switch
+        {
+            LogLevel.Debug => "debug",
+            LogLevel.Info => "info",
+            LogLevel.Warn => "warn",
+            _ => "error",
+        };
 
     private void WriteLine(ReadOnlySpan<byte> line)
     {

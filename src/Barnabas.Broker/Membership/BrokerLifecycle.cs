@@ -19,8 +19,13 @@ namespace Barnabas.Broker.Membership;
 /// <param name="isSingleNode">Whether the only controller runs in this node, in which case no periodic heartbeats are sent.</param>
 /// <param name="sessionTimeoutMs">The time without heartbeats after which the controller fences this broker.</param>
 public sealed class BrokerLifecycle(
-    int brokerId, ControllerChannel controller, QuorumDriver quorum, long intervalMs = 0, bool isSingleNode = true,
-    long sessionTimeoutMs = 0) : IMetadataSubscriber
+    int brokerId,
+    ControllerChannel controller,
+    QuorumDriver quorum,
+    long intervalMs = 0,
+    bool isSingleNode = true,
+    long sessionTimeoutMs = 0
+) : IMetadataSubscriber
 {
     // The heartbeat interval while the broker waits to be unfenced or to shut down.
     private const long FastHeartbeatMs = 20;
@@ -28,11 +33,15 @@ public sealed class BrokerLifecycle(
     private const long RegisterRetryMs = 100;
     private readonly Lock _lock = new();
     private long _brokerEpoch = -1;
-    private bool _wantsFence = true, _wantsShutDown, _isSingleNode = isSingleNode, _isHeartbeating;
+    private bool _wantsFence = true,
+        _wantsShutDown,
+        _isSingleNode = isSingleNode,
+        _isHeartbeating;
 
     // The send time of the last heartbeat whose response confirmed that the broker is unfenced.
     private long _confirmedUs;
-    private ImmutableArray<Uuid> _offline = [], _cordoned = [];
+    private ImmutableArray<Uuid> _offline = [],
+        _cordoned = [];
 
     /// <summary>The epoch of this registration, or -1 before the broker is registered.</summary>
     public long BrokerEpoch => Volatile.Read(ref _brokerEpoch);
@@ -41,7 +50,8 @@ public sealed class BrokerLifecycle(
     /// False once the session may have expired, for example after a network partition or a long pause. Other brokers may then lead this
     /// broker's partitions, and its state may be stale. Any thread may read it.
     /// </summary>
-    public bool HasValidSession => Volatile.Read(ref _isSingleNode)
+    public bool HasValidSession =>
+        Volatile.Read(ref _isSingleNode)
         || quorum.Dependencies.Clock.MonotonicUs - Volatile.Read(ref _confirmedUs) < sessionTimeoutMs * 1000;
 
     /// <summary>
@@ -49,18 +59,17 @@ public sealed class BrokerLifecycle(
     /// <paramref name="remainingMs"/>. <paramref name="done"/> runs on the metadata loop.
     /// </summary>
     public void Register(BrokerRegistrationRequest request, long remainingMs, Action<ErrorCode, BrokerRegistrationResponse?> done) =>
-        controller.Send<BrokerRegistrationResponse>(
-            request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
+        controller.Send<BrokerRegistrationResponse>(request, BrokerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
+        {
+            if (response?.ErrorCode == ErrorCode.DuplicateBrokerRegistration && !_isSingleNode && remainingMs > 0)
             {
-                if (response?.ErrorCode == ErrorCode.DuplicateBrokerRegistration && !_isSingleNode && remainingMs > 0)
-                {
-                    new LoopTimer(quorum.Loop, () => Register(request, remainingMs - RegisterRetryMs, done)).Set(RegisterRetryMs);
-                    return;
-                }
+                new LoopTimer(quorum.Loop, () => Register(request, remainingMs - RegisterRetryMs, done)).Set(RegisterRetryMs);
+                return;
+            }
 
-                Volatile.Write(ref _brokerEpoch, response?.BrokerEpoch ?? -1);
-                done(error, response);
-            });
+            Volatile.Write(ref _brokerEpoch, response?.BrokerEpoch ?? -1);
+            done(error, response);
+        });
 
     /// <summary>
     /// Requests unfencing. <paramref name="done"/> runs on the metadata loop once the broker is unfenced, or after an error that is not
@@ -73,12 +82,15 @@ public sealed class BrokerLifecycle(
             _wantsFence = false;
         }
 
-        HeartbeatUntil(result => !result.IsFenced, (error, result) =>
-        {
-            done(error, result);
-            _isHeartbeating = true;
-            ScheduleHeartbeat();
-        });
+        HeartbeatUntil(
+            result => !result.IsFenced,
+            (error, result) =>
+            {
+                done(error, result);
+                _isHeartbeating = true;
+                ScheduleHeartbeat();
+            }
+        );
     }
 
     /// <summary>Starts periodic heartbeats, because another node may now become the controller. Call it on the metadata loop.</summary>
@@ -160,9 +172,15 @@ public sealed class BrokerLifecycle(
     /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {
-        if (_isHeartbeating && !ReferenceEquals(delta.Before.Brokers, delta.After.Brokers)
-            && delta.After.Brokers.Values.Any(broker => broker is { IsFenced: false, IsInControlledShutdown: true } && broker.Id != brokerId
-                && delta.Before.Brokers.Find(broker.Id) is { IsInControlledShutdown: false }))
+        if (
+            _isHeartbeating
+            && !ReferenceEquals(delta.Before.Brokers, delta.After.Brokers)
+            && delta.After.Brokers.Values.Any(broker =>
+                broker is { IsFenced: false, IsInControlledShutdown: true }
+                && broker.Id != brokerId
+                && delta.Before.Brokers.Find(broker.Id) is { IsInControlledShutdown: false }
+            )
+        )
         {
             lock (_lock)
             {
@@ -184,17 +202,19 @@ public sealed class BrokerLifecycle(
     {
         lock (_lock)
         {
-            SendHeartbeat((error, result) =>
-            {
-                if (result is not null && (result.ErrorCode == ErrorCode.None ? !isDone(result) : result.ErrorCode.IsRetriable()))
+            SendHeartbeat(
+                (error, result) =>
                 {
-                    new LoopTimer(quorum.Loop, () => HeartbeatUntil(isDone, done)).Set(FastHeartbeatMs);
+                    if (result is not null && (result.ErrorCode == ErrorCode.None ? !isDone(result) : result.ErrorCode.IsRetriable()))
+                    {
+                        new LoopTimer(quorum.Loop, () => HeartbeatUntil(isDone, done)).Set(FastHeartbeatMs);
+                    }
+                    else
+                    {
+                        done(result?.ErrorCode ?? error, result);
+                    }
                 }
-                else
-                {
-                    done(result?.ErrorCode ?? error, result);
-                }
-            });
+            );
         }
     }
 

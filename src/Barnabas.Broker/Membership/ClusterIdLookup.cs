@@ -17,13 +17,19 @@ namespace Barnabas.Broker.Membership;
 /// <param name="report">Logs a warning, once, if the first round finds no cluster.</param>
 /// <param name="found">Receives the cluster ID.</param>
 internal sealed class ClusterIdLookup(
-    PeerConnectionPool connections, IReadOnlyList<HostAndPort> controllers, ExpectedCluster expected, Action<string> report,
-    Action<string> found)
+    PeerConnectionPool connections,
+    IReadOnlyList<HostAndPort> controllers,
+    ExpectedCluster expected,
+    Action<string> report,
+    Action<string> found
+)
 {
     private const sbyte ControllerEndpointType = 2;
-    private const long RequestTimeoutMs = 5_000, RetryMs = 300;
+    private const long RequestTimeoutMs = 5_000,
+        RetryMs = 300;
 
-    private bool _hasReported, _isStopped;
+    private bool _hasReported,
+        _isStopped;
 
     /// <summary>Sends a request to every controller, and repeats that until the cluster is known.</summary>
     public void Start()
@@ -31,19 +37,26 @@ internal sealed class ClusterIdLookup(
         var responses = new List<(HostAndPort Address, string? Cluster, string Text)>();
         foreach (var controller in _isStopped ? [] : controllers)
         {
-            connections.GetConnection(controller).Send(
-                new PeerCall<DescribeClusterResponse>(
-                    new DescribeClusterRequest { EndpointType = ControllerEndpointType }, (response, error) =>
-                {
-                    responses.Add(response is { ErrorCode: ErrorCode.None }
-                        ? (controller, response.ClusterId, $"cluster {response.ClusterId}")
-                        : (controller, null, response?.ErrorCode.ProtocolName() ?? error.ToString()));
-                    if (!_isStopped)
-                    {
-                        Decide(responses);
-                    }
-                }),
-                RequestTimeoutMs);
+            connections
+                .GetConnection(controller)
+                .Send(
+                    new PeerCall<DescribeClusterResponse>(
+                        new DescribeClusterRequest { EndpointType = ControllerEndpointType },
+                        (response, error) =>
+                        {
+                            responses.Add(
+                                response is { ErrorCode: ErrorCode.None }
+                                    ? (controller, response.ClusterId, $"cluster {response.ClusterId}")
+                                    : (controller, null, response?.ErrorCode.ProtocolName() ?? error.ToString())
+                            );
+                            if (!_isStopped)
+                            {
+                                Decide(responses);
+                            }
+                        }
+                    ),
+                    RequestTimeoutMs
+                );
         }
     }
 
@@ -58,8 +71,11 @@ internal sealed class ClusterIdLookup(
     {
         var isComplete = responses.Count == controllers.Count;
         var clusters = responses.Select(response => response.Cluster).OfType<string>().GroupBy(id => id).ToList();
-        var cluster = clusters.Find(group => group.Key == expected.Id) ?? clusters.Find(group => expected.Allows(group.Key)
-            && (group.Count() > controllers.Count / 2 || (isComplete && clusters.Count == 1 && expected.Id is null)));
+        var cluster = clusters.Find(group => group.Key == expected.Id)
+            ?? clusters.Find(group =>
+                expected.Allows(group.Key)
+                && (group.Count() > controllers.Count / 2 || (isComplete && clusters.Count == 1 && expected.Id is null))
+            );
         if (cluster is not null)
         {
             Stop();
@@ -70,9 +86,11 @@ internal sealed class ClusterIdLookup(
             if (!_hasReported)
             {
                 _hasReported = true;
-                report($"this node has no metadata yet, and is waiting for a controller at {string.Join(" or ", controllers)} to "
-                    + (expected.Id is null ? "provide the cluster ID" : $"confirm cluster {expected.Id}")
-                    + $" ({string.Join(", ", responses.Select(response => $"{response.Address}: {response.Text}"))})");
+                report(
+                    $"this node has no metadata yet, and is waiting for a controller at {string.Join(" or ", controllers)} to "
+                        + (expected.Id is null ? "provide the cluster ID" : $"confirm cluster {expected.Id}")
+                        + $" ({string.Join(", ", responses.Select(response => $"{response.Address}: {response.Text}"))})"
+                );
             }
 
             new LoopTimer(connections.Loop, Start).Set(RetryMs);

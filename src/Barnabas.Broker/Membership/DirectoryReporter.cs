@@ -4,6 +4,7 @@ using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 using Barnabas.Messages;
+
 namespace Barnabas.Broker.Membership;
 
 /// <summary>
@@ -15,9 +16,12 @@ namespace Barnabas.Broker.Membership;
 /// <param name="controller">The channel to the active controller.</param>
 /// <param name="isCordoned">Returns whether the current configuration cordons a path.</param>
 internal sealed class DirectoryReporter(
-    int brokerId, IReadOnlyList<LogDirectory> directories, BrokerLifecycle lifecycle, ControllerChannel controller,
-    Func<string, bool> isCordoned)
-    : IMetadataSubscriber
+    int brokerId,
+    IReadOnlyList<LogDirectory> directories,
+    BrokerLifecycle lifecycle,
+    ControllerChannel controller,
+    Func<string, bool> isCordoned
+) : IMetadataSubscriber
 {
     /// <summary>Reports the directories that the current configuration cordons.</summary>
     public void ReportCordoned() =>
@@ -34,19 +38,33 @@ internal sealed class DirectoryReporter(
         var request = new AssignReplicasToDirsRequest { BrokerId = brokerId, BrokerEpoch = lifecycle.BrokerEpoch };
         foreach (var directory in assignments.GroupBy(a => a.DirectoryId))
         {
-            request.Directories.Add(new AssignReplicasToDirsRequest.DirectoryData
-            {
-                Id = directory.Key,
-                Topics = [.. directory.GroupBy(a => a.TopicId).Select(topic => new AssignReplicasToDirsRequest.TopicData
+            request.Directories.Add(
+                new AssignReplicasToDirsRequest.DirectoryData
                 {
-                    TopicId = topic.Key,
-                    Partitions = [.. topic.Select(a => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = a.Partition })],
-                })],
-            });
+                    Id = directory.Key,
+                    Topics =
+                    [
+                        .. directory
+                            .GroupBy(a => a.TopicId)
+                            .Select(topic => new AssignReplicasToDirsRequest.TopicData
+                            {
+                                TopicId = topic.Key,
+                                Partitions =
+                                [
+                                    .. topic.Select(a => new AssignReplicasToDirsRequest.PartitionData { PartitionIndex = a.Partition }),
+                                ],
+                            }),
+                    ],
+                }
+            );
         }
 
         controller.Send<AssignReplicasToDirsResponse>(
-            request, AssignReplicasToDirsRequest.HighestVersion, long.MaxValue, (error, response) => done(response?.ErrorCode ?? error));
+            request,
+            AssignReplicasToDirsRequest.HighestVersion,
+            long.MaxValue,
+            (error, response) => done(response?.ErrorCode ?? error)
+        );
     }
 
     /// <inheritdoc/>

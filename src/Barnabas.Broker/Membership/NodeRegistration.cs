@@ -14,8 +14,13 @@ namespace Barnabas.Broker.Membership;
 
 /// <summary>Registers a node with the active controller at startup, and announces its controlled shutdown. Immutable.</summary>
 internal sealed class NodeRegistration(
-    BrokerConfig config, NodeDirectories directories, QuorumDriver driver, ControllerChannel controller, BrokerLifecycle lifecycle,
-    OperatorLog log)
+    BrokerConfig config,
+    NodeDirectories directories,
+    QuorumDriver driver,
+    ControllerChannel controller,
+    BrokerLifecycle lifecycle,
+    OperatorLog log
+)
 {
     private const long RetryMs = 100;
 
@@ -34,17 +39,31 @@ internal sealed class NodeRegistration(
         {
             ControllerId = config.NodeId,
             IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
-            Listeners = [.. endpoints.Select(e => new ControllerRegistrationRequest.Listener
-            {
-                Name = e.Name, Host = e.Host, Port = e.Port, SecurityProtocol = e.SecurityProtocol,
-            })],
-            Features = [.. SupportedFeatures.All.Select(f => new ControllerRegistrationRequest.Feature
-            {
-                Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
-            })],
+            Listeners =
+            [
+                .. endpoints.Select(e => new ControllerRegistrationRequest.Listener
+                {
+                    Name = e.Name,
+                    Host = e.Host,
+                    Port = e.Port,
+                    SecurityProtocol = e.SecurityProtocol,
+                }),
+            ],
+            Features =
+            [
+                .. SupportedFeatures.All.Select(f => new ControllerRegistrationRequest.Feature
+                {
+                    Name = f.Name,
+                    MinSupportedVersion = f.Lowest,
+                    MaxSupportedVersion = f.Highest,
+                }),
+            ],
         };
         controller.Send<ControllerRegistrationResponse>(
-            request, ControllerRegistrationRequest.HighestVersion, long.MaxValue, (error, response) =>
+            request,
+            ControllerRegistrationRequest.HighestVersion,
+            long.MaxValue,
+            (error, response) =>
             {
                 var rejection = response?.ErrorCode ?? ErrorCode.None;
                 if (rejection.IsRetriable())
@@ -56,12 +75,16 @@ internal sealed class NodeRegistration(
                 if (rejection != ErrorCode.None)
                 {
                     // As in Kafka, the startup continues, because a controller takes part in the quorum without a registration.
-                    log.Warn("metadata", $"the active controller rejected the registration of controller {config.NodeId} "
-                        + $"({rejection.ProtocolName()}); check the active controller's log, and restart this node to register it");
+                    log.Warn(
+                        "metadata",
+                        $"the active controller rejected the registration of controller {config.NodeId} "
+                            + $"({rejection.ProtocolName()}); check the active controller's log, and restart this node to register it"
+                    );
                 }
 
                 done(ToException(error));
-            });
+            }
+        );
     }
 
     /// <summary>Registers the broker as fenced. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
@@ -82,24 +105,44 @@ internal sealed class NodeRegistration(
             Rack = config.Text("broker.rack"),
             PreviousBrokerEpoch = directories.PreviousBrokerEpoch,
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],
-            Listeners = [.. endpoints.Select(e => new BrokerRegistrationRequest.Listener
-            {
-                Name = e.Name, Host = e.Host, Port = e.Port, SecurityProtocol = e.SecurityProtocol,
-            })],
-            Features = [.. SupportedFeatures.All.Select(f => new BrokerRegistrationRequest.Feature
-            {
-                Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
-            })],
+            Listeners =
+            [
+                .. endpoints.Select(e => new BrokerRegistrationRequest.Listener
+                {
+                    Name = e.Name,
+                    Host = e.Host,
+                    Port = e.Port,
+                    SecurityProtocol = e.SecurityProtocol,
+                }),
+            ],
+            Features =
+            [
+                .. SupportedFeatures.All.Select(f => new BrokerRegistrationRequest.Feature
+                {
+                    Name = f.Name,
+                    MinSupportedVersion = f.Lowest,
+                    MaxSupportedVersion = f.Highest,
+                }),
+            ],
         };
-        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs,
-            (error, response) => done(ToException(error) ?? ToRegistrationError(response!.ErrorCode)));
+        lifecycle.Register(request, config.Quorum.RegistrationTimeoutMs, (error, response) =>
+            done(ToException(error) ?? ToRegistrationError(response!.ErrorCode))
+        );
     }
 
     /// <summary>Unfences the broker. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
-    public void Unfence(Action<Exception?> done) => lifecycle.Unfence((error, response) => done(
-        response is null || error == ErrorCode.None ? ToException(error) : new StartupException(
-            $"the controller did not unfence broker {config.NodeId} ({error.ProtocolName()}); "
-            + "check the active controller's log, and check that no other broker uses this node.id")));
+    public void Unfence(Action<Exception?> done) =>
+        lifecycle.Unfence(
+            (error, response) =>
+                done(
+                    response is null || error == ErrorCode.None
+                        ? ToException(error)
+                        : new StartupException(
+                            $"the controller did not unfence broker {config.NodeId} ({error.ProtocolName()}); "
+                                + "check the active controller's log, and check that no other broker uses this node.id"
+                        )
+                )
+        );
 
     /// <summary>Requests a controlled shutdown. <paramref name="done"/> is called as in <see cref="RegisterController"/>.</summary>
     public void ShutDown(Action<Exception?> done) => lifecycle.ShutDown((error, _) => done(ToException(error)));
@@ -108,6 +151,8 @@ internal sealed class NodeRegistration(
     private Exception? ToException(ErrorCode error) =>
         error == ErrorCode.None ? null : driver.WriteFailure ?? new IOException($"the controller responded with {error.ProtocolName()}");
 
-    private StartupException? ToRegistrationError(ErrorCode error) => error == ErrorCode.None ? null : new StartupException(
-        RegistrationErrors.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
+    private StartupException? ToRegistrationError(ErrorCode error) =>
+        error == ErrorCode.None
+            ? null
+            : new StartupException(RegistrationErrors.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
 }

@@ -12,14 +12,16 @@ namespace Barnabas.Broker.Membership;
 internal static class RegistrationErrors
 {
     /// <summary>Returns a message with the reason and the remedy.</summary>
-    public static string Explain(ErrorCode error, int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => error switch
-    {
-        ErrorCode.DuplicateBrokerRegistration => ExplainDuplicateId(nodeId, image),
-        ErrorCode.InvalidRegistration => ExplainCopiedDirectory(nodeId, directories, image),
-        ErrorCode.UnsupportedVersion => ExplainUnsupportedFeature(image),
-        _ => null,
-    } ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); "
-        + $"compare its configuration and version with those of the other nodes";
+    public static string Explain(ErrorCode error, int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) =>
+        error switch
+        {
+            ErrorCode.DuplicateBrokerRegistration => ExplainDuplicateId(nodeId, image),
+            ErrorCode.InvalidRegistration => ExplainCopiedDirectory(nodeId, directories, image),
+            ErrorCode.UnsupportedVersion => ExplainUnsupportedFeature(image),
+            _ => null,
+        }
+        ?? $"the controller rejected the registration of broker {nodeId} ({error.ProtocolName()}); "
+            + $"compare its configuration and version with those of the other nodes";
 
     private static string ExplainDuplicateId(int nodeId, MetadataImage image)
     {
@@ -28,13 +30,14 @@ internal static class RegistrationErrors
             + $"or give the newer of the two a different node.id and directory";
     }
 
-    private static string? ExplainCopiedDirectory(int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) => (
-        from directory in directories
-        from broker in image.Brokers.Values
-        where broker.Id != nodeId && broker.Directories.Contains(directory.Id)
-        select $"{directory.Path} is a copy of a directory of broker {broker.Id} (directory.id {directory.Id}); "
-            + $"keep it for broker {broker.Id}, and give node {nodeId} another directory")
-        .FirstOrDefault();
+    private static string? ExplainCopiedDirectory(int nodeId, IEnumerable<LogDirectory> directories, MetadataImage image) =>
+        (
+            from directory in directories
+            from broker in image.Brokers.Values
+            where broker.Id != nodeId && broker.Directories.Contains(directory.Id)
+            select $"{directory.Path} is a copy of a directory of broker {broker.Id} (directory.id {directory.Id}); "
+                + $"keep it for broker {broker.Id}, and give node {nodeId} another directory"
+        ).FirstOrDefault();
 
     private static string? ExplainUnsupportedFeature(MetadataImage image) =>
         image.Features.All.FirstOrDefault(feature => !SupportedFeatures.IsSupported(feature.Name, feature.Level)) is { } unsupported

@@ -40,15 +40,35 @@ public sealed class BrokerMeter : IDisposable
         _meter = new Meter(Name, null, [new KeyValuePair<string, object?>("node.id", nodeId)]);
         CreateRequestInstruments();
         _meter.CreateObservableUpDownCounter(
-            "barnabas.partitions", () => partitions(), "{partition}", "Number of partitions on this broker");
+            "barnabas.partitions",
+            () => partitions(),
+            "{partition}",
+            "Number of partitions on this broker"
+        );
         _meter.CreateObservableUpDownCounter(
-            "barnabas.connections", () => network.ConnectionCount, "{connection}", "Number of open connections");
+            "barnabas.connections",
+            () => network.ConnectionCount,
+            "{connection}",
+            "Number of open connections"
+        );
         _meter.CreateObservableCounter(
-            "barnabas.connections.accepted", () => network.AcceptedCount, "{connection}", "Number of accepted connections");
+            "barnabas.connections.accepted",
+            () => network.AcceptedCount,
+            "{connection}",
+            "Number of accepted connections"
+        );
         _meter.CreateObservableCounter(
-            "barnabas.connections.refused", () => network.RejectedCount, "{connection}", "Number of rejected connections");
+            "barnabas.connections.refused",
+            () => network.RejectedCount,
+            "{connection}",
+            "Number of rejected connections"
+        );
         _meter.CreateObservableUpDownCounter(
-            "barnabas.request.bytes.held", () => network.RequestBytesHeld, "By", "Size of the requests held in memory");
+            "barnabas.request.bytes.held",
+            () => network.RequestBytesHeld,
+            "By",
+            "Size of the requests held in memory"
+        );
         CreateLoopInstruments();
     }
 
@@ -57,25 +77,48 @@ public sealed class BrokerMeter : IDisposable
 
     private void CreateRequestInstruments()
     {
-        _meter.CreateObservableCounter("barnabas.requests", () => PerApi((counters, key) => counters.Requests(key)),
-            "{request}", "Number of completed requests");
-        _meter.CreateObservableCounter("barnabas.request.time", () => PerApi((counters, key) => counters.LatencyUs(key)),
-            "us", "Total time from receiving a request to sending its response");
-        _meter.CreateObservableGauge("barnabas.request.latency", Latencies,
-            "us", "Request latency quantiles since the previous reading");
-        _meter.CreateObservableCounter("barnabas.network.bytes.in", () => _network.Counters.Sum(counters => counters.BytesIn),
-            "By", "Request bytes received");
-        _meter.CreateObservableCounter("barnabas.network.bytes.out", () => _network.Counters.Sum(counters => counters.BytesOut),
-            "By", "Response bytes sent");
+        _meter.CreateObservableCounter(
+            "barnabas.requests",
+            () => PerApi((counters, key) => counters.Requests(key)),
+            "{request}",
+            "Number of completed requests"
+        );
+        _meter.CreateObservableCounter(
+            "barnabas.request.time",
+            () => PerApi((counters, key) => counters.LatencyUs(key)),
+            "us",
+            "Total time from receiving a request to sending its response"
+        );
+        _meter.CreateObservableGauge("barnabas.request.latency", Latencies, "us", "Request latency quantiles since the previous reading");
+        _meter.CreateObservableCounter(
+            "barnabas.network.bytes.in",
+            () => _network.Counters.Sum(counters => counters.BytesIn),
+            "By",
+            "Request bytes received"
+        );
+        _meter.CreateObservableCounter(
+            "barnabas.network.bytes.out",
+            () => _network.Counters.Sum(counters => counters.BytesOut),
+            "By",
+            "Response bytes sent"
+        );
     }
 
     private void CreateLoopInstruments()
     {
         _meter.CreateObservableCounter("barnabas.loop.turns", () => PerLoop(loop => loop.Turns), "{turn}", "Number of I/O loop turns");
-        _meter.CreateObservableCounter("barnabas.loop.turns.slow", () => PerLoop(loop => loop.SlowTurns),
-            "{turn}", $"Number of turns that took more than {IoLoop.SlowTurnMs} ms");
-        _meter.CreateObservableGauge("barnabas.loop.turn.longest", () => PerLoop(loop => loop.LongestTurnUs),
-            "us", "Duration of the longest turn since startup");
+        _meter.CreateObservableCounter(
+            "barnabas.loop.turns.slow",
+            () => PerLoop(loop => loop.SlowTurns),
+            "{turn}",
+            $"Number of turns that took more than {IoLoop.SlowTurnMs} ms"
+        );
+        _meter.CreateObservableGauge(
+            "barnabas.loop.turn.longest",
+            () => PerLoop(loop => loop.LongestTurnUs),
+            "us",
+            "Duration of the longest turn since startup"
+        );
     }
 
     private IEnumerable<Measurement<long>> PerApi(Func<RequestCounters, int, long> read)
@@ -109,6 +152,6 @@ public sealed class BrokerMeter : IDisposable
         return measurements;
     }
 
-    private IEnumerable<Measurement<long>> PerLoop(Func<IoLoop, long> read) => _loops.Io
-        .Select(host => new Measurement<long>(read(host.Thread), new KeyValuePair<string, object?>("loop", host.Thread.Name)));
+    private IEnumerable<Measurement<long>> PerLoop(Func<IoLoop, long> read) =>
+        _loops.Io.Select(host => new Measurement<long>(read(host.Thread), new KeyValuePair<string, object?>("loop", host.Thread.Name)));
 }

@@ -15,14 +15,20 @@ internal sealed class BrokerTraffic(bool hasMetrics)
     private volatile bool _isEnabled = hasMetrics;
 
     /// <summary>Whether handlers count traffic. Without metrics, statistics enable it when they start.</summary>
-    public bool IsEnabled { get => _isEnabled; set => _isEnabled = value; }
+    public bool IsEnabled
+    {
+        get => _isEnabled;
+        set => _isEnabled = value;
+    }
 
     /// <summary>Whether fetches without records are counted. Only metrics need that, and most fetched partitions are idle.</summary>
     public bool CountsEmptyFetches { get; } = hasMetrics;
 
     /// <summary>Returns the counters of a replica's topic.</summary>
-    public TopicTraffic GetTopic(Replica replica) => _topics.TryGetValue(replica.TopicId, out var topic) ? topic
-        : _topics.GetOrAdd(replica.TopicId, static (_, name) => new TopicTraffic(name), replica.Partition.Topic);
+    public TopicTraffic GetTopic(Replica replica) =>
+        _topics.TryGetValue(replica.TopicId, out var topic)
+            ? topic
+            : _topics.GetOrAdd(replica.TopicId, static (_, name) => new TopicTraffic(name), replica.Partition.Topic);
 
     /// <summary>Returns the totals of each existing topic, unordered, and the sum over all topics, including deleted ones.</summary>
     public (IReadOnlyList<(string Topic, TrafficSums Sums)> Topics, TrafficSums All) Read(TopicsImage existing)

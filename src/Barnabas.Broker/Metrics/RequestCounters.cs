@@ -15,7 +15,8 @@ public sealed class RequestCounters
     public const int LatencyBuckets = 28;
 
     /// <summary>The keys after the API keys, under which a fetch is counted a second time, by the kind of its sender.</summary>
-    internal const int ConsumerFetchKey = ApiTable.KeyCount, FollowerFetchKey = ConsumerFetchKey + 1;
+    internal const int ConsumerFetchKey = ApiTable.KeyCount,
+        FollowerFetchKey = ConsumerFetchKey + 1;
 
     /// <summary>The number of keys: the API keys and the two keys for fetches.</summary>
     internal const int KeyCount = FollowerFetchKey + 1;

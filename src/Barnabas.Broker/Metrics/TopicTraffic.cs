@@ -16,9 +16,16 @@ internal sealed class TopicTraffic(string topic)
     public string Topic => topic;
 
     /// <summary>The current totals.</summary>
-    public TrafficSums Sums => new(
-        Volatile.Read(ref _messagesIn), Volatile.Read(ref _bytesIn), Volatile.Read(ref _bytesOut), Volatile.Read(ref _produces),
-        Volatile.Read(ref _failedProduces), Volatile.Read(ref _fetches), Volatile.Read(ref _failedFetches));
+    public TrafficSums Sums =>
+        new(
+            Volatile.Read(ref _messagesIn),
+            Volatile.Read(ref _bytesIn),
+            Volatile.Read(ref _bytesOut),
+            Volatile.Read(ref _produces),
+            Volatile.Read(ref _failedProduces),
+            Volatile.Read(ref _fetches),
+            Volatile.Read(ref _failedFetches)
+        );
 
     /// <summary>Counts a produce request for one partition.</summary>
     public void RecordProduce(int messages, int bytes, ErrorCode error)
@@ -52,15 +59,34 @@ internal sealed class TopicTraffic(string topic)
 
     // As in Kafka, errors that clients resolve themselves are not failures: clients find the new leader, split the batch, or reset the
     // offset.
-    private static bool IsRoutine(ErrorCode error) => error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
-        or ErrorCode.UnknownLeaderEpoch or ErrorCode.MessageTooLarge or ErrorCode.OffsetOutOfRange;
+    private static bool IsRoutine(ErrorCode error) =>
+        error
+            is ErrorCode.NotLeaderOrFollower
+                or ErrorCode.FencedLeaderEpoch
+                or ErrorCode.UnknownLeaderEpoch
+                or ErrorCode.MessageTooLarge
+                or ErrorCode.OffsetOutOfRange;
 }
 
 /// <summary>The traffic totals of one topic or of all topics. Immutable.</summary>
 internal readonly record struct TrafficSums(
-    long MessagesIn, long BytesIn, long BytesOut, long Produces, long FailedProduces, long Fetches, long FailedFetches)
+    long MessagesIn,
+    long BytesIn,
+    long BytesOut,
+    long Produces,
+    long FailedProduces,
+    long Fetches,
+    long FailedFetches
+)
 {
-    public static TrafficSums operator +(in TrafficSums a, in TrafficSums b) => new(
-        a.MessagesIn + b.MessagesIn, a.BytesIn + b.BytesIn, a.BytesOut + b.BytesOut, a.Produces + b.Produces,
-        a.FailedProduces + b.FailedProduces, a.Fetches + b.Fetches, a.FailedFetches + b.FailedFetches);
+    public static TrafficSums operator +(in TrafficSums a, in TrafficSums b) =>
+        new(
+            a.MessagesIn + b.MessagesIn,
+            a.BytesIn + b.BytesIn,
+            a.BytesOut + b.BytesOut,
+            a.Produces + b.Produces,
+            a.FailedProduces + b.FailedProduces,
+            a.Fetches + b.Fetches,
+            a.FailedFetches + b.FailedFetches
+        );
 }

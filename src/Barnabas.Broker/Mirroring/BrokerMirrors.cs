@@ -19,7 +19,11 @@ namespace Barnabas.Broker.Mirroring;
 /// <param name="groups">This broker's group coordinators.</param>
 /// <param name="connect">Creates connections to the other local brokers.</param>
 internal sealed class BrokerMirrors(
-    BrokerStageDependencies broker, ITransport transport, GroupCoordinators groups, Func<BrokerConnections> connect) : IMetadataSubscriber
+    BrokerStageDependencies broker,
+    ITransport transport,
+    GroupCoordinators groups,
+    Func<BrokerConnections> connect
+) : IMetadataSubscriber
 {
     private readonly Lock _lock = new();
     private volatile MirrorManager? _manager;
@@ -30,8 +34,11 @@ internal sealed class BrokerMirrors(
     {
         lock (_lock)
         {
-            if (_manager is null && !_isStopped
-                && broker.Live.Broker.DynamicDefault.Keys.Any(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)))
+            if (
+                _manager is null
+                && !_isStopped
+                && broker.Live.Broker.DynamicDefault.Keys.Any(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
+            )
             {
                 var loop = new Loop("mirrors", broker.Threads.Background, broker.Clock);
                 _manager = new MirrorManager(new TargetCluster(broker, groups, connect(), loop), transport);
@@ -78,7 +85,9 @@ internal sealed class BrokerMirrors(
             where replica is { State.IsLeader: true }
             select new DescribeStatisticsResponse.Mirrored
             {
-                TopicId = partition.TopicId, Partition = partition.Partition, CleanedOffset = MirrorLeader.GetCleanedOffset(replica),
+                TopicId = partition.TopicId,
+                Partition = partition.Partition,
+                CleanedOffset = MirrorLeader.GetCleanedOffset(replica),
             };
         return new DescribeStatisticsResponse { Mirrors = [new() { Partitions = [.. reports] }] };
     }

@@ -17,7 +17,8 @@ namespace Barnabas.Broker.Mirroring;
 internal sealed class Mirror
 {
     /// <summary>How often secrets and certificates are read again, and how often while they are unusable.</summary>
-    private const long ReloadMs = 60_000, RetryMs = 1_000;
+    private const long ReloadMs = 60_000,
+        RetryMs = 1_000;
 
     private readonly TargetCluster _local;
     private readonly ITransport _transport;
@@ -102,16 +103,21 @@ internal sealed class Mirror
     private void Assign()
     {
         var topics = MirrorTopic.FindAll(_local.Image, _config.Name);
-        _fetchers.Assign(_config, _config.IsPaused ? [] :
-        [
-            .. from topic in topics
-               where topic.Settings.State == MirrorState.Mirroring
-               from index in Enumerable.Range(0, topic.Image.Partitions.Length)
-               where topic.Image.Partitions[index].Leader == _local.NodeId
-               let replica = _local.Broker.Logs.Replicas.Table.Find(topic.Image.Id, index)
-               where replica is not null
-               select new MirrorAssignment(replica, topic.Image.Partitions[index].LeaderEpoch, topic.Settings.SourceTopicId),
-        ]);
+        _fetchers.Assign(
+            _config,
+            _config.IsPaused
+                ? []
+                :
+                [
+                    .. from topic in topics
+                    where topic.Settings.State == MirrorState.Mirroring
+                    from index in Enumerable.Range(0, topic.Image.Partitions.Length)
+                    where topic.Image.Partitions[index].Leader == _local.NodeId
+                    let replica = _local.Broker.Logs.Replicas.Table.Find(topic.Image.Id, index)
+                    where replica is not null
+                    select new MirrorAssignment(replica, topic.Image.Partitions[index].LeaderEpoch, topic.Settings.SourceTopicId),
+                ]
+        );
 
         if (_election.IsLocal())
         {

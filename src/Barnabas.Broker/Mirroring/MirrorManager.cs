@@ -38,28 +38,31 @@ internal sealed class MirrorManager
     }
 
     /// <inheritdoc cref="BrokerMirrors.Describe"/>
-    public void Describe(string name, Action<DescribeStatisticsResponse> respond) => _local.Post(() =>
-    {
-        var response = new DescribeStatisticsResponse
+    public void Describe(string name, Action<DescribeStatisticsResponse> respond) =>
+        _local.Post(() =>
         {
-            Mirrors = [.. _mirrors.Where(entry => name.Length == 0 || entry.Key == name).Select(entry => entry.Value.Describe())],
-        };
-        AsyncSteps.RunConcurrently(
-            response.Mirrors.Select(mirror => new Action<Action>(done => _local.DescribeLedPartitions(mirror.Name, partitions =>
+            var response = new DescribeStatisticsResponse
             {
-                mirror.Partitions = partitions;
-                done();
-            }))),
-            () => respond(response));
-    });
+                Mirrors = [.. _mirrors.Where(entry => name.Length == 0 || entry.Key == name).Select(entry => entry.Value.Describe())],
+            };
+            AsyncSteps.RunConcurrently(
+                response.Mirrors.Select(mirror => new Action<Action>(done => _local.DescribeLedPartitions(mirror.Name, partitions =>
+                    {
+                        mirror.Partitions = partitions;
+                        done();
+                    }))),
+                () => respond(response)
+            );
+        });
 
     /// <summary>Closes all mirrors.</summary>
-    public void Stop() => _local.Post(() =>
-    {
-        _isStopped = true;
-        Reconcile();
-        _local.Close();
-    });
+    public void Stop() =>
+        _local.Post(() =>
+        {
+            _isStopped = true;
+            Reconcile();
+            _local.Close();
+        });
 
     private void Reconcile()
     {

@@ -27,9 +27,11 @@ using Release = DescribeStatisticsResponse.Release;
 internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, BrokerConnections brokers, Loop reads)
 {
     /// <summary>A search ends at these limits, so that it cannot stall the releases. Records beyond them are released again.</summary>
-    private const int MaxSearchedBytes = 256 << 20, MaxReleases = 500_000;
+    private const int MaxSearchedBytes = 256 << 20,
+        MaxReleases = 500_000;
 
-    private const int ChunkBytes = 1 << 20, TimeoutMs = 30_000;
+    private const int ChunkBytes = 1 << 20,
+        TimeoutMs = 30_000;
 
     /// <summary>Responds to a request of <see cref="Find"/>. It blocks on the disk.</summary>
     public static DescribeStatisticsResponse Search(ReplicaTable replicas, DescribeStatisticsRequest request)
@@ -65,7 +67,8 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
     {
         var request = new DescribeStatisticsRequest
         {
-            Kind = (sbyte)StatisticsKind.MirroredReleases, SinceMs = sinceMs,
+            Kind = (sbyte)StatisticsKind.MirroredReleases,
+            SinceMs = sinceMs,
             Positions = [new() { TopicId = target.Topic.Id, Partition = partition }],
         };
         if (target.Topic.Partitions[partition].Leader is var leader && leader == nodeId)
@@ -78,15 +81,18 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
         }
 
         // An earlier version rejects the request, and has therefore found nothing.
-        void OnResponse(DescribeStatisticsResponse? response) => done(response?.ErrorCode is ErrorCode.None or ErrorCode.InvalidRequest
-            ? response.Releases.Select(release => new ScheduleKey(release.DueMs, release.Offset)).ToHashSet()
-            : null);
+        void OnResponse(DescribeStatisticsResponse? response) =>
+            done(
+                response?.ErrorCode is ErrorCode.None or ErrorCode.InvalidRequest
+                    ? response.Releases.Select(release => new ScheduleKey(release.DueMs, release.Offset)).ToHashSet()
+                    : null
+            );
     }
 
     private static ErrorCode Read(LogView view, long offset, long end, List<Release> found)
     {
         using var decompressed = new ByteWriter();
-        for (var searched = 0L; offset < end && searched < MaxSearchedBytes && found.Count < MaxReleases;)
+        for (var searched = 0L; offset < end && searched < MaxSearchedBytes && found.Count < MaxReleases; )
         {
             var slice = view.Slice(offset, ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
             if (slice.IsStale || slice.ErrorCode != ErrorCode.None)
@@ -145,10 +151,13 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
         }
 
         // Every record of a release has both headers, so the first record without them ends the batch.
-        for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record);)
+        for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record); )
         {
-            if ((FindNumber(record, ScheduleHeaders.ScheduledOffset), FindNumber(record, ScheduleHeaders.ScheduledDue))
-                is not ({ } offset, { } dueMs))
+            if (
+                (FindNumber(record, ScheduleHeaders.ScheduledOffset), FindNumber(record, ScheduleHeaders.ScheduledDue))
+                is not
+                ({ } offset, { } dueMs)
+            )
             {
                 return;
             }
@@ -159,7 +168,7 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
 
     private static long? FindNumber(Record record, string name)
     {
-        for (var headers = record.Headers; headers.TryRead(out var key, out var value);)
+        for (var headers = record.Headers; headers.TryRead(out var key, out var value); )
         {
             if (Ascii.Equals(key, name) && Utf8Parser.TryParse(value.Span, out long number, out _))
             {

@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Mirroring;
 /// <param name="changed">Runs when the decision may have changed.</param>
 internal sealed class SynchronizerElection(TargetCluster local, Action changed)
 {
-    private const long TimeoutMs = 2_000, RetryMs = 1_000;
+    private const long TimeoutMs = 2_000,
+        RetryMs = 1_000;
 
     private readonly Dictionary<int, (long Epoch, bool SupportsMirrors)> _probed = [];
     private bool _isProbing;
@@ -54,18 +55,18 @@ internal sealed class SynchronizerElection(TargetCluster local, Action changed)
         _isProbing = true;
         var request = new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = "." };
         local.Brokers.Call<DescribeStatisticsResponse>(id, request, TimeoutMs, (response, failure) => local.Post(() =>
-        {
-            var isKnown = response is not null || failure == PeerFailure.Unsupported;
-            if (isKnown)
             {
-                _probed[id] = (epoch, response is { ErrorCode: not ErrorCode.InvalidRequest });
-            }
+                var isKnown = response is not null || failure == PeerFailure.Unsupported;
+                if (isKnown)
+                {
+                    _probed[id] = (epoch, response is { ErrorCode: not ErrorCode.InvalidRequest });
+                }
 
-            new LoopTimer(local.Loop, () =>
-            {
-                _isProbing = false;
-                changed();
-            }).Set(isKnown ? 0 : RetryMs);
-        }));
+                new LoopTimer(local.Loop, () =>
+                {
+                    _isProbing = false;
+                    changed();
+                }).Set(isKnown ? 0 : RetryMs);
+            }));
     }
 }

@@ -21,7 +21,8 @@ using Mirrored = DescribeStatisticsResponse.Mirrored;
 /// </summary>
 internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordinators groups, BrokerConnections brokers, Loop loop)
 {
-    private const long TimeoutMs = 10_000, StatusTimeoutMs = 2_000;
+    private const long TimeoutMs = 10_000,
+        StatusTimeoutMs = 2_000;
 
     public BrokerStageDependencies Broker => broker;
 
@@ -44,9 +45,13 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
 
     /// <summary>Sends a request to the controller. <paramref name="done"/> receives the response, or null and the error.</summary>
     public void SendToController<TResponse>(IMessage request, Action<TResponse?, ErrorCode> done)
-        where TResponse : class, IMessage<TResponse> => broker.Admin.Controller.Send<TResponse>(
-            request, ApiTable.Get((ApiKey)request.Schema.Key!).LatestStable, TimeoutMs,
-            (error, response) => Post(() => done(response, error)));
+        where TResponse : class, IMessage<TResponse> =>
+        broker.Admin.Controller.Send<TResponse>(
+            request,
+            ApiTable.Get((ApiKey)request.Schema.Key!).LatestStable,
+            TimeoutMs,
+            (error, response) => Post(() => done(response, error))
+        );
 
     /// <summary>Sets keys of a resource, and deletes those with the value null. <paramref name="done"/> receives any error.</summary>
     public void SetConfigs(ConfigResource resource, IEnumerable<KeyValuePair<string, string?>> values, Action<ApiError> done) =>
@@ -57,31 +62,45 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
                 [
                     new()
                     {
-                        ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
-                        Configs = [.. values.Select(value => new IncrementalAlterConfigsRequest.AlterableConfig
-                        {
-                            Name = value.Key, Value = value.Value,
-                            ConfigOperation = (sbyte)(value.Value is null ? ConfigChangeKind.Delete : ConfigChangeKind.Set),
-                        })],
+                        ResourceType = (sbyte)resource.Kind,
+                        ResourceName = resource.Name,
+                        Configs =
+                        [
+                            .. values.Select(value => new IncrementalAlterConfigsRequest.AlterableConfig
+                            {
+                                Name = value.Key,
+                                Value = value.Value,
+                                ConfigOperation = (sbyte)(value.Value is null ? ConfigChangeKind.Delete : ConfigChangeKind.Set),
+                            }),
+                        ],
                     },
                 ],
             },
-            (response, error) => done(response?.Responses is [var result]
-                ? new ApiError(result.ErrorCode, result.ErrorMessage)
-                : new ApiError(error == ErrorCode.None ? ErrorCode.UnknownServerError : error, null)));
+            (response, error) =>
+                done(
+                    response?.Responses is [var result]
+                        ? new ApiError(result.ErrorCode, result.ErrorMessage)
+                        : new ApiError(error == ErrorCode.None ? ErrorCode.UnknownServerError : error, null)
+                )
+        );
 
     /// <summary>Returns the status of the partitions of a mirror that this broker leads.</summary>
     public void DescribeLedPartitions(string mirror, Action<List<Mirrored>> done)
     {
-        var replicas = broker.Logs.Replicas.Table.Snapshot()
-            .Where(replica => replica.State is { IsLeader: true, Config.Mirror: { IsReadOnly: true } settings }
-                && settings.Mirror == mirror)
+        var replicas = broker
+            .Logs.Replicas.Table.Snapshot()
+            .Where(replica =>
+                replica.State is { IsLeader: true, Config.Mirror: { IsReadOnly: true } settings } && settings.Mirror == mirror
+            )
             .ToList();
         var results = new Mirrored?[replicas.Count];
         var fanOut = new ShardFanOut(() => Post(() => done([.. results.OfType<Mirrored>()])));
         foreach (var (index, replica) in replicas.Index())
         {
-            fanOut.Run(replica, () => { results[index] = replica.Mirror?.Describe(); });
+            fanOut.Run(replica, () =>
+            {
+                results[index] = replica.Mirror?.Describe();
+            });
         }
 
         fanOut.End();
@@ -94,20 +113,22 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     {
         var images = topics.ToDictionary(topic => topic.Image.Id, topic => topic.Image);
         var reports = topics.ToDictionary(topic => topic.Image.Id, topic => new Mirrored?[topic.Image.Partitions.Length]);
-        var leaders = topics.SelectMany(topic => topic.Image.Partitions, (_, partition) => partition.Leader)
-            .Where(id => id >= 0).Distinct();
+        var leaders = topics
+            .SelectMany(topic => topic.Image.Partitions, (_, partition) => partition.Leader)
+            .Where(id => id >= 0)
+            .Distinct();
         AsyncSteps.RunConcurrently(leaders.Select(leader => new Action<Action>(next => DescribeOn(leader, mirror, partitions =>
-        {
-            foreach (var report in partitions)
-            {
-                if (images.GetValueOrDefault(report.TopicId)?.Find(report.Partition)?.LeaderEpoch == report.LeaderEpoch)
                 {
-                    reports[report.TopicId][report.Partition] = report;
-                }
-            }
+                    foreach (var report in partitions)
+                    {
+                        if (images.GetValueOrDefault(report.TopicId)?.Find(report.Partition)?.LeaderEpoch == report.LeaderEpoch)
+                        {
+                            reports[report.TopicId][report.Partition] = report;
+                        }
+                    }
 
-            next();
-        }))), () => done(reports));
+                    next();
+                }))), () => done(reports));
     }
 
     /// <summary>Creates the offsets topic if no group has needed it yet.</summary>
@@ -130,7 +151,12 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     /// <param name="done">Receives the response, or null if the coordinator does not respond.</param>
     /// <param name="maxVersion">The highest version of the request.</param>
     public void SendToCoordinator<TResponse>(
-        string group, IMessage request, Action<Action<TResponse>> submit, Action<TResponse?> done, short maxVersion = short.MaxValue)
+        string group,
+        IMessage request,
+        Action<Action<TResponse>> submit,
+        Action<TResponse?> done,
+        short maxVersion = short.MaxValue
+    )
         where TResponse : class, IMessage<TResponse>
     {
         var coordinator = FindCoordinator(group);
@@ -152,25 +178,36 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
         var led = groups.GetLeaderReplicas();
         IEnumerable<Action<Action<ListGroupsResponse?>>> calls =
         [
-            .. led.Select(replica => new Action<Action<ListGroupsResponse?>>(
-                reply => GroupCoordinators.Submit(replica, new ListGroupsOperation(request, reply), null))),
-            .. leaders.Where(id => id != NodeId).Distinct().Select(id => new Action<Action<ListGroupsResponse?>>(
-                reply => brokers.Send(id, request, StatusTimeoutMs, reply))),
+            .. led.Select(replica => new Action<Action<ListGroupsResponse?>>(reply =>
+                GroupCoordinators.Submit(replica, new ListGroupsOperation(request, reply), null)
+            )),
+            .. leaders
+                .Where(id => id != NodeId)
+                .Distinct()
+                .Select(id => new Action<Action<ListGroupsResponse?>>(reply => brokers.Send(id, request, StatusTimeoutMs, reply))),
         ];
-        AsyncSteps.RunConcurrently(calls.Select(call => new Action<Action>(next => call(response => Post(() =>
-        {
-            found.AddRange(response?.Groups ?? []);
-            isComplete &= response?.ErrorCode == ErrorCode.None;
-            next();
-        })))), () => done(found, isComplete && led.Count == leaders.Count(id => id == NodeId)));
+        AsyncSteps.RunConcurrently(
+            calls.Select(call => new Action<Action>(next =>
+                call(response =>
+                    Post(() =>
+                    {
+                        found.AddRange(response?.Groups ?? []);
+                        isComplete &= response?.ErrorCode == ErrorCode.None;
+                        next();
+                    })
+                )
+            )),
+            () => done(found, isComplete && led.Count == leaders.Count(id => id == NodeId))
+        );
     }
 
     /// <summary>Closes the connections to other brokers.</summary>
     public void Close() => brokers.Close();
 
-    private int FindCoordinator(string group) => Image.Topics.Find(GroupPartition.Topic) is { } topic
-        ? topic.Partitions[CoordinatorPartition.GetPartition(group, topic.Partitions.Length)].Leader
-        : PartitionImage.NoLeader;
+    private int FindCoordinator(string group) =>
+        Image.Topics.Find(GroupPartition.Topic) is { } topic
+            ? topic.Partitions[CoordinatorPartition.GetPartition(group, topic.Partitions.Length)].Leader
+            : PartitionImage.NoLeader;
 
     private void DescribeOn(int brokerId, string mirror, Action<List<Mirrored>> done)
     {
@@ -181,7 +218,10 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
         }
 
         brokers.Send<DescribeStatisticsResponse>(
-            brokerId, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = mirror }, StatusTimeoutMs,
-            response => Post(() => done(response?.Mirrors.FirstOrDefault()?.Partitions ?? [])));
+            brokerId,
+            new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = mirror },
+            StatusTimeoutMs,
+            response => Post(() => done(response?.Mirrors.FirstOrDefault()?.Partitions ?? []))
+        );
     }
 }

@@ -106,7 +106,10 @@ public sealed class Connection : ITransportEvents
     private bool CanStart => _unapplied == 0 && HasCapacity;
 
     private bool HasCapacity =>
-        !_throttle.IsMuted && !IsClosed && !IsDraining && _closeReason is null
+        !_throttle.IsMuted
+        && !IsClosed
+        && !IsDraining
+        && _closeReason is null
         && _replies.Count < _network.Limits.MaxRequestsPerConnection
         && _replies.HeldBytes < _network.Limits.MaxReplyBytesPerConnection;
 
@@ -194,7 +197,7 @@ public sealed class Connection : ITransportEvents
     internal void Drain()
     {
         IsDraining = true;
-        for (var request = _replies.First; request is not null;)
+        for (var request = _replies.First; request is not null; )
         {
             // A parked request may complete immediately when it is notified. It stays in the queue until the end of the turn.
             var next = request.NextInConnection;
@@ -360,8 +363,7 @@ public sealed class Connection : ITransportEvents
             {
                 StartBatch(frame);
             }
-        }
-        while (!IsClosed && Send() && CanStart && _framesLeft > 0 && !IsStalled && _frames.HasInput);
+        } while (!IsClosed && Send() && CanStart && _framesLeft > 0 && !IsStalled && _frames.HasInput);
 
         if (IsClosed)
         {
@@ -405,8 +407,13 @@ public sealed class Connection : ITransportEvents
         try
         {
             var last = first;
-            while (last is { IsQueued: true } && HasCapacity && _framesLeft > 0 && _frames.IsNextFrameFor(last.ApiKey)
-                && _frames.TryNext(out frame))
+            while (
+                last is { IsQueued: true }
+                && HasCapacity
+                && _framesLeft > 0
+                && _frames.IsNextFrameFor(last.ApiKey)
+                && _frames.TryNext(out frame)
+            )
             {
                 last = Start(frame);
             }
@@ -425,7 +432,8 @@ public sealed class Connection : ITransportEvents
     private Request? Start(in Frame frame)
     {
         _framesLeft--;
-        var header = Authenticator is { UsesRawMessages: true } ? RequestHeaderView.RawSaslToken
+        var header = Authenticator is { UsesRawMessages: true }
+            ? RequestHeaderView.RawSaslToken
             : RequestDecoder.ReadHeader(frame.Lease.Span.Slice(frame.Offset, frame.Length));
         if (Authenticator?.CheckApiAllowed((ApiKey)header.Key) is { } problem)
         {

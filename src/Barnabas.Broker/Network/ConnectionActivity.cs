@@ -11,9 +11,11 @@ internal sealed class ConnectionActivity(long connectedMs, long connectedUs)
     /// <summary>The longest client ID, software name or version that is kept.</summary>
     private const int MaxTextLength = 200;
 
-    private const long WindowUs = 10_000_000, MinIntervalUs = 1_000_000;
+    private const long WindowUs = 10_000_000,
+        MinIntervalUs = 1_000_000;
 
-    private Window _previous = new() { StartUs = connectedUs }, _current = new() { StartUs = connectedUs };
+    private Window _previous = new() { StartUs = connectedUs },
+        _current = new() { StartUs = connectedUs };
 
     /// <summary>The wall-clock time at which the connection was accepted.</summary>
     public long ConnectedMs => connectedMs;
@@ -30,8 +32,11 @@ internal sealed class ConnectionActivity(long connectedMs, long connectedUs)
 
     public void SetClientId(ReadOnlySpan<byte> utf8) => ClientId = Encoding.UTF8.GetString(utf8[..Math.Min(utf8.Length, MaxTextLength)]);
 
-    public void SetSoftware(string name, string version) => (SoftwareName, SoftwareVersion) =
-        (name[..Math.Min(name.Length, MaxTextLength)], version[..Math.Min(version.Length, MaxTextLength)]);
+    public void SetSoftware(string name, string version) =>
+        (SoftwareName, SoftwareVersion) = (
+            name[..Math.Min(name.Length, MaxTextLength)],
+            version[..Math.Min(version.Length, MaxTextLength)]
+        );
 
     /// <summary>Counts a completed request.</summary>
     public void Count(int bytesIn, int bytesOut, long nowUs)
@@ -48,8 +53,10 @@ internal sealed class ConnectionActivity(long connectedMs, long connectedUs)
         Advance(nowUs);
         var seconds = Math.Max(nowUs - _previous.StartUs, MinIntervalUs) / 1e6;
         return new(
-            (_previous.Requests + _current.Requests) / seconds, (_previous.BytesIn + _current.BytesIn) / seconds,
-            (_previous.BytesOut + _current.BytesOut) / seconds);
+            (_previous.Requests + _current.Requests) / seconds,
+            (_previous.BytesIn + _current.BytesIn) / seconds,
+            (_previous.BytesOut + _current.BytesOut) / seconds
+        );
     }
 
     private void Advance(long nowUs)
@@ -63,6 +70,9 @@ internal sealed class ConnectionActivity(long connectedMs, long connectedUs)
 
     private struct Window
     {
-        public long StartUs, Requests, BytesIn, BytesOut;
+        public long StartUs,
+            Requests,
+            BytesIn,
+            BytesOut;
     }
 }

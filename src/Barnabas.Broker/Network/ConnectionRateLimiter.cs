@@ -47,9 +47,11 @@ internal sealed class ConnectionRateLimiter
     /// <summary>Returns whether the listener must not accept connections now.</summary>
     public bool IsThrottled(Listener listener) => GetWaitUs(listener) > 0;
 
-    private long GetWaitUs(Listener listener) => Math.Max(
-        RateLimiter.GetWaitUs(listener.ThrottledUntilUs, _loop.NowUs),
-        _server.IsProtected(listener) ? 0 : RateLimiter.GetWaitUs(Volatile.Read(ref _throttledUntilUs), _loop.NowUs));
+    private long GetWaitUs(Listener listener) =>
+        Math.Max(
+            RateLimiter.GetWaitUs(listener.ThrottledUntilUs, _loop.NowUs),
+            _server.IsProtected(listener) ? 0 : RateLimiter.GetWaitUs(Volatile.Read(ref _throttledUntilUs), _loop.NowUs)
+        );
 
     private void Resume()
     {

@@ -13,7 +13,8 @@ internal sealed class HandshakeFailureLog(NetworkLog log)
 
     private readonly Lock _gate = new();
     private readonly Dictionary<IPAddress, long> _lastLoggedUs = [];
-    private long _failed, _silent;
+    private long _failed,
+        _silent;
 
     /// <summary>The number of failed handshakes in which the peer sent data, and the number in which it sent nothing.</summary>
     public (long Failed, long Silent) Counts => (Volatile.Read(ref _failed), Volatile.Read(ref _silent));

@@ -216,7 +216,7 @@ internal sealed class NetworkLoop
         }
 
         _whenEmpty = whenEmpty;
-        for (var connection = _oldest; connection is not null;)
+        for (var connection = _oldest; connection is not null; )
         {
             var next = connection.Newer;
             connection.Drain();

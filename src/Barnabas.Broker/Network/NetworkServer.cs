@@ -19,7 +19,8 @@ public sealed record NetworkLog(Action<string, Exception>? Error = null, Action<
 /// </summary>
 public sealed class NetworkServer
 {
-    private const long RejectionDebugIntervalUs = 1_000_000, RejectionQuietUs = 600_000_000;
+    private const long RejectionDebugIntervalUs = 1_000_000,
+        RejectionQuietUs = 600_000_000;
 
     private readonly ITransport _transport;
     private readonly IReadOnlyList<Loop> _loops;
@@ -30,11 +31,14 @@ public sealed class NetworkServer
     private readonly HandshakeFailureLog _handshakeFailures;
     private Listener[] _listeners = [];
     private long _lastConnectionId;
-    private long _rejected, _completedHandshakes;
+    private long _rejected,
+        _completedHandshakes;
     private int _pendingHandshakes;
-    private long _nextRejectionDebugUs = long.MinValue, _nextRejectionWarningUs = long.MinValue;
+    private long _nextRejectionDebugUs = long.MinValue,
+        _nextRejectionWarningUs = long.MinValue;
     private NetworkLimits _limits;
-    private bool _stopped, _isAborted;
+    private bool _stopped,
+        _isAborted;
     private bool _resumed;
 
     /// <summary>Creates a network without listeners.</summary>
@@ -136,17 +140,17 @@ public sealed class NetworkServer
     /// <paramref name="stopped"/> then runs on one of the loops. Slow clients delay the stop until <see cref="AbortConnections"/> is
     /// called.
     /// </summary>
-    public void Stop(Action stopped) => AsyncSteps.RunInSequence(
-        [
-            OnLoop(_loops[0], CloseListeners),
-
-            // Connections that were accepted before the listeners closed are already queued on their loops, ahead of this step.
-            done => AsyncSteps.RunConcurrently(_networkLoops.Select(Drain), done),
-
-            // One more turn on each loop ensures that no task of this network remains queued.
-            done => AsyncSteps.RunConcurrently(_loops.Select(loop => OnLoop(loop, () => { })), done),
-        ],
-        stopped);
+    public void Stop(Action stopped) =>
+        AsyncSteps.RunInSequence(
+            [
+                OnLoop(_loops[0], CloseListeners),
+                // Connections that were accepted before the listeners closed are already queued on their loops, ahead of this step.
+                done => AsyncSteps.RunConcurrently(_networkLoops.Select(Drain), done),
+                // One more turn on each loop ensures that no task of this network remains queued.
+                done => AsyncSteps.RunConcurrently(_loops.Select(loop => OnLoop(loop, () => { })), done),
+            ],
+            stopped
+        );
 
     /// <summary>
     /// Stops waiting for clients during a shutdown: closes all connections and cancels the parked requests. Any thread may call it.
@@ -161,13 +165,21 @@ public sealed class NetworkServer
     }
 
     /// <summary>Visits each connection on its loop, one loop after the other, and then calls <paramref name="done"/>.</summary>
-    internal void VisitConnections(Action<Connection> visit, Action done) => AsyncSteps.RunInSequence(
-        [.. _networkLoops.Select(network => new Action<Action>(next => network.Loop.Post(new ActionTask(() =>
-        {
-            network.VisitConnections(visit);
-            next();
-        }))))],
-        done);
+    internal void VisitConnections(Action<Connection> visit, Action done) =>
+        AsyncSteps.RunInSequence(
+            [
+                .. _networkLoops.Select(network => new Action<Action>(next =>
+                    network.Loop.Post(
+                        new ActionTask(() =>
+                        {
+                            network.VisitConnections(visit);
+                            next();
+                        })
+                    )
+                )),
+            ],
+            done
+        );
 
     internal bool Admit(Listener listener, IPEndPoint remote)
     {
@@ -175,7 +187,8 @@ public sealed class NetworkServer
         {
             Interlocked.Increment(ref _rejected);
             _log.Debug?.Invoke(
-                $"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)");
+                $"rejected a connection from {remote.Address}: too many connections from this address (max.connections.per.ip)"
+            );
             return false;
         }
 
@@ -225,8 +238,10 @@ public sealed class NetworkServer
             if (isOverQuota)
             {
                 Interlocked.Increment(ref _rejected);
-                _log.Debug?.Invoke($"rejected a connection from {socket.RemoteEndPoint.Address}: "
-                    + $"its connection rate quota would delay it by more than 5 s");
+                _log.Debug?.Invoke(
+                    $"rejected a connection from {socket.RemoteEndPoint.Address}: "
+                        + $"its connection rate quota would delay it by more than 5 s"
+                );
             }
 
             return null;
@@ -287,8 +302,12 @@ public sealed class NetworkServer
     {
         var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
         var protocol = (listener.Sasl is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
-        _handshakeFailures.Warn(address, $"listener {listener.Name} closed the connection from {address}: {mismatch}; "
-            + $"set security.protocol={protocol} on the client", connection.Loop.NowUs);
+        _handshakeFailures.Warn(
+            address,
+            $"listener {listener.Name} closed the connection from {address}: {mismatch}; "
+                + $"set security.protocol={protocol} on the client",
+            connection.Loop.NowUs
+        );
     }
 
     internal void OnClosed(Connection connection, string? reason)
@@ -339,18 +358,26 @@ public sealed class NetworkServer
 
     private bool ShouldPause(Listener listener) => IsFull(listener) || _rateLimiter.IsThrottled(listener);
 
-    private Action<Action> Drain(NetworkLoop networkLoop) => done => networkLoop.Loop.Post(new ActionTask(() =>
-    {
-        networkLoop.Drain(done);
-        if (Volatile.Read(ref _isAborted))
-        {
-            networkLoop.CloseAll();
-        }
-    }));
+    private Action<Action> Drain(NetworkLoop networkLoop) =>
+        done =>
+            networkLoop.Loop.Post(
+                new ActionTask(() =>
+                {
+                    networkLoop.Drain(done);
+                    if (Volatile.Read(ref _isAborted))
+                    {
+                        networkLoop.CloseAll();
+                    }
+                })
+            );
 
-    private static Action<Action> OnLoop(Loop loop, Action action) => done => loop.Post(new ActionTask(() =>
-    {
-        action();
-        done();
-    }));
+    private static Action<Action> OnLoop(Loop loop, Action action) =>
+        done =>
+            loop.Post(
+                new ActionTask(() =>
+                {
+                    action();
+                    done();
+                })
+            );
 }

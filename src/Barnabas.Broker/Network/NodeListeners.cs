@@ -34,15 +34,24 @@ internal sealed class NodeListeners
 
     /// <summary>Creates the networks without binding a listener.</summary>
     public NodeListeners(
-        BrokerConfig config, ITransport transport, INodeThreads threads, IClock clock, bool opensController, OperatorLog log,
-        ContainedFailures failures, TlsManager? tls = null, SaslManager? sasl = null)
+        BrokerConfig config,
+        ITransport transport,
+        INodeThreads threads,
+        IClock clock,
+        bool opensController,
+        OperatorLog log,
+        ContainedFailures failures,
+        TlsManager? tls = null,
+        SaslManager? sasl = null
+    )
     {
         (_config, _log, _tls, _sasl) = (config, log, tls, sasl);
         Loops = threads.Io.Select((host, index) => new Loop($"network-{index}", host, clock) { Failures = failures }).ToArray();
         var networkLog = new NetworkLog(
             (subject, exception) => failures.Report(FailureKind.Request, subject, exception),
             message => log.Debug("network", message),
-            warning => log.Warn("network", warning));
+            warning => log.Warn("network", warning)
+        );
         Quotas = new ClientQuotas(QuotaWindow.FromConfig(config), QuotaWindow.FromConfig(config, "controller."));
         _clients = new NetworkServer(transport, Loops, config.Network.Limits, networkLog) { Quotas = Quotas };
         if (opensController && config.Listeners.Any(l => l.IsController))
@@ -72,12 +81,15 @@ internal sealed class NodeListeners
 
     /// <summary>The bound listeners, with their actual ports.</summary>
     public IReadOnlyList<ListenerConfig> BoundListeners =>
-    [
-        .. _listeners.Select(l => l.Config with
-        {
-            Bind = new IPEndPoint(l.Config.Bind.Address, l.Open.EndPoint.Port), Advertised = GetAdvertisedAddress(l.Config, l.Open),
-        }),
-    ];
+        [
+            .. _listeners.Select(l =>
+                l.Config with
+                {
+                    Bind = new IPEndPoint(l.Config.Bind.Address, l.Open.EndPoint.Port),
+                    Advertised = GetAdvertisedAddress(l.Config, l.Open),
+                }
+            ),
+        ];
 
     /// <summary>The advertised addresses of the broker listeners.</summary>
     public IReadOnlyList<HostAndPort> ClientAddresses =>
@@ -104,11 +116,22 @@ internal sealed class NodeListeners
         get
         {
             var first = ListenerReader.GetControllerListener(_config).Name;
-            var controllers = ControllerEndpoints.Count > 0 ? ControllerEndpoints
-                : [.. _config.Listeners.Where(l => l.IsController).Select(l => ToEndpoint(l, l.Advertised))
-                    .DefaultIfEmpty(new(first, "localhost", 9093, 0))];
-            return [.. controllers.OrderBy(endpoint => endpoint.Name != first)
-                .Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))];
+            var controllers =
+                ControllerEndpoints.Count > 0
+                    ? ControllerEndpoints
+                    :
+                    [
+                        .. _config
+                            .Listeners.Where(l => l.IsController)
+                            .Select(l => ToEndpoint(l, l.Advertised))
+                            .DefaultIfEmpty(new(first, "localhost", 9093, 0)),
+                    ];
+            return
+            [
+                .. controllers
+                    .OrderBy(endpoint => endpoint.Name != first)
+                    .Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)),
+            ];
         }
     }
 
@@ -119,7 +142,8 @@ internal sealed class NodeListeners
     {
         foreach (var listener in _config.Listeners.Where(l => _controller is not null || !l.IsController))
         {
-            var bound = listener.IsController ? ListenForController(_controller!, listener)
+            var bound = listener.IsController
+                ? ListenForController(_controller!, listener)
                 : _clients.Listen(listener.Name, listener.Bind, BrokerApis, paused: true, _tls?.Find(listener));
             bound.Sasl = _sasl?.Find(listener);
             _listeners.Add((listener, bound));
@@ -167,7 +191,11 @@ internal sealed class NodeListeners
 
     private static HostAndPort GetAdvertisedAddress(ListenerConfig listener, Listener bound) =>
         listener.Advertised.Port == 0 || (listener.CanUseAnyPort && listener.Advertised.Port == listener.Bind.Port)
-            ? listener.Advertised with { Port = bound.EndPoint.Port } : listener.Advertised;
+            ? listener.Advertised with
+            {
+                Port = bound.EndPoint.Port,
+            }
+            : listener.Advertised;
 
     private Listener ListenForController(NetworkServer network, ListenerConfig listener)
     {
@@ -180,13 +208,21 @@ internal sealed class NodeListeners
         {
             if (!listener.CanUseAnyPort)
             {
-                throw new StartupException($"the controller cannot listen on {listener.Bind}: the port is in use; stop the process that "
-                    + $"uses it, or give {listener.Name} another port in listeners", exception);
+                throw new StartupException(
+                    $"the controller cannot listen on {listener.Bind}: the port is in use; stop the process that "
+                        + $"uses it, or give {listener.Name} another port in listeners",
+                    exception
+                );
             }
 
             // The operator did not choose this port and clients never use it, so any free port will do.
             var bound = network.Listen(
-                listener.Name, new IPEndPoint(listener.Bind.Address, 0), ControllerApis, paused: true, _tls?.Find(listener));
+                listener.Name,
+                new IPEndPoint(listener.Bind.Address, 0),
+                ControllerApis,
+                paused: true,
+                _tls?.Find(listener)
+            );
             _log.Info("network", $"port {listener.Bind.Port} is in use; the controller listens on {bound.EndPoint.Port}");
             return bound;
         }

@@ -231,5 +231,11 @@ internal sealed class Reply
     }
 
     private readonly record struct ReplySlice(
-        IByteSource File, long Position, int Length, IFileLease? Lease, int BytesBefore, Action<IOException>? ReadFailed);
+        IByteSource File,
+        long Position,
+        int Length,
+        IFileLease? Lease,
+        int BytesBefore,
+        Action<IOException>? ReadFailed
+    );
 }

@@ -94,9 +94,10 @@ internal sealed class ReplyQueue(NetworkLoop network)
                 return SendOutcome.BudgetExhausted;
             }
 
-            var outcome = _first!.ReplyParts.IsAtSlice && !CanCopySlice(_first.ReplyParts, network.SendBuffer.Length)
-                ? SendSlice(socket, ref budget)
-                : SendBytes(socket, ref budget);
+            var outcome =
+                _first!.ReplyParts.IsAtSlice && !CanCopySlice(_first.ReplyParts, network.SendBuffer.Length)
+                    ? SendSlice(socket, ref budget)
+                    : SendBytes(socket, ref budget);
             if (outcome != SendOutcome.Sent)
             {
                 return outcome;
@@ -121,8 +122,13 @@ internal sealed class ReplyQueue(NetworkLoop network)
             var bytesOut = request.HasReply ? request.ReplyParts.TotalBytes : 0;
             var bytesIn = request.FrameBytes + sizeof(int);
             network.Counters.Count(
-                request.ApiKey, bytesIn, bytesOut, nowUs - request.ReceivedUs, request.IsFollowerFetch,
-                request.ResumedUs - request.ReceivedUs);
+                request.ApiKey,
+                bytesIn,
+                bytesOut,
+                nowUs - request.ReceivedUs,
+                request.IsFollowerFetch,
+                request.ResumedUs - request.ReceivedUs
+            );
             request.Connection.Activity.Count(bytesIn, bytesOut, nowUs);
             _hasTruncated = request.HasReply && request.ReplyParts.IsTruncated;
             network.Return(RemoveFirst());
@@ -166,7 +172,8 @@ internal sealed class ReplyQueue(NetworkLoop network)
     {
         var first = _first!.ReplyParts;
         var buffer = network.SendBuffer;
-        int wanted, sent;
+        int wanted,
+            sent;
         if (!first.IsAtSlice && first.NextBytes.Length >= buffer.Length)
         {
             wanted = Math.Min(first.NextBytes.Length, Math.Max(budget, 1));

@@ -58,8 +58,7 @@ public sealed class Request : LoopTask
     public bool IsVersionServed { get; private set; }
 
     /// <summary>The client ID in UTF-8; empty if there is none. Valid as long as <see cref="Body"/>.</summary>
-    public ReadOnlySpan<byte> ClientId =>
-        Lease.Span.Slice(_frameOffset + _header.ClientIdOffset, Math.Max(0, _header.ClientIdLength));
+    public ReadOnlySpan<byte> ClientId => Lease.Span.Slice(_frameOffset + _header.ClientIdOffset, Math.Max(0, _header.ClientIdLength));
 
     /// <summary>
     /// The buffer that holds the body, at a fixed address. Valid until <see cref="MarkApplied"/> or completion; retain it to use the bytes
@@ -147,8 +146,7 @@ public sealed class Request : LoopTask
     /// Inserts a file slice at the offset <paramref name="offset"/> of <see cref="Reply"/>. <paramref name="readFailed"/> is called on the
     /// connection's loop if reading the slice fails while it is sent.
     /// </summary>
-    public void AddSlice(
-        int offset, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed = null)
+    public void AddSlice(int offset, IByteSource file, long position, int length, IFileLease? lease, Action<IOException>? readFailed = null)
     {
         Check.That(_replyBegun);
         _reply.AddSlice(offset, file, position, length, lease, readFailed);
@@ -240,21 +238,24 @@ public sealed class Request : LoopTask
     }
 
     /// <summary>Creates the response on another loop, and completes the request with it. If that throws, the request fails.</summary>
-    public void CompleteOn(Loop loop, Func<IMessage> createResponse) => loop.Post(new ActionTask(() =>
-    {
-        IMessage response;
-        try
-        {
-            response = createResponse();
-        }
-        catch (Exception exception) when (ContainedFailures.CanContain(exception))
-        {
-            Fail(exception);
-            return;
-        }
+    public void CompleteOn(Loop loop, Func<IMessage> createResponse) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                IMessage response;
+                try
+                {
+                    response = createResponse();
+                }
+                catch (Exception exception) when (ContainedFailures.CanContain(exception))
+                {
+                    Fail(exception);
+                    return;
+                }
 
-        Complete(response);
-    }));
+                Complete(response);
+            })
+        );
 
     /// <summary>Logs and counts an exception, closes the connection, and completes the request. Any thread may call it.</summary>
     public void Fail(Exception exception)
@@ -317,8 +318,10 @@ public sealed class Request : LoopTask
     /// </summary>
     internal void ExemptIfBroker()
     {
-        if (Allowance is not null
-            && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AclOperationCode.ClusterAction) != false)
+        if (
+            Allowance is not null
+            && Connection.Listener.Handlers.Authorizer?.GetPermissions(this).IsAllowed(AclOperationCode.ClusterAction) != false
+        )
         {
             ExemptFromQuotas();
         }
@@ -336,9 +339,8 @@ public sealed class Request : LoopTask
         }
 
         var bytes = _reply.Bytes;
-        var offset = ThrottleTimeOffset > 0
-            ? ThrottleTimeOffset
-            : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, ReplyBodyOffset);
+        var offset =
+            ThrottleTimeOffset > 0 ? ThrottleTimeOffset : ThrottleField.Find(_header.Api!, _header.Version, bytes.Written, ReplyBodyOffset);
         if (offset < 0 || offset + sizeof(int) > bytes.Length)
         {
             return throttleMs;

@@ -36,8 +36,11 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     /// </summary>
     public bool TryAddBytes(long bytes, object frame)
     {
-        if (Bytes + bytes <= maxBytes || Volatile.Read(ref _frameOverLimit) == frame
-            || Interlocked.CompareExchange(ref _frameOverLimit, frame, null) is null)
+        if (
+            Bytes + bytes <= maxBytes
+            || Volatile.Read(ref _frameOverLimit) == frame
+            || Interlocked.CompareExchange(ref _frameOverLimit, frame, null) is null
+        )
         {
             AddBytes(bytes);
             return true;

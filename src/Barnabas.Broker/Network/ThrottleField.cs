@@ -14,16 +14,20 @@ internal static class ThrottleField
     /// <param name="reply">The whole response, including the length prefix and the header.</param>
     /// <param name="bodyOffset">The offset of the body.</param>
     public static int Find(ApiInfo api, short version, ReadOnlySpan<byte> reply, int bodyOffset) =>
-        version >= api.FirstThrottled ? bodyOffset : api.Key switch
-        {
-            ApiKey.ApiVersions when version >= 1 => GetOffsetAfterApiKeys(reply, bodyOffset, isFlexible: version >= api.FirstFlexible),
-            ApiKey.OffsetDelete => bodyOffset + sizeof(short),
+        version >= api.FirstThrottled
+            ? bodyOffset
+            : api.Key switch
+            {
+                ApiKey.ApiVersions when version >= 1 => GetOffsetAfterApiKeys(reply, bodyOffset, isFlexible: version >= api.FirstFlexible),
+                ApiKey.OffsetDelete => bodyOffset + sizeof(short),
 
-            // The throttle time is the last field, followed only by the count of tagged fields.
-            ApiKey.CreateDelegationToken or ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken or ApiKey.DescribeDelegationToken =>
-                reply.Length - sizeof(int) - (version >= api.FirstFlexible ? 1 : 0),
-            _ => -1,
-        };
+                // The throttle time is the last field, followed only by the count of tagged fields.
+                ApiKey.CreateDelegationToken
+                or ApiKey.RenewDelegationToken
+                or ApiKey.ExpireDelegationToken
+                or ApiKey.DescribeDelegationToken => reply.Length - sizeof(int) - (version >= api.FirstFlexible ? 1 : 0),
+                _ => -1,
+            };
 
     private static int GetOffsetAfterApiKeys(ReadOnlySpan<byte> reply, int bodyOffset, bool isFlexible)
     {

@@ -67,12 +67,15 @@ public sealed class BrokerNode : IAsyncDisposable
     {
         _options = options;
         _disk = new CachingDisk(
-            options.Disk, (int)(options.Config.LongOrNull("barnabas.log.max.open.files") ?? DescriptorReserve.DefaultMaxOpenFiles))
+            options.Disk,
+            (int)(options.Config.LongOrNull("barnabas.log.max.open.files") ?? DescriptorReserve.DefaultMaxOpenFiles)
+        )
         {
             LeavesFewDescriptors = static file => file is IKernelFile open && DescriptorReserve.IsHigh(open.Descriptor),
         };
         _group = IoLoopGroup.Acquire(GetTransportKind(options.Config), options.Clock, onSlowTurn: (name, us) =>
-            options.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms"));
+            options.Log.Debug("loops", $"a turn of {name} took {us / 1000} ms")
+        );
         _group.Background.Post(new ActionTask(DescriptorReserve.EnsureCreated));
     }
 
@@ -162,14 +165,16 @@ public sealed class BrokerNode : IAsyncDisposable
     /// <summary>Returns the current certificates of a listener, or null if it does not use TLS.</summary>
     internal Security.Tls.ListenerTls? FindTls(ListenerConfig listener) => _core!.Tls?.Find(listener);
 
-    private static TransportKind GetTransportKind(BrokerConfig config) => config.Text("barnabas.network.transport") switch
-    {
-        "epoll" when OperatingSystem.IsLinux() => TransportKind.Epoll,
-        "epoll" => throw new StartupException(
-            "barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"),
-        "sockets" => TransportKind.Sockets,
-        _ => IoLoopGroup.DefaultKind,
-    };
+    private static TransportKind GetTransportKind(BrokerConfig config) =>
+        config.Text("barnabas.network.transport") switch
+        {
+            "epoll" when OperatingSystem.IsLinux() => TransportKind.Epoll,
+            "epoll" => throw new StartupException(
+                "barnabas.network.transport=epoll requires Linux; remove the setting, or set barnabas.network.transport=sockets"
+            ),
+            "sockets" => TransportKind.Sockets,
+            _ => IoLoopGroup.DefaultKind,
+        };
 
     private static Task RunAsync(Action<Action> begin)
     {
@@ -180,23 +185,25 @@ public sealed class BrokerNode : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        var core = _core = new NodeCore(new NodeDependencies
-        {
-            Config = _options.Config,
-            Log = _options.Log,
-            Clock = _options.Clock,
-            Disk = _disk,
-            Transport = _options.WrapTransport(_group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport()),
-            Threads = _group,
-            ForEach = BlockingWork.ForEach,
-            Randomness = new Randomness((ulong)Random.Shared.NextInt64()),
-            Failed = cause => _failed.TrySetResult(cause),
-            OpensController = _options.OpensController,
-            CheckProcessCapacity = ProcessCapacity.CheckNewPartitions,
-            IsLowOnMemory = static () => MemoryMonitor.IsLow,
-            MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
-            Opening = WrapHandlers,
-        });
+        var core = _core = new NodeCore(
+            new NodeDependencies
+            {
+                Config = _options.Config,
+                Log = _options.Log,
+                Clock = _options.Clock,
+                Disk = _disk,
+                Transport = _options.WrapTransport(_group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport()),
+                Threads = _group,
+                ForEach = BlockingWork.ForEach,
+                Randomness = new Randomness((ulong)Random.Shared.NextInt64()),
+                Failed = cause => _failed.TrySetResult(cause),
+                OpensController = _options.OpensController,
+                CheckProcessCapacity = ProcessCapacity.CheckNewPartitions,
+                IsLowOnMemory = static () => MemoryMonitor.IsLow,
+                MemoryBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+                Opening = WrapHandlers,
+            }
+        );
         _http = MonitoringEndpoints.Open(_options.Config, core.Network.Loops, _options.Log);
         await RunAsync(core.Join).ConfigureAwait(false);
         core.Load();
@@ -210,8 +217,11 @@ public sealed class BrokerNode : IAsyncDisposable
 
         // The instruments are created while the first requests are served. Nothing is lost, because the loops count from the first request
         // on.
-        _meter = Task.Run(() => new BrokerMeter(
-            _options.Config.NodeId, core.Network.Totals, _group, () => core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0));
+        _meter = Task.Run(() =>
+            new BrokerMeter(_options.Config.NodeId, core.Network.Totals, _group, () =>
+                core.Broker?.Logs.Replicas.Table.Snapshot().Count ?? 0
+            )
+        );
     }
 
     private void WrapHandlers(NodeCore core)
@@ -232,24 +242,40 @@ public sealed class BrokerNode : IAsyncDisposable
         }
     }
 
-    private MetricsPage CreateMetricsPage(NodeCore core, MonitoringEndpoints http) => new(new MetricsDependencies(
-        _options.Config.NodeId, ClusterId, _options.Clock, core.Network.Totals, _group, core.Metadata.Driver, http.Changes)
-    {
-        Audit = core.Audit,
-        Failures = core.ContainedFailures,
-        Files = _disk,
-        Quotas = core.Network.Quotas,
-        Authorities = core.Authorities,
-        Broker = core.Broker is { } broker
-            ? new BrokerMetricsDependencies(
-                broker.Logs.Replicas.Table, broker.Logs.Directories, broker.Coordinators.Groups, broker.Statistics.Sources.Traffic,
-                broker.Statistics.Sources.Leaders)
+    private MetricsPage CreateMetricsPage(NodeCore core, MonitoringEndpoints http) =>
+        new(
+            new MetricsDependencies(
+                _options.Config.NodeId,
+                ClusterId,
+                _options.Clock,
+                core.Network.Totals,
+                _group,
+                core.Metadata.Driver,
+                http.Changes
+            )
             {
-                CountRecovering = () => broker.Logs.RecoveringCount, Journals = broker.Logs.Journals,
-                Shares = broker.Shares, ShareCoordinators = broker.Coordinators.Shares,
+                Audit = core.Audit,
+                Failures = core.ContainedFailures,
+                Files = _disk,
+                Quotas = core.Network.Quotas,
+                Authorities = core.Authorities,
+                Broker = core.Broker is { } broker
+                    ? new BrokerMetricsDependencies(
+                        broker.Logs.Replicas.Table,
+                        broker.Logs.Directories,
+                        broker.Coordinators.Groups,
+                        broker.Statistics.Sources.Traffic,
+                        broker.Statistics.Sources.Leaders
+                    )
+                    {
+                        CountRecovering = () => broker.Logs.RecoveringCount,
+                        Journals = broker.Logs.Journals,
+                        Shares = broker.Shares,
+                        ShareCoordinators = broker.Coordinators.Shares,
+                    }
+                    : null,
             }
-            : null,
-    });
+        );
 
     private string? GetNotReadyReason(NodeCore core)
     {

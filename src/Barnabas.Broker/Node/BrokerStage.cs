@@ -52,15 +52,27 @@ internal sealed class BrokerStage
         _metadata = metadata;
         _failures = network.Failures;
         _reports = metadata.CreateDirectoryReports();
-        Logs = new LogManager(new LogManagerDependencies(
-            metadata.Directories, metadata.Live, threads, clock, random.Split(), lifecycle, _reports, dependencies.Log, failure.Set,
-            _failures, dependencies.LogOverrides));
+        Logs = new LogManager(
+            new LogManagerDependencies(
+                metadata.Directories,
+                metadata.Live,
+                threads,
+                clock,
+                random.Split(),
+                lifecycle,
+                _reports,
+                dependencies.Log,
+                failure.Set,
+                _failures,
+                dependencies.LogOverrides
+            )
+        );
 
         var listener = new ReplicationConfig(config).Listener;
         HostAndPort? FindAddress(int brokerId) =>
             metadata.Driver.Publisher.Image.Brokers.Find(brokerId)?.FindEndpoint(listener) is { } endpoint
-            ? new HostAndPort(endpoint.Host, endpoint.Port)
-            : null;
+                ? new HostAndPort(endpoint.Host, endpoint.Port)
+                : null;
         PeerConnectionPool CreatePeers(string loopName, string clientId, Randomness randomness) =>
             new(network.BrokerTransport, new Loop(loopName, threads.Io[0], clock), randomness, clientId)
             {
@@ -68,8 +80,17 @@ internal sealed class BrokerStage
             };
         var peers = CreatePeers("coordinator-requests", $"broker-{config.NodeId}-coordinators", random.Split());
         _dependencies = new BrokerStageDependencies(
-            config, metadata.Live, metadata.Admin, Logs, threads, clock, random.Split(), () => lifecycle.BrokerEpoch, dependencies.Log,
-            new BrokerTraffic(hasMetrics: config.HttpListen is not null))
+            config,
+            metadata.Live,
+            metadata.Admin,
+            Logs,
+            threads,
+            clock,
+            random.Split(),
+            () => lifecycle.BrokerEpoch,
+            dependencies.Log,
+            new BrokerTraffic(hasMetrics: config.HttpListen is not null)
+        )
         {
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = () => lifecycle.HasValidSession,
@@ -77,7 +98,11 @@ internal sealed class BrokerStage
             Brokers = new BrokerConnections(peers, FindAddress),
             ShareStateBrokers = new BrokerConnections(peers, FindAddress),
             AutoTopics = new AutoTopicCreator(
-                metadata.Admin.Controller, metadata.Admin.Quorum, () => metadata.Live.Broker, metadata.Admin.WhenPartitionsReady)
+                metadata.Admin.Controller,
+                metadata.Admin.Quorum,
+                () => metadata.Live.Broker,
+                metadata.Admin.WhenPartitionsReady
+            )
             {
                 OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
             },
@@ -86,18 +111,29 @@ internal sealed class BrokerStage
         _metricsConnections = new BrokerConnections(peers, FindAddress);
         Coordinators = new BrokerCoordinators(_dependencies);
         Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress), _failures);
-        Statistics = new BrokerStatistics(new StatisticsSources(
-            network.Listeners.Clients, Logs.Replicas.Table, Coordinators.Groups, _dependencies.Traffic,
-            new RemoteLeaders(_metricsConnections), threads.Background, clock, dependencies.Log, _failures));
+        Statistics = new BrokerStatistics(
+            new StatisticsSources(
+                network.Listeners.Clients,
+                Logs.Replicas.Table,
+                Coordinators.Groups,
+                _dependencies.Traffic,
+                new RemoteLeaders(_metricsConnections),
+                threads.Background,
+                clock,
+                dependencies.Log,
+                _failures
+            )
+        );
         _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
         Logs.Replicas.Changed += _replication.OnReplica;
         var releaseRandom = random.Split();
         var releaseClientId = ReleaseClientId.Create(config.NodeId, metadata.Driver.Dependencies.Node.Controller.IncarnationId);
-        _schedules = new BrokerSchedules(
-            _dependencies, Coordinators.ProducerIds,
-            () => new BrokerConnections(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress));
-        _mirrors = new BrokerMirrors(
-            _dependencies, dependencies.Transport, Coordinators.Groups, () => new BrokerConnections(peers, FindAddress));
+        _schedules = new BrokerSchedules(_dependencies, Coordinators.ProducerIds, () =>
+            new BrokerConnections(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress)
+        );
+        _mirrors = new BrokerMirrors(_dependencies, dependencies.Transport, Coordinators.Groups, () =>
+            new BrokerConnections(peers, FindAddress)
+        );
         Logs.Replicas.Changed += _mirrors.OnReplica;
     }
 
@@ -116,21 +152,23 @@ internal sealed class BrokerStage
 
         // This runs on the metadata loop, so that no change falls between the loaded image and the first delta.
         var publisher = _metadata.Driver.Publisher;
-        _metadata.Driver.Loop.Post(new ActionTask(() =>
-        {
-            Logs.Load(publisher.Image, done);
-            publisher.SubscribeToChanges(Logs);
-            publisher.SubscribeToChanges(_reports);
-            publisher.SubscribeToChanges(_metadata.Lifecycle);
-            publisher.SubscribeToChanges(_replication.IsrProposals);
-            publisher.SubscribeToChanges(_schedules);
-            publisher.SubscribeToChanges(_mirrors);
-            _mirrors.StartIfConfigured();
-            if (watcher is not null)
+        _metadata.Driver.Loop.Post(
+            new ActionTask(() =>
             {
-                publisher.SubscribeToChanges(watcher);
-            }
-        }));
+                Logs.Load(publisher.Image, done);
+                publisher.SubscribeToChanges(Logs);
+                publisher.SubscribeToChanges(_reports);
+                publisher.SubscribeToChanges(_metadata.Lifecycle);
+                publisher.SubscribeToChanges(_replication.IsrProposals);
+                publisher.SubscribeToChanges(_schedules);
+                publisher.SubscribeToChanges(_mirrors);
+                _mirrors.StartIfConfigured();
+                if (watcher is not null)
+                {
+                    publisher.SubscribeToChanges(watcher);
+                }
+            })
+        );
     }
 
     /// <summary>Waits until the local replicas reflect the current metadata image.</summary>
@@ -143,51 +181,62 @@ internal sealed class BrokerStage
     {
         var publisher = _metadata.Driver.Publisher;
         var deletedTopics = new RecentlyDeletedTopics(_dependencies.Clock);
-        _metadata.Driver.Loop.Post(new ActionTask(() =>
-        {
-            publisher.SubscribeToChanges(Coordinators.Groups);
-            publisher.SubscribeToChanges(deletedTopics);
-        }));
-        ApiHandlers.Register(table, new BrokerHandlerDependencies
-        {
-            Admin = _dependencies.Admin,
-            Replicas = _dependencies.Logs.Replicas,
-            Directories = _dependencies.Logs.Directories,
-            Groups = Coordinators.Groups,
-            Transactions = Coordinators.Transactions,
-            Shares = Shares,
-            ShareCoordinators = Coordinators.Shares,
-            Verifier = Coordinators.Verifier,
-            ProducerIds = Coordinators.ProducerIds,
-            AutoTopics = _dependencies.AutoTopics,
-            Brokers = _dependencies.Brokers,
-            DeletedTopics = deletedTopics,
-            FetchSessions = new FetchSessionCache(
-                _dependencies.Config.Network.FetchSessionSlots, _dependencies.Clock, _dependencies.Randomness.Split()),
-            ColdReads = _coldReads,
-            SlowBatches = CreateBackgroundLoops("produce-slow", 2),
-            Lookups = CreateBackgroundLoops("lookups", 1)[0],
-            Clock = _dependencies.Clock,
-            Traffic = _dependencies.Traffic,
-            Statistics = Statistics,
-            Mirrors = _mirrors,
-            IsrProposals = _replication.IsrProposals,
-            LeaderThrottle = _replication.LeaderThrottle,
-            LostLeaders = _replication.LostLeaders,
-        });
+        _metadata.Driver.Loop.Post(
+            new ActionTask(() =>
+            {
+                publisher.SubscribeToChanges(Coordinators.Groups);
+                publisher.SubscribeToChanges(deletedTopics);
+            })
+        );
+        ApiHandlers.Register(
+            table,
+            new BrokerHandlerDependencies
+            {
+                Admin = _dependencies.Admin,
+                Replicas = _dependencies.Logs.Replicas,
+                Directories = _dependencies.Logs.Directories,
+                Groups = Coordinators.Groups,
+                Transactions = Coordinators.Transactions,
+                Shares = Shares,
+                ShareCoordinators = Coordinators.Shares,
+                Verifier = Coordinators.Verifier,
+                ProducerIds = Coordinators.ProducerIds,
+                AutoTopics = _dependencies.AutoTopics,
+                Brokers = _dependencies.Brokers,
+                DeletedTopics = deletedTopics,
+                FetchSessions = new FetchSessionCache(
+                    _dependencies.Config.Network.FetchSessionSlots,
+                    _dependencies.Clock,
+                    _dependencies.Randomness.Split()
+                ),
+                ColdReads = _coldReads,
+                SlowBatches = CreateBackgroundLoops("produce-slow", 2),
+                Lookups = CreateBackgroundLoops("lookups", 1)[0],
+                Clock = _dependencies.Clock,
+                Traffic = _dependencies.Traffic,
+                Statistics = Statistics,
+                Mirrors = _mirrors,
+                IsrProposals = _replication.IsrProposals,
+                LeaderThrottle = _replication.LeaderThrottle,
+                LostLeaders = _replication.LostLeaders,
+            }
+        );
     }
 
     /// <summary>Performs a controlled shutdown: waits for the followers to catch up, and then has the controller move leadership.</summary>
-    public void TransferLeadership(Action done) => _replication.HandOver(() => _metadata.Registration.ShutDown(error =>
-    {
-        if (error is not null)
-        {
-            // The controller is unreachable, or the metadata log has failed. The shutdown still closes everything that is open.
-            _dependencies.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
-        }
+    public void TransferLeadership(Action done) =>
+        _replication.HandOver(() =>
+            _metadata.Registration.ShutDown(error =>
+            {
+                if (error is not null)
+                {
+                    // The controller is unreachable, or the metadata log has failed. The shutdown still closes everything that is open.
+                    _dependencies.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
+                }
 
-        done();
-    }));
+                done();
+            })
+        );
 
     /// <summary>Fails the requests that wait for a coordinator or for another broker.</summary>
     public void StopCoordinators()
@@ -210,8 +259,9 @@ internal sealed class BrokerStage
 
     // These loops only serve requests, so they continue after an exception.
     private Loop[] CreateBackgroundLoops(string name, int count) =>
-    [
-        .. Enumerable.Range(0, count)
-            .Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock) { Failures = _failures }),
-    ];
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock) { Failures = _failures }),
+        ];
 }

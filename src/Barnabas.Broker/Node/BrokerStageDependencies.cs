@@ -22,7 +22,8 @@ internal sealed record BrokerStageDependencies(
     Randomness Randomness,
     Func<long> BrokerEpoch,
     OperatorLog Log,
-    BrokerTraffic Traffic)
+    BrokerTraffic Traffic
+)
 {
     /// <summary>Returns whether the process is low on memory, in which case coordinators reject new groups.</summary>
     public required Func<bool> IsLowOnMemory { get; init; }

@@ -35,38 +35,63 @@ internal sealed class MetadataStage
     /// <param name="getLogs">Returns the partition logs, or null until the broker stage exists. Called on any thread.</param>
     /// <param name="joinsVoters">Whether cluster discovery decided that this controller adds itself to the voters.</param>
     public MetadataStage(
-        NodeDependencies dependencies, BrokerConfig config, NetworkStage network, NodeDirectories directories, NodeFailure failure,
-        Func<LogManager?> getLogs, bool joinsVoters)
+        NodeDependencies dependencies,
+        BrokerConfig config,
+        NetworkStage network,
+        NodeDirectories directories,
+        NodeFailure failure,
+        Func<LogManager?> getLogs,
+        bool joinsVoters
+    )
     {
         (_dependencies, _network, _failure, _getLogs) = (dependencies, network, failure, getLogs);
         (Config, Directories) = (config, directories);
         Live = new LiveConfig(config, dependencies.LogOverrides) { Changed = OnConfigChanged };
         var settings = ControllerSettingsFactory.Create(
-            config, Live, dependencies.Randomness.Split(), ClusterId, dependencies.Randomness.NextUuid()) with
+            config,
+            Live,
+            dependencies.Randomness.Split(),
+            ClusterId,
+            dependencies.Randomness.NextUuid()
+        ) with
         {
-            ValidateCapacity = CheckCapacity, GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
+            ValidateCapacity = CheckCapacity,
+            GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
             IgnoresNameCase = directories.Logs.Any(directory => directory.IgnoresCase),
         };
         Driver = CreateDriver(settings, joinsVoters);
-        var authorizer = !config.Authorization.IsEnabled ? null
-            : new Authorizer(config.Authorization.Settings, config.Authorization.IsShadow, network.Audit, () => Driver.Publisher.Image,
-                () => Live.Broker);
+        var authorizer = !config.Authorization.IsEnabled
+            ? null
+            : new Authorizer(
+                config.Authorization.Settings,
+                config.Authorization.IsShadow,
+                network.Audit,
+                () => Driver.Publisher.Image,
+                () => Live.Broker
+            );
         Controller = ControllerChannel.Routed(Driver, config.NodeId, authorizer);
         Lifecycle = new BrokerLifecycle(
-            config.NodeId, Controller, Driver, config.Quorum.BrokerHeartbeatIntervalMs, isSingleNode: !config.HasPeers,
-            sessionTimeoutMs: config.Quorum.BrokerSessionTimeoutMs);
+            config.NodeId,
+            Controller,
+            Driver,
+            config.Quorum.BrokerHeartbeatIntervalMs,
+            isSingleNode: !config.HasPeers,
+            sessionTimeoutMs: config.Quorum.BrokerSessionTimeoutMs
+        );
         Driver.OnOtherVoterAdded = Lifecycle.OnOtherVoterAdded;
         Registration = new NodeRegistration(config, directories, Driver, Controller, Lifecycle, dependencies.Log);
         SubscribeToMetadata(authorizer);
         MetadataLogOpener.Load(Driver);
 
         // A decision only reads immutable images, so the controller continues after one has thrown.
-        Driver.Node.Controller.Failed =
-            exception => network.Failures.Report(FailureKind.Coordinator, $"{TopicNames.ClusterMetadata}-0", exception);
+        Driver.Node.Controller.Failed = exception =>
+            network.Failures.Report(FailureKind.Coordinator, $"{TopicNames.ClusterMetadata}-0", exception);
         DirectoryChecks = new StartupDirectoryChecks(dependencies, config, directories, Driver, failure, CreateDirectoryReports);
         Admin = new AdminContext(config.NodeId, ClusterId, Driver, Controller, () => Live.Broker, WhenApplied)
         {
-            Authorizer = authorizer, Audit = network.Audit, ValidateCertificates = network.Tls is { } tls ? tls.Validate : null,
+            Authorizer = authorizer,
+            Audit = network.Audit,
+            ValidateCertificates = network.Tls is { } tls ? tls.Validate : null,
         };
         ApiHandlers.Register(network.Listeners.ControllerApis, Admin with { Controller = ControllerChannel.Local(Driver, authorizer) });
     }
@@ -133,15 +158,16 @@ internal sealed class MetadataStage
         }
     }
 
-    public void Unfence(Action done) => Registration.Unfence(error =>
-    {
-        foreach (var warning in SupportedFeatures.GetWarnings(Driver.Publisher.Image, Config.Authorization.IsEnabled))
+    public void Unfence(Action done) =>
+        Registration.Unfence(error =>
         {
-            _dependencies.Log.Warn("metadata", warning);
-        }
+            foreach (var warning in SupportedFeatures.GetWarnings(Driver.Publisher.Image, Config.Authorization.IsEnabled))
+            {
+                _dependencies.Log.Warn("metadata", warning);
+            }
 
-        _failure.RecordThen(done)(error);
-    });
+            _failure.RecordThen(done)(error);
+        });
 
     public DirectoryReporter CreateDirectoryReports() =>
         new(Config.NodeId, Directories.Logs, Lifecycle, Controller, path => Live.Broker.IsCordoned(path));
@@ -162,7 +188,13 @@ internal sealed class MetadataStage
     private QuorumDriver CreateDriver(ControllerSettings settings, bool joinsVoters)
     {
         var node = MetadataLogOpener.CreateNodeDependencies(
-            Config, Directories.Metadata, _dependencies.Disk, _network.Listeners.VoterEndpoints, settings, _dependencies.LogOverrides) with
+            Config,
+            Directories.Metadata,
+            _dependencies.Disk,
+            _network.Listeners.VoterEndpoints,
+            settings,
+            _dependencies.LogOverrides
+        ) with
         {
             DataDirectories = Config.HasBroker ? Directories.Logs : [],
             Report = message => _dependencies.Log.Warn("metadata", message),
@@ -170,20 +202,37 @@ internal sealed class MetadataStage
 
         // A single node can gain peers later if it has a controller listener.
         var quorum = Config.Quorum;
-        var peers = !Config.HasPeers && _network.Listeners.ControllerEndpoints.Count == 0 ? null : new QuorumPeers(
-            _network.ControllerTransport, _dependencies.Randomness.Split(), ClusterId, Config.Controllers, quorum.FetchTimeoutMs,
-            quorum.RetryBackoffMs)
-        {
-            BrokerTransport = _network.BrokerTransport,
-            Credentials = _network.Sasl?.ToControllers,
-            RequestTimeoutMs = quorum.RequestTimeoutMs,
-            InterBrokerListener = new ReplicationConfig(Config).Listener,
-            AutoJoin = Config.HasController && quorum.AutoJoin,
-            JoinsOnce = Config.HasController && joinsVoters,
-        };
+        var peers =
+            !Config.HasPeers && _network.Listeners.ControllerEndpoints.Count == 0
+                ? null
+                : new QuorumPeers(
+                    _network.ControllerTransport,
+                    _dependencies.Randomness.Split(),
+                    ClusterId,
+                    Config.Controllers,
+                    quorum.FetchTimeoutMs,
+                    quorum.RetryBackoffMs
+                )
+                {
+                    BrokerTransport = _network.BrokerTransport,
+                    Credentials = _network.Sasl?.ToControllers,
+                    RequestTimeoutMs = quorum.RequestTimeoutMs,
+                    InterBrokerListener = new ReplicationConfig(Config).Listener,
+                    AutoJoin = Config.HasController && quorum.AutoJoin,
+                    JoinsOnce = Config.HasController && joinsVoters,
+                };
         return new QuorumDriver(
-            new QuorumDriverDependencies(node, _dependencies.Threads.Control, _dependencies.Threads.Background, _dependencies.Clock,
-                _failure.Set) { Peers = peers });
+            new QuorumDriverDependencies(
+                node,
+                _dependencies.Threads.Control,
+                _dependencies.Threads.Background,
+                _dependencies.Clock,
+                _failure.Set
+            )
+            {
+                Peers = peers,
+            }
+        );
     }
 
     private void SubscribeToMetadata(Authorizer? authorizer)
@@ -205,12 +254,16 @@ internal sealed class MetadataStage
 
     private void OnConfigChanged(BrokerConfig config)
     {
-        if (!_hasWarnedAboutSecrets
-            && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret)
+        if (
+            !_hasWarnedAboutSecrets
+            && config.Dynamic.Keys.Concat(config.DynamicDefault.Keys).FirstOrDefault(ConfigLoader.IsSecret) is { } secret
+        )
         {
             _hasWarnedAboutSecrets = true;
-            _dependencies.Log.Warn("config",
-                $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file");
+            _dependencies.Log.Warn(
+                "config",
+                $"{secret} was set dynamically, so it is readable in the metadata log of every node; prefer setting it in a file"
+            );
         }
 
         foreach (var conflict in config.IgnoredConflicts)

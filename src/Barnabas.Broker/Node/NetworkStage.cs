@@ -25,7 +25,16 @@ internal sealed class NetworkStage
         Sasl = SaslManager.Open(config, threads.Background, clock, log, Audit.OnAuthenticationFailed);
         Failures = new ContainedFailures(clock, (failure, exception) => log.Error("failure", Describe(failure), exception));
         Listeners = new NodeListeners(
-            config, dependencies.Transport, threads, clock, dependencies.OpensController, log, Failures, Tls, Sasl);
+            config,
+            dependencies.Transport,
+            threads,
+            clock,
+            dependencies.OpensController,
+            log,
+            Failures,
+            Tls,
+            Sasl
+        );
     }
 
     /// <summary>The failures that the node has confined to a request or a partition.</summary>
@@ -68,12 +77,13 @@ internal sealed class NetworkStage
         Sasl?.Stop();
     }
 
-    private static string Describe(ContainedFailure failure) => failure.Kind switch
-    {
-        FailureKind.Request => $"a request failed in {failure.Subject}",
-        FailureKind.Read => $"a read of {failure.Subject} failed, and the partition stays online",
-        FailureKind.Replica => $"{failure.Subject} is offline on this broker until it restarts",
-        FailureKind.Coordinator => $"an operation of the coordinator on {failure.Subject} failed",
-        _ => $"cannot create {failure.Subject} yet, and will retry",
-    } + (failure.Count > 1 ? $" ({failure.Count} times since startup)" : "");
+    private static string Describe(ContainedFailure failure) =>
+        failure.Kind switch
+        {
+            FailureKind.Request => $"a request failed in {failure.Subject}",
+            FailureKind.Read => $"a read of {failure.Subject} failed, and the partition stays online",
+            FailureKind.Replica => $"{failure.Subject} is offline on this broker until it restarts",
+            FailureKind.Coordinator => $"an operation of the coordinator on {failure.Subject} failed",
+            _ => $"cannot create {failure.Subject} yet, and will retry",
+        } + (failure.Count > 1 ? $" ({failure.Count} times since startup)" : "");
 }

@@ -32,7 +32,8 @@ internal sealed class NodeCore
     private NodeDirectories? _directories;
     private MetadataStage? _metadata;
     private BrokerStage? _broker;
-    private bool _isOpen, _isLeaving;
+    private bool _isOpen,
+        _isLeaving;
 
     public NodeCore(NodeDependencies dependencies)
     {
@@ -68,11 +69,13 @@ internal sealed class NodeCore
     /// After the shutdown, an error if it has left records that only a shared journal has; otherwise null. Copying the segments, or
     /// starting another program on them, would miss those records.
     /// </summary>
-    public IOException? ShutdownError => Broker?.Logs.DirectoriesWithJournal.FirstOrDefault() is { } path
-        ? new IOException(
-            $"the shutdown could not empty the shared journal of {path}. Its records are kept; free some space or repair the disk, and "
-            + $"then start the broker or run 'barnabas log replay {path}'")
-        : null;
+    public IOException? ShutdownError =>
+        Broker?.Logs.DirectoriesWithJournal.FirstOrDefault() is { } path
+            ? new IOException(
+                $"the shutdown could not empty the shared journal of {path}. Its records are kept; free some space or repair the disk, and "
+                    + $"then start the broker or run 'barnabas log replay {path}'"
+            )
+            : null;
 
     /// <summary>The fatal failure of the node, or null. Any thread may read it.</summary>
     public Exception? Failure => _failure.Cause;
@@ -92,9 +95,16 @@ internal sealed class NodeCore
 
         CreateWarnings().WarnIfNodeIsUnauthorized(MetadataImage.Empty);
         _discovery = new ClusterDiscovery(
-            _config, _dependencies.Transport, _network.ControllerTransport, _dependencies.Threads, _dependencies.Clock,
-            _dependencies.Randomness.Split(), _dependencies.Log,
-            _network.Tls, _network.Sasl);
+            _config,
+            _dependencies.Transport,
+            _network.ControllerTransport,
+            _dependencies.Threads,
+            _dependencies.Clock,
+            _dependencies.Randomness.Split(),
+            _dependencies.Log,
+            _network.Tls,
+            _network.Sasl
+        );
         _discovery.Start(_dependencies.Disk, cluster =>
         {
             _cluster = cluster;
@@ -115,12 +125,13 @@ internal sealed class NodeCore
         IReadOnlyList<HostAndPort> otherVoters = [];
         _directories = DataDirectoryOpener.Open(
             new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
-        {
-            Cluster = _cluster,
-            ForEach = _dependencies.ForEach,
-            ValidateMetadata = directory =>
-                otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
-        });
+            {
+                Cluster = _cluster,
+                ForEach = _dependencies.ForEach,
+                ValidateMetadata = directory =>
+                    otherVoters = MetadataLogOpener.Validate(config, directory, _dependencies.Disk, voter, _dependencies.Clock),
+            }
+        );
         if (!config.HasPeers && otherVoters.Count > 0)
         {
             // The other controllers appear only in the metadata log, not in the configuration.
@@ -128,7 +139,14 @@ internal sealed class NodeCore
         }
 
         _metadata = new MetadataStage(
-            _dependencies, _config, _network, _directories, _failure, () => Broker?.Logs, joinsVoters: _cluster?.AutoJoin == true);
+            _dependencies,
+            _config,
+            _network,
+            _directories,
+            _failure,
+            () => Broker?.Logs,
+            joinsVoters: _cluster?.AutoJoin == true
+        );
         var (warnings, node) = (CreateWarnings(), _metadata.Driver.Node);
         if (_discovery is null)
         {
@@ -158,9 +176,17 @@ internal sealed class NodeCore
         {
             steps =
             [
-                metadata.StartQuorum, checks.Validate, metadata.RegisterController, metadata.RegisterBroker, metadata.AwaitRegistration,
-                checks.MarkOutdatedReplicas, OpenLogs, done => checks.RecordStartup(metadata.Lifecycle, done), metadata.Unfence,
-                done => _broker!.AwaitReplicas(done), OpenBroker,
+                metadata.StartQuorum,
+                checks.Validate,
+                metadata.RegisterController,
+                metadata.RegisterBroker,
+                metadata.AwaitRegistration,
+                checks.MarkOutdatedReplicas,
+                OpenLogs,
+                done => checks.RecordStartup(metadata.Lifecycle, done),
+                metadata.Unfence,
+                done => _broker!.AwaitReplicas(done),
+                OpenBroker,
             ];
         }
         else
@@ -168,7 +194,12 @@ internal sealed class NodeCore
             // A single node is unfenced first, so that its partitions open as leaders. No client can reach it before the last step.
             steps =
             [
-                metadata.StartQuorum, checks.Validate, metadata.RegisterController, metadata.RegisterBroker, metadata.Unfence, OpenLogs,
+                metadata.StartQuorum,
+                checks.Validate,
+                metadata.RegisterController,
+                metadata.RegisterBroker,
+                metadata.Unfence,
+                OpenLogs,
                 OpenBroker,
             ];
         }
@@ -222,19 +253,21 @@ internal sealed class NodeCore
     /// <paramref name="stopped"/> runs on a thread that may block. Use <see cref="NodeListeners.AbortConnections"/> to stop waiting for
     /// clients.
     /// </summary>
-    public void Stop(Action stopped) => AsyncSteps.RunInSequence(
-
-        // In a cluster, clients are served until leadership has moved. A single node stops the network first, because giving up leadership
-        // would only make client requests fail.
-        _config.HasPeers || _metadata?.Driver.HasOtherVoters == true
-            ? [StopDiscovery, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
-            : [StopDiscovery, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
-        () =>
-        {
-            _network.StopCredentialRefresh();
-            CloseDirectories();
-            stopped();
-        });
+    public void Stop(Action stopped) =>
+        AsyncSteps.RunInSequence(
+            // In a cluster, clients are served until leadership has moved. A single node stops the network first, because giving up
+            // leadership would only make client requests fail.
+            _config.HasPeers
+            || _metadata?.Driver.HasOtherVoters == true
+                ? [StopDiscovery, Leave, StopNetwork, CloseLogs, StopMetadata, Audit.Close]
+                : [StopDiscovery, StopNetwork, Leave, CloseLogs, StopMetadata, Audit.Close],
+            () =>
+            {
+                _network.StopCredentialRefresh();
+                CloseDirectories();
+                stopped();
+            }
+        );
 
     private AuthorizationWarnings CreateWarnings() => new(_config, _dependencies.Log, _network.Tls, _network.Sasl);
 
@@ -302,9 +335,12 @@ internal sealed class NodeCore
     {
         if (_isOpen && _config.HasBroker && Failure is null)
         {
-            Metadata.Directories.CloseClean(CleanDirectories, Metadata.Lifecycle.BrokerEpoch, (directory, e) => _dependencies.Log.Warn(
-                "broker",
-                $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"));
+            Metadata.Directories.CloseClean(CleanDirectories, Metadata.Lifecycle.BrokerEpoch, (directory, e) =>
+                _dependencies.Log.Warn(
+                    "broker",
+                    $"cannot write the clean shutdown marker to {directory.Path}; it will be recovered at the next startup: {e.Message}"
+                )
+            );
         }
 
         _directories?.Dispose();

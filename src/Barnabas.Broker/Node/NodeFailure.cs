@@ -25,15 +25,16 @@ internal sealed class NodeFailure(Action<Exception> onFailure)
     /// <summary>
     /// Returns the completion callback of a step: it records the step's error, if any, and then runs <paramref name="next"/>.
     /// </summary>
-    public Action<Exception?> RecordThen(Action next) => error =>
-    {
-        if (error is not null)
+    public Action<Exception?> RecordThen(Action next) =>
+        error =>
         {
-            Set(error);
-        }
+            if (error is not null)
+            {
+                Set(error);
+            }
 
-        next();
-    };
+            next();
+        };
 
     /// <summary>Wraps a startup step so that it completes without running once the node has failed.</summary>
     public Action<Action> SkipAfterFailure(Action<Action> step) => done => (Cause is null ? step : static next => next())(done);

@@ -23,30 +23,41 @@ internal sealed class BrokerConnections(PeerConnectionPool shared, Func<int, Hos
 
     /// <summary>Like <see cref="Send"/>, and also passes the reason why there is no response.</summary>
     public void Call<TResponse>(
-        int brokerId, IMessage request, long timeoutMs, Action<TResponse?, PeerFailure> done, short maxVersion = short.MaxValue)
-        where TResponse : class, IMessage<TResponse> => shared.Loop.Post(new ActionTask(() =>
-    {
-        if (getAddress(brokerId) is not { } address)
-        {
-            done(null, PeerFailure.Unreachable);
-            return;
-        }
+        int brokerId,
+        IMessage request,
+        long timeoutMs,
+        Action<TResponse?, PeerFailure> done,
+        short maxVersion = short.MaxValue
+    )
+        where TResponse : class, IMessage<TResponse> =>
+        shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                if (getAddress(brokerId) is not { } address)
+                {
+                    done(null, PeerFailure.Unreachable);
+                    return;
+                }
 
-        if (!_connections.TryGetValue(brokerId, out var connection) || connection.Peer != address)
-        {
-            connection?.Close();
-            _connections[brokerId] = connection = new PeerConnection(shared, address);
-        }
+                if (!_connections.TryGetValue(brokerId, out var connection) || connection.Peer != address)
+                {
+                    connection?.Close();
+                    _connections[brokerId] = connection = new PeerConnection(shared, address);
+                }
 
-        connection.Send(new PeerCall<TResponse>(request, done) { MaxVersion = maxVersion }, timeoutMs);
-    }));
+                connection.Send(new PeerCall<TResponse>(request, done) { MaxVersion = maxVersion }, timeoutMs);
+            })
+        );
 
     /// <summary>Closes all connections and fails their pending requests.</summary>
-    public void Close() => shared.Loop.Post(new ActionTask(() =>
-    {
-        foreach (var connection in _connections.Values)
-        {
-            connection.Close();
-        }
-    }));
+    public void Close() =>
+        shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                foreach (var connection in _connections.Values)
+                {
+                    connection.Close();
+                }
+            })
+        );
 }

@@ -12,16 +12,31 @@ internal static class OffsetQueries
 
     /// <summary>Creates a request for the same timestamp in several partitions.</summary>
     public static ListOffsetsRequest Create(
-        IEnumerable<(string Topic, int Partition, int LeaderEpoch)> partitions, long timestamp, sbyte isolationLevel = 0)
+        IEnumerable<(string Topic, int Partition, int LeaderEpoch)> partitions,
+        long timestamp,
+        sbyte isolationLevel = 0
+    )
     {
-        var topics = partitions.GroupBy(each => each.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-        {
-            Name = topic.Key,
-            Partitions = [.. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+        var topics = partitions
+            .GroupBy(each => each.Topic)
+            .Select(topic => new ListOffsetsRequest.ListOffsetsTopic
             {
-                PartitionIndex = each.Partition, CurrentLeaderEpoch = each.LeaderEpoch, Timestamp = timestamp,
-            })],
-        });
-        return new ListOffsetsRequest { ReplicaId = ConsumerReplicaId, IsolationLevel = isolationLevel, Topics = [.. topics] };
+                Name = topic.Key,
+                Partitions =
+                [
+                    .. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+                    {
+                        PartitionIndex = each.Partition,
+                        CurrentLeaderEpoch = each.LeaderEpoch,
+                        Timestamp = timestamp,
+                    }),
+                ],
+            });
+        return new ListOffsetsRequest
+        {
+            ReplicaId = ConsumerReplicaId,
+            IsolationLevel = isolationLevel,
+            Topics = [.. topics],
+        };
     }
 }

@@ -31,7 +31,11 @@ internal sealed record PeerAuthentication(string? User, ISaslMechanism Mechanism
 /// <param name="onComplete">Receives the session lifetime (0 for unlimited) or an error. An empty error has already been reported to the
 /// operator.</param>
 internal sealed class PeerSaslExchange(
-    PeerAuthentication authentication, Loop loop, Action<PeerCall> send, Action<long, string?> onComplete)
+    PeerAuthentication authentication,
+    Loop loop,
+    Action<PeerCall> send,
+    Action<long, string?> onComplete
+)
 {
     private ISaslConversation? _conversation;
     private long _sessionMs;
@@ -50,36 +54,39 @@ internal sealed class PeerSaslExchange(
 
     private void SendHandshake() =>
         send(new PeerCall<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = authentication.Mechanism.Name }, (response, _) =>
-    {
-        if (response is { ErrorCode: ErrorCode.None })
-        {
-            EvaluateChallenge([]);
-        }
-        else if (response is not null)
-        {
-            onComplete(0, $"the peer does not support {authentication.Mechanism.Name}; it offers {string.Join(", ", response.Mechanisms)}");
-        }
-    })
-    {
-        MinVersion = 1,
-    });
+            {
+                if (response is { ErrorCode: ErrorCode.None })
+                {
+                    EvaluateChallenge([]);
+                }
+                else if (response is not null)
+                {
+                    onComplete(
+                        0,
+                        $"the peer does not support {authentication.Mechanism.Name}; it offers {string.Join(", ", response.Mechanisms)}"
+                    );
+                }
+            }) { MinVersion = 1 });
 
     // This runs off the connection's loop, because SCRAM hashes the password thousands of times.
-    private void EvaluateChallenge(byte[] challenge) => authentication.BackgroundLoop.Post(new ActionTask(() =>
-    {
-        byte[]? authBytes = null;
-        string? error = null;
-        try
-        {
-            authBytes = (_conversation ??= authentication.Mechanism.Begin()).Next(challenge);
-        }
-        catch (AuthenticationException exception)
-        {
-            error = exception.Message;
-        }
+    private void EvaluateChallenge(byte[] challenge) =>
+        authentication.BackgroundLoop.Post(
+            new ActionTask(() =>
+            {
+                byte[]? authBytes = null;
+                string? error = null;
+                try
+                {
+                    authBytes = (_conversation ??= authentication.Mechanism.Begin()).Next(challenge);
+                }
+                catch (AuthenticationException exception)
+                {
+                    error = exception.Message;
+                }
 
-        loop.Post(new ActionTask(() => SendAuthenticate(authBytes, error)));
-    }));
+                loop.Post(new ActionTask(() => SendAuthenticate(authBytes, error)));
+            })
+        );
 
     private void SendAuthenticate(byte[]? authBytes, string? error)
     {
@@ -90,19 +97,16 @@ internal sealed class PeerSaslExchange(
         }
 
         send(new PeerCall<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = authBytes }, (response, _) =>
-        {
-            if (response is { ErrorCode: ErrorCode.None })
             {
-                _sessionMs = response.SessionLifetimeMs;
-                EvaluateChallenge(response.AuthBytes);
-            }
-            else if (response is not null)
-            {
-                onComplete(0, response.ErrorMessage ?? response.ErrorCode.ProtocolName());
-            }
-        })
-        {
-            MinVersion = 1,
-        });
+                if (response is { ErrorCode: ErrorCode.None })
+                {
+                    _sessionMs = response.SessionLifetimeMs;
+                    EvaluateChallenge(response.AuthBytes);
+                }
+                else if (response is not null)
+                {
+                    onComplete(0, response.ErrorMessage ?? response.ErrorCode.ProtocolName());
+                }
+            }) { MinVersion = 1 });
     }
 }

@@ -25,8 +25,7 @@ internal abstract class PeerCall(IMessage request)
     /// <summary>The timer for the call's timeout.</summary>
     internal LoopTimer? Timer { get; set; }
 
-    internal void Write(ByteWriter writer, string clientId) =>
-        FrameCodec.WriteRequest(writer, request, Version, CorrelationId, clientId);
+    internal void Write(ByteWriter writer, string clientId) => FrameCodec.WriteRequest(writer, request, Version, CorrelationId, clientId);
 
     /// <summary>Handles the response. Retain the frame's lease to use its bytes after this call.</summary>
     /// <exception cref="MalformedException">The response is invalid.</exception>
@@ -43,8 +42,8 @@ internal abstract class PeerCall(IMessage request)
 internal sealed class PeerCall<TResponse>(IMessage request, Action<TResponse?, PeerFailure> done) : PeerCall(request)
     where TResponse : class, IMessage<TResponse>
 {
-    internal override void OnResponse(in Frame frame) => done(
-        FrameCodec.DecodeResponse<TResponse>(frame.Lease.Span.Slice(frame.Offset, frame.Length), Version, out _), PeerFailure.None);
+    internal override void OnResponse(in Frame frame) =>
+        done(FrameCodec.DecodeResponse<TResponse>(frame.Lease.Span.Slice(frame.Offset, frame.Length), Version, out _), PeerFailure.None);
 
     internal override void Fail(PeerFailure failure) => done(null, failure);
 }

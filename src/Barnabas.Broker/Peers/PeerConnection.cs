@@ -41,7 +41,8 @@ internal sealed class PeerConnection : ITransportEvents
     private int _attempt;
     private int _lastCorrelationId;
     private int _consecutiveFailures;
-    private bool _blocked, _isRenewing;
+    private bool _blocked,
+        _isRenewing;
     private string? _reportedError;
 
     /// <summary>Creates an idle connection.</summary>
@@ -61,9 +62,7 @@ internal sealed class PeerConnection : ITransportEvents
 
     /// <summary>Creates an idle connection with the loop's default SASL settings.</summary>
     public PeerConnection(PeerConnectionPool shared, HostAndPort peer)
-        : this(shared, peer, shared.Authentication)
-    {
-    }
+        : this(shared, peer, shared.Authentication) { }
 
     private enum ConnectionState
     {
@@ -171,10 +170,12 @@ internal sealed class PeerConnection : ITransportEvents
         Flush();
     }
 
-    void ITransportEvents.OnBroken() => OnFailure(
-        _state != ConnectionState.Connecting
-            ? PeerFailure.Disconnected
-            : _socket!.WasRefused ? PeerFailure.Refused : PeerFailure.Unreachable);
+    void ITransportEvents.OnBroken() =>
+        OnFailure(
+            _state != ConnectionState.Connecting ? PeerFailure.Disconnected
+            : _socket!.WasRefused ? PeerFailure.Refused
+            : PeerFailure.Unreachable
+        );
 
     private void BeginConnecting()
     {
@@ -263,7 +264,8 @@ internal sealed class PeerConnection : ITransportEvents
                 {
                     OnAuthenticated(authentication, sessionMs, error);
                 }
-            }).Begin();
+            }
+        ).Begin();
     }
 
     private void OnAuthenticated(PeerAuthentication authentication, long sessionMs, string? error)
@@ -354,13 +356,15 @@ internal sealed class PeerConnection : ITransportEvents
                 // The failure is handled in a separate task, so that the caller's callback is not invoked reentrantly.
                 var socket = _socket;
                 _blocked = true;
-                _shared.Loop.Post(new ActionTask(() =>
-                {
-                    if (_socket == socket)
+                _shared.Loop.Post(
+                    new ActionTask(() =>
                     {
-                        OnFailure(PeerFailure.Disconnected);
-                    }
-                }));
+                        if (_socket == socket)
+                        {
+                            OnFailure(PeerFailure.Disconnected);
+                        }
+                    })
+                );
                 return;
             }
 

@@ -3,7 +3,8 @@ namespace Barnabas.Broker.Platform;
 /// <summary>Runs work that waits for the disk, such as opening logs, on several threads. Stateless.</summary>
 internal static class BlockingWork
 {
-    private const int MinItemsForThreads = 256, MinThreads = 8;
+    private const int MinItemsForThreads = 256,
+        MinThreads = 8;
 
     /// <summary>Runs <paramref name="work"/>, which must not throw, for each index below <paramref name="count"/>. Blocks.</summary>
     public static void ForEach(int count, Action<int> work)
@@ -17,14 +18,20 @@ internal static class BlockingWork
         // Many small uncached files are limited by the disk's latency, not by the cores. Dedicated threads also leave the runtime's pool to
         // health checks and sockets.
         var next = -1;
-        var threads = Enumerable.Range(0, Math.Max(MinThreads, Environment.ProcessorCount)).Select(_ => new Thread(() =>
-        {
-            while (Interlocked.Increment(ref next) is var index && index < count)
+        var threads = Enumerable
+            .Range(0, Math.Max(MinThreads, Environment.ProcessorCount))
+            .Select(_ => new Thread(() =>
             {
-                work(index);
-            }
-        })
-        { IsBackground = true, Name = "logs" }).ToList();
+                while (Interlocked.Increment(ref next) is var index && index < count)
+                {
+                    work(index);
+                }
+            })
+            {
+                IsBackground = true,
+                Name = "logs",
+            })
+            .ToList();
         threads.ForEach(thread => thread.Start());
         threads.ForEach(thread => thread.Join());
     }

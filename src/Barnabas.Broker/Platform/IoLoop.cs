@@ -112,9 +112,7 @@ public abstract class IoLoop : IDisposable
     protected abstract void Wait(int timeoutMs);
 
     /// <summary>Runs the turns for the events that the last wait returned.</summary>
-    protected virtual void RunReady()
-    {
-    }
+    protected virtual void RunReady() { }
 
     /// <summary>Interrupts the current or next wait. Thread-safe.</summary>
     protected abstract void Signal();

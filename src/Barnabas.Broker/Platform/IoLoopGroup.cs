@@ -100,13 +100,15 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     }
 
     // This does not use the background pool, because it is small.
-    void INodeThreads.RunInParallel(int count, Action<int> work, Action done) => ThreadPool.UnsafeQueueUserWorkItem(
-        _ =>
-        {
-            BlockingWork.ForEach(count, work);
-            done();
-        },
-        null);
+    void INodeThreads.RunInParallel(int count, Action<int> work, Action done) =>
+        ThreadPool.UnsafeQueueUserWorkItem(
+            _ =>
+            {
+                BlockingWork.ForEach(count, work);
+                done();
+            },
+            null
+        );
 
     /// <summary>
     /// Releases the threads; the last broker stops them. Do not call it from one of them. The broker's loops must be permanently idle.
@@ -141,7 +143,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     /// <summary>The shared threads. The static lock guards the user count.</summary>
     private sealed class SharedThreads
     {
-        private const int BackgroundThreads = 3, CleaningThreads = 2;
+        private const int BackgroundThreads = 3,
+            CleaningThreads = 2;
 
         public SharedThreads(TransportKind kind, int ioThreads, Action<string, long>? onSlowTurn)
         {

@@ -14,7 +14,9 @@ internal static class ProcessCapacity
         var last = GC.GetGCMemoryInfo(GCKind.Any);
         return MemoryMonitor.IsLow || last.TotalCommittedBytes + (partitions * PartitionBytes) > last.TotalAvailableMemoryBytes
             ? new ApiError(
-                ErrorCode.PolicyViolation, "The broker's memory is nearly exhausted: increase its memory limit, or delete topics.")
+                ErrorCode.PolicyViolation,
+                "The broker's memory is nearly exhausted: increase its memory limit, or delete topics."
+            )
             : ApiError.None;
     }
 }

@@ -6,14 +6,16 @@ namespace Barnabas.Broker.Platform;
 /// </summary>
 internal sealed class RealTimeTimeouts(TimeProvider test) : TimeProvider
 {
-    private readonly long _testStart = test.GetTimestamp(), _systemStart = System.GetTimestamp();
+    private readonly long _testStart = test.GetTimestamp(),
+        _systemStart = System.GetTimestamp();
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
     /// <summary>Returns the clock of an embedded node.</summary>
-    public static SystemClock CreateClock(TimeProvider provider, bool useRealTimeTimeouts) => ReferenceEquals(provider, System)
-        ? SystemClock.Instance
-        : new SystemClock(useRealTimeTimeouts ? new RealTimeTimeouts(provider) : provider);
+    public static SystemClock CreateClock(TimeProvider provider, bool useRealTimeTimeouts) =>
+        ReferenceEquals(provider, System)
+            ? SystemClock.Instance
+            : new SystemClock(useRealTimeTimeouts ? new RealTimeTimeouts(provider) : provider);
 
     public override DateTimeOffset GetUtcNow() => test.GetUtcNow();
 

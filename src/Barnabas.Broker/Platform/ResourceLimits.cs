@@ -5,7 +5,9 @@ namespace Barnabas.Broker.Platform;
 /// <summary>The soft resource limits of this process (<c>ulimit</c>). <see cref="long.MaxValue"/> means unlimited. Stateless.</summary>
 public static unsafe partial class ResourceLimits
 {
-    private const int OpenFilesOnLinux = 7, OpenFilesOnMacOS = 8, AddressSpaceOnLinux = 9;
+    private const int OpenFilesOnLinux = 7,
+        OpenFilesOnMacOS = 8,
+        AddressSpaceOnLinux = 9;
 
     /// <summary>The maximum number of open files and sockets (<c>RLIMIT_NOFILE</c>).</summary>
     public static long OpenFiles =>

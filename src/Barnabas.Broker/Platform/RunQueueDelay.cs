@@ -14,7 +14,8 @@ internal static class RunQueueDelay
     private const long ResetIntervalMs = 1000;
 
     [ThreadStatic]
-    private static long lastWaitNs, lastReadMs;
+    private static long lastWaitNs,
+        lastReadMs;
 
     /// <summary>
     /// Resets the calling thread's count once per second, so that <see cref="TakeUs"/> covers at most that long. Call it at the end of each

@@ -33,7 +33,12 @@ internal static unsafe partial class ThreadScheduling
     {
         if (OperatingSystem.IsLinux() && SetAttrCallNumber >= 0)
         {
-            var attributes = new Attributes { SizeBytes = (uint)sizeof(Attributes), SliceNs = ShortestSliceNs, Nice = Nice };
+            var attributes = new Attributes
+            {
+                SizeBytes = (uint)sizeof(Attributes),
+                SliceNs = ShortestSliceNs,
+                Nice = Nice,
+            };
             _ = Call(SetAttrCallNumber, 0, &attributes, 0);
         }
     }

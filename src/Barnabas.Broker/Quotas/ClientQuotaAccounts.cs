@@ -17,8 +17,12 @@ internal sealed class ClientQuotaAccounts(QuotaRules rules, string user, byte[] 
 
     /// <summary>Returns whether these accounts are still valid for this client.</summary>
     public bool IsFor(QuotaRules currentRules, string requestUser, ReadOnlySpan<byte> requestClientId) =>
-        ReferenceEquals(currentRules, rules) && requestUser == user && requestClientId.SequenceEqual(clientId)
-        && Produced?.IsExpired != true && Fetched?.IsExpired != true && RequestTime?.IsExpired != true;
+        ReferenceEquals(currentRules, rules)
+        && requestUser == user
+        && requestClientId.SequenceEqual(clientId)
+        && Produced?.IsExpired != true
+        && Fetched?.IsExpired != true
+        && RequestTime?.IsExpired != true;
 
     /// <summary>Charges a completed request, and returns the throttle time in microseconds.</summary>
     /// <param name="api">The request's API.</param>

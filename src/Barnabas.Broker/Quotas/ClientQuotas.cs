@@ -36,8 +36,10 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
     private const double UsPerPercent = 10_000;
 
     private readonly ConcurrentDictionary<(QuotaKind Kind, QuotaRule Rule), QuotaAccount> _accounts = new();
-    private QuotaRules? _clientRules, _addressRules;
-    private int _count, _sweepAt = AccountsBeforeSweep;
+    private QuotaRules? _clientRules,
+        _addressRules;
+    private int _count,
+        _sweepAt = AccountsBeforeSweep;
     private long _nextSweepUs = long.MinValue;
 
     /// <summary>Whether any user or client ID quota exists. If not, clients need not be identified.</summary>
@@ -95,7 +97,8 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
     public QuotaAccount? GetConnectionAccount(IPAddress address, long nowUs)
     {
         var perSecond = Volatile.Read(ref _addressRules)?.GetConnectionRate(address) ?? double.PositiveInfinity;
-        return double.IsInfinity(perSecond) ? null
+        return double.IsInfinity(perSecond)
+            ? null
             : GetOrAddAccount(QuotaKind.Connections, new QuotaRule(perSecond, null, address.ToString()), nowUs);
     }
 
@@ -123,13 +126,14 @@ internal sealed class ClientQuotas(QuotaWindow window, QuotaWindow controllerWin
         return stored;
     }
 
-    private RateLimiter CreateRateLimiter(QuotaKind kind, double perSecond) => kind switch
-    {
-        QuotaKind.RequestTime => new RateLimiter(perSecond * UsPerPercent, window.BurstUs, window.SampleUs),
-        QuotaKind.Mutations => new RateLimiter(perSecond, controllerWindow.TotalUs, MaxMutationThrottleUs),
-        QuotaKind.Connections => new RateLimiter(perSecond, window.BurstUs, MaxConnectionDelayUs),
-        _ => new RateLimiter(perSecond, window.BurstUs, MaxThrottleUs),
-    };
+    private RateLimiter CreateRateLimiter(QuotaKind kind, double perSecond) =>
+        kind switch
+        {
+            QuotaKind.RequestTime => new RateLimiter(perSecond * UsPerPercent, window.BurstUs, window.SampleUs),
+            QuotaKind.Mutations => new RateLimiter(perSecond, controllerWindow.TotalUs, MaxMutationThrottleUs),
+            QuotaKind.Connections => new RateLimiter(perSecond, window.BurstUs, MaxConnectionDelayUs),
+            _ => new RateLimiter(perSecond, window.BurstUs, MaxThrottleUs),
+        };
 
     // Removes idle accounts. The next sweep runs when the count has doubled, so that the cost per new account is constant.
     private void Sweep(long nowUs)

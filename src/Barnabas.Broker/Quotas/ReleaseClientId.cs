@@ -17,6 +17,8 @@ internal static class ReleaseClientId
 
     /// <summary>Returns whether a client ID, in UTF-8, is that of a registered broker.</summary>
     public static bool IsValid(ReadOnlySpan<byte> clientId, MetadataImage image) =>
-        clientId.StartsWith("broker-"u8) && Utf8Parser.TryParse(clientId["broker-".Length..], out int nodeId, out _)
-        && image.Brokers.Find(nodeId) is { } broker && Ascii.Equals(clientId, Create(nodeId, broker.IncarnationId));
+        clientId.StartsWith("broker-"u8)
+        && Utf8Parser.TryParse(clientId["broker-".Length..], out int nodeId, out _)
+        && image.Brokers.Find(nodeId) is { } broker
+        && Ascii.Equals(clientId, Create(nodeId, broker.IncarnationId));
 }

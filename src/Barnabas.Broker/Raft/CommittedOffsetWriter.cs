@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Raft;
 internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecutor executor, Loop background)
 {
     private long _written;
-    private bool _isWriting, _isStopped;
+    private bool _isWriting,
+        _isStopped;
 
     /// <summary>Starts a write if more of the log is both committed and durable.</summary>
     public void Update()
@@ -36,29 +37,37 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
     private void Write()
     {
         var (image, node) = (context.Publisher.Image, context.Node);
-        if (image.EndOffset <= _written || image.EndOffset > node.Raft.StoredOffset || context.HasFailed
-            || !(context.Dependencies.HasPeers || context.HasOtherVoters))
+        if (
+            image.EndOffset <= _written
+            || image.EndOffset > node.Raft.StoredOffset
+            || context.HasFailed
+            || !(context.Dependencies.HasPeers || context.HasOtherVoters)
+        )
         {
             return;
         }
 
         (_written, _isWriting) = (image.EndOffset, true);
-        background.Post(new ActionTask(() => executor.RunGuarded(() =>
-        {
-            try
-            {
-                node.Committed.File.Store(image.EndOffset, image.Epoch);
-            }
-            catch (ResourceExhaustedException)
-            {
-                // The old offset is still correct, and the next commit tries again.
-            }
+        background.Post(
+            new ActionTask(() =>
+                executor.RunGuarded(() =>
+                {
+                    try
+                    {
+                        node.Committed.File.Store(image.EndOffset, image.Epoch);
+                    }
+                    catch (ResourceExhaustedException)
+                    {
+                        // The old offset is still correct, and the next commit tries again.
+                    }
 
-            executor.Post(() =>
-            {
-                _isWriting = false;
-                Update();
-            });
-        })));
+                    executor.Post(() =>
+                    {
+                        _isWriting = false;
+                        Update();
+                    });
+                })
+            )
+        );
     }
 }

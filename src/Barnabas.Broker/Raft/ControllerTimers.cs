@@ -16,7 +16,8 @@ namespace Barnabas.Broker.Raft;
 /// </summary>
 internal sealed class ControllerTimers
 {
-    private const long RecheckUs = 500_000, ReplicaCheckMs = 5_000;
+    private const long RecheckUs = 500_000,
+        ReplicaCheckMs = 5_000;
     private readonly QuorumContext _context;
     private readonly Action<Operation<ControllerStateMachine, MetadataRecord>> _decide;
     private readonly ActionTimer _sessions;

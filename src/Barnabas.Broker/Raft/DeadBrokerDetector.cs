@@ -18,10 +18,15 @@ namespace Barnabas.Broker.Raft;
 /// address before. Owned by the metadata loop.
 /// </summary>
 internal sealed class DeadBrokerDetector(
-    QuorumContext context, QuorumPeers peers, VoterAddresses voterAddresses,
-    Action<Operation<ControllerStateMachine, MetadataRecord>> decide)
+    QuorumContext context,
+    QuorumPeers peers,
+    VoterAddresses voterAddresses,
+    Action<Operation<ControllerStateMachine, MetadataRecord>> decide
+)
 {
-    private const long ProbeTimeoutMs = 2_000, RetryMs = 50, MaxVerifyBackoffMs = 60_000;
+    private const long ProbeTimeoutMs = 2_000,
+        RetryMs = 50,
+        MaxVerifyBackoffMs = 60_000;
 
     // A process that is exiting may still accept a connection.
     private const int MaxAttempts = 20;
@@ -61,8 +66,11 @@ internal sealed class DeadBrokerDetector(
         _verifiedBrokers = brokers;
         foreach (var broker in brokers.Values)
         {
-            if (_addresses.GetValueOrDefault(broker.Id)?.Epoch != broker.Epoch && voterAddresses.FindInLog(broker.Id) is null
-                && FindAddress(broker) is { } endpoint)
+            if (
+                _addresses.GetValueOrDefault(broker.Id)?.Epoch != broker.Epoch
+                && voterAddresses.FindInLog(broker.Id) is null
+                && FindAddress(broker) is { } endpoint
+            )
             {
                 Verify(broker.Id, _addresses[broker.Id] = new BrokerAddress(broker.Epoch), endpoint, RetryMs);
             }
@@ -82,7 +90,8 @@ internal sealed class DeadBrokerDetector(
                 if (!address.IsReachable)
                 {
                     new LoopTimer(context.Loop, () => Verify(brokerId, address, endpoint, Math.Min(2 * backoffMs, MaxVerifyBackoffMs))).Set(
-                        backoffMs);
+                        backoffMs
+                    );
                 }
             });
         }
@@ -121,9 +130,12 @@ internal sealed class DeadBrokerDetector(
                 {
                     if (error == PeerFailure.Refused && IsSilent())
                     {
-                        decide(new ControllerOperation<object>(
-                            (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, brokerId, broker.Epoch, decision),
-                            (_, _) => { }));
+                        decide(
+                            new ControllerOperation<object>(
+                                (stateMachine, decision) => BrokerHeartbeats.FenceDead(stateMachine, brokerId, broker.Epoch, decision),
+                                (_, _) => { }
+                            )
+                        );
                     }
                 });
             }
@@ -134,7 +146,8 @@ internal sealed class DeadBrokerDetector(
 
     private HostAndPort? FindAddress(BrokerImage broker) =>
         broker.Id != Raft.Settings.Self.Key.Id && !broker.IsFenced && broker.FindEndpoint(peers.InterBrokerListener) is { } endpoint
-            ? new HostAndPort(endpoint.Host, endpoint.Port) : null;
+            ? new HostAndPort(endpoint.Host, endpoint.Port)
+            : null;
 
     private void Probe(PeerConnectionPool connections, HostAndPort endpoint, int attempt, Action<PeerFailure> done)
     {
@@ -145,8 +158,7 @@ internal sealed class DeadBrokerDetector(
 
         var connection = new PeerConnection(connections, endpoint);
         var request = new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "1" };
-        connection.Send(
-            new PeerCall<ApiVersionsResponse>(request, (_, error) =>
+        connection.Send(new PeerCall<ApiVersionsResponse>(request, (_, error) =>
             {
                 connection.Close();
                 if (error == PeerFailure.Disconnected && attempt < MaxAttempts)
@@ -157,8 +169,7 @@ internal sealed class DeadBrokerDetector(
                 {
                     done(error);
                 }
-            }),
-            ProbeTimeoutMs);
+            }), ProbeTimeoutMs);
     }
 
     /// <summary>Whether this controller has connected to one registration of a broker.</summary>

@@ -47,15 +47,18 @@ internal sealed class LeaderSearch
         }
         else if (_foreign.Add(address))
         {
-            Report($"the controller at {address} does not belong to cluster {_peers.ClusterId} (INCONSISTENT_CLUSTER_ID) and is skipped; "
-                + "check the controller addresses of this node, and the cluster ID and directory of that controller");
+            Report(
+                $"the controller at {address} does not belong to cluster {_peers.ClusterId} (INCONSISTENT_CLUSTER_ID) and is skipped; "
+                    + "check the controller addresses of this node, and the cluster ID and directory of that controller"
+            );
         }
     }
 
     /// <summary>Records that a controller leads an epoch older than this node's.</summary>
-    public void OnOlderLeader(HostAndPort address, int epoch, int localEpoch) => _olderEpoch =
-        $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {localEpoch}: if that controller was wiped or "
-        + "restored from an old copy, keep this node's directory, which has newer metadata";
+    public void OnOlderLeader(HostAndPort address, int epoch, int localEpoch) =>
+        _olderEpoch =
+            $"; the controller at {address} leads epoch {epoch}, but this node has seen epoch {localEpoch}: if that controller was wiped "
+            + "or restored from an old copy, keep this node's directory, which has newer metadata";
 
     /// <summary>Records a failed attempt to fetch from a leader.</summary>
     public void OnFailure(IEnumerable<HostAndPort> servers)
@@ -64,8 +67,10 @@ internal sealed class LeaderSearch
         if (!_hasReportedLoss && _context.HasBeenReady && _context.NowMs - _lostMs >= WarningDelayMs)
         {
             _hasReportedLoss = true;
-            Report($"this node has had no active controller for {WarningDelayMs / 1000} s, so leaders and topics cannot change; check the "
-                + $"controllers at {string.Join(", ", servers)}{Hint}");
+            Report(
+                $"this node has had no active controller for {WarningDelayMs / 1000} s, so leaders and topics cannot change; check the "
+                    + $"controllers at {string.Join(", ", servers)}{Hint}"
+            );
         }
     }
 
@@ -89,7 +94,8 @@ internal sealed class LeaderSearch
     /// <exception cref="IOException">There is no other controller.</exception>
     public void Reject((int Epoch, int Id) leader, HostAndPort address, string reason, bool hasOtherControllers)
     {
-        var message = $"the controller at {address} has another metadata history than {_context.Dependencies.MetadataDirectory}: {reason}. "
+        var message =
+            $"the controller at {address} has another metadata history than {_context.Dependencies.MetadataDirectory}: {reason}. "
             + "The controllers were probably wiped or restored from an old copy. This node keeps its metadata and partitions, which may be "
             + "the only complete copy. Restore the controllers' directories, "
             + "or see 'Conflicting metadata histories' in docs/operate/controller-quorum.md";

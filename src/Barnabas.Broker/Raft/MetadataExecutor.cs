@@ -43,17 +43,20 @@ internal sealed class MetadataExecutor
     /// Runs an action that changes the log's files on the metadata loop while no job runs. The action may block, because a follower has
     /// nothing more urgent to do on that loop.
     /// </summary>
-    public void PostExclusive(Action action) => _jobs.Pause(() => Post(() =>
-    {
-        try
-        {
-            action();
-        }
-        finally
-        {
-            _jobs.Resume();
-        }
-    }));
+    public void PostExclusive(Action action) =>
+        _jobs.Pause(() =>
+            Post(() =>
+            {
+                try
+                {
+                    action();
+                }
+                finally
+                {
+                    _jobs.Resume();
+                }
+            })
+        );
 
     /// <inheritdoc cref="MetadataJobQueue.SetWaitForResources"/>
     public void SetWaitForFreeSpace(bool mayWait) => _jobs.SetWaitForResources(mayWait);

@@ -17,27 +17,28 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
     /// <summary>
     /// Responds immediately if possible, and otherwise when new data arrives, the wait time ends or <see cref="CompleteNow"/> is called.
     /// </summary>
-    public void Submit(MetadataFetchCall call) => executor.Post(() =>
-    {
-        var result = Evaluate(call);
-        if (result.Continues && call.From.Id >= 0 && call.From.Id != context.Node.Raft.Settings.Self.Key.Id)
+    public void Submit(MetadataFetchCall call) =>
+        executor.Post(() =>
         {
-            // A voter's fetch may advance the high watermark.
-            context.Node.Raft.OnFetch(call.From, call.Request.Offset, context.NowMs);
-            drain();
-            result = Evaluate(call);
-        }
+            var result = Evaluate(call);
+            if (result.Continues && call.From.Id >= 0 && call.From.Id != context.Node.Raft.Settings.Self.Key.Id)
+            {
+                // A voter's fetch may advance the high watermark.
+                context.Node.Raft.OnFetch(call.From, call.Request.Offset, context.NowMs);
+                drain();
+                result = Evaluate(call);
+            }
 
-        if (call.MaxWaitMs <= 0 || IsReady(call, result))
-        {
-            Respond(call);
-            return;
-        }
+            if (call.MaxWaitMs <= 0 || IsReady(call, result))
+            {
+                Respond(call);
+                return;
+            }
 
-        call.Timer = new LoopTimer(context.Loop, () => End(call));
-        call.Timer.Set(call.MaxWaitMs);
-        _waiting.Add(call);
-    });
+            call.Timer = new LoopTimer(context.Loop, () => End(call));
+            call.Timer.Set(call.MaxWaitMs);
+            _waiting.Add(call);
+        });
 
     /// <summary>Ends a fetch's wait and responds with what is available. Any thread may call it.</summary>
     public void CompleteNow(MetadataFetchCall call) => executor.Post(() => End(call));
@@ -61,9 +62,8 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
     {
         var (status, replica) = (context.Status, context.Node.Replica);
         var error = call.Request.IsValid && call.MaxWaitMs >= 0 ? status.CheckLeader(call.Request.Epoch) : ErrorCode.InvalidRequest;
-        var validation = error == ErrorCode.None
-            ? LogFetchValidation.Validate(call.Request, replica.Log.View, replica.LastSnapshot)
-            : default;
+        var validation =
+            error == ErrorCode.None ? LogFetchValidation.Validate(call.Request, replica.Log.View, replica.LastSnapshot) : default;
         return new MetadataFetchResult(error, validation, replica.Log.View, status);
     }
 
@@ -85,17 +85,19 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
             return;
         }
 
-        reading.Post(new ActionTask(() =>
-        {
-            var (error, records) = Read(result.Log, call.Request.Offset, call.MaxBytes);
-
-            // Validate again: a node that has lost leadership in the meantime may have truncated the records that were read.
-            executor.Post(() =>
+        reading.Post(
+            new ActionTask(() =>
             {
-                var latest = Evaluate(call);
-                call.Done(!latest.Continues ? latest : latest with { Error = error, Records = records });
-            });
-        }));
+                var (error, records) = Read(result.Log, call.Request.Offset, call.MaxBytes);
+
+                // Validate again: a node that has lost leadership in the meantime may have truncated the records that were read.
+                executor.Post(() =>
+                {
+                    var latest = Evaluate(call);
+                    call.Done(!latest.Continues ? latest : latest with { Error = error, Records = records });
+                });
+            })
+        );
     }
 
     // Runs on the background loop.

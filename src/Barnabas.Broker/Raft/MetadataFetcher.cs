@@ -19,8 +19,13 @@ namespace Barnabas.Broker.Raft;
 /// <param name="FetchTimeoutMs"><c>controller.quorum.fetch.timeout.ms</c>.</param>
 /// <param name="RetryBackoffMs"><c>controller.quorum.retry.backoff.ms</c>.</param>
 public sealed record QuorumPeers(
-    ITransport Transport, Randomness Randomness, string ClusterId, IReadOnlyList<HostAndPort> Servers, long FetchTimeoutMs,
-    long RetryBackoffMs)
+    ITransport Transport,
+    Randomness Randomness,
+    string ClusterId,
+    IReadOnlyList<HostAndPort> Servers,
+    long FetchTimeoutMs,
+    long RetryBackoffMs
+)
 {
     /// <summary>The transport for connections to brokers, whose security settings may differ.</summary>
     public ITransport BrokerTransport { get; init; } = Transport;
@@ -48,7 +53,8 @@ public sealed record QuorumPeers(
 /// </summary>
 internal sealed class MetadataFetcher
 {
-    private const int MaxWaitMs = 500, MaxBytes = 1 << 20;
+    private const int MaxWaitMs = 500,
+        MaxBytes = 1 << 20;
 
     private readonly QuorumContext _context;
     private readonly MetadataExecutor _executor;
@@ -58,10 +64,13 @@ internal sealed class MetadataFetcher
     private readonly PeerConnectionPool _connections;
     private readonly LoopTimer _retryTimer;
     private (int Epoch, int Id) _followed = (-1, -1);
-    private HostAndPort? _leader, _target;
-    private int _nextServerIndex, _requestId;
+    private HostAndPort? _leader,
+        _target;
+    private int _nextServerIndex,
+        _requestId;
     private SnapshotDownload? _download;
-    private bool _isFetching, _isWaiting;
+    private bool _isFetching,
+        _isWaiting;
 
     // The leader whose log has been compared with the local log. The comparison is valid only while the connection stays open.
     private (int Epoch, int Id)? _compared;
@@ -72,8 +81,10 @@ internal sealed class MetadataFetcher
     {
         (_context, _executor, _voterAddresses, _drain) = (context, executor, voterAddresses, drain);
         _peers = peers;
-        _connections = new PeerConnectionPool(
-            peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}") { Authentication = peers.Credentials };
+        _connections = new PeerConnectionPool(peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}")
+        {
+            Authentication = peers.Credentials,
+        };
         _retryTimer = new LoopTimer(context.Loop, () => EndFetch(null));
         Search = new LeaderSearch(context, executor, peers);
     }
@@ -101,8 +112,11 @@ internal sealed class MetadataFetcher
 
     /// <summary>The leader's address, or null if it is unknown.</summary>
     public HostAndPort? Leader =>
-        !Search.HasConflict && (_followed == CurrentLeader ? _leader : FindAddress(Raft.State.LeaderId)) is { } address
-            && !Search.IsForeign(address) ? address : null;
+        !Search.HasConflict
+        && (_followed == CurrentLeader ? _leader : FindAddress(Raft.State.LeaderId)) is { } address
+        && !Search.IsForeign(address)
+            ? address
+            : null;
 
     private ReplicaKey Self => _context.Dependencies.Raft.Self.Key;
 
@@ -151,37 +165,41 @@ internal sealed class MetadataFetcher
         var request = CreateFetchRequest();
         (request.ReplicaState.ReplicaId, request.MaxWaitMs, request.MaxBytes) = (-1, 0, 1);
         var partition = request.Topics[0].Partitions[0];
-        (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) =
-            (last.LastOffset, last.PartitionLeaderEpoch, Uuid.Zero);
+        (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) = (
+            last.LastOffset,
+            last.PartitionLeaderEpoch,
+            Uuid.Zero
+        );
         return request;
     }
 
-    private FetchRequest CreateFetchRequest() => new()
-    {
-        ClusterId = _peers.ClusterId,
-        ReplicaState = { ReplicaId = Self.Id },
-        MaxWaitMs = MaxWaitMs,
-        MaxBytes = MaxBytes,
-        Topics =
-        [
-            new()
-            {
-                Topic = TopicNames.ClusterMetadata,
-                TopicId = TopicNames.ClusterMetadataId,
-                Partitions =
-                [
-                    new()
-                    {
-                        CurrentLeaderEpoch = Raft.State.Epoch,
-                        FetchOffset = Raft.EndOffset,
-                        LastFetchedEpoch = Raft.LastEpoch,
-                        ReplicaDirectoryId = Self.DirectoryId,
-                        HighWatermark = Raft.HighWatermark,
-                    },
-                ],
-            },
-        ],
-    };
+    private FetchRequest CreateFetchRequest() =>
+        new()
+        {
+            ClusterId = _peers.ClusterId,
+            ReplicaState = { ReplicaId = Self.Id },
+            MaxWaitMs = MaxWaitMs,
+            MaxBytes = MaxBytes,
+            Topics =
+            [
+                new()
+                {
+                    Topic = TopicNames.ClusterMetadata,
+                    TopicId = TopicNames.ClusterMetadataId,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            CurrentLeaderEpoch = Raft.State.Epoch,
+                            FetchOffset = Raft.EndOffset,
+                            LastFetchedEpoch = Raft.LastEpoch,
+                            ReplicaDirectoryId = Self.DirectoryId,
+                            HighWatermark = Raft.HighWatermark,
+                        },
+                    ],
+                },
+            ],
+        };
 
     // Sends to the leader or, if its address is unknown, to the next controller that may know it.
     private void Send<TResponse>(IMessage request, Action<TResponse> onResponse)
@@ -196,29 +214,29 @@ internal sealed class MetadataFetcher
         _target = peer;
         var requestId = ++_requestId;
         _isWaiting = true;
-        _connections.GetConnection(peer).Send(
-            new PeerCall<TResponse>(request, (response, error) => _executor.RunGuarded(() =>
-            {
-                if (error == PeerFailure.Closed || requestId != _requestId)
-                {
-                    return;
-                }
-
-                _isWaiting = false;
-                if (response is null)
-                {
-                    if (error == PeerFailure.Refused && peer == _leader)
+        _connections
+            .GetConnection(peer)
+            .Send(new PeerCall<TResponse>(request, (response, error) => _executor.RunGuarded(() =>
                     {
-                        Raft.OnConnectionRefused(_followed.Epoch, _followed.Id, _context.NowMs);
-                    }
+                        if (error == PeerFailure.Closed || requestId != _requestId)
+                        {
+                            return;
+                        }
 
-                    TryNextServer();
-                    return;
-                }
+                        _isWaiting = false;
+                        if (response is null)
+                        {
+                            if (error == PeerFailure.Refused && peer == _leader)
+                            {
+                                Raft.OnConnectionRefused(_followed.Epoch, _followed.Id, _context.NowMs);
+                            }
 
-                onResponse(response);
-            })),
-            _peers.FetchTimeoutMs);
+                            TryNextServer();
+                            return;
+                        }
+
+                        onResponse(response);
+                    })), _peers.FetchTimeoutMs);
     }
 
     private void OnResponse(FetchResponse response, RecordBatchHeader? last)
@@ -232,10 +250,14 @@ internal sealed class MetadataFetcher
 
         IsNamedLeader = partition.CurrentLeader.LeaderId == Self.Id;
         var endpoint = response.NodeEndpoints.Find(node => node.NodeId == partition.CurrentLeader.LeaderId);
-        if (partition.CurrentLeader.LeaderEpoch >= 0
-            && !ObserveLeader(partition.CurrentLeader.LeaderId, partition.CurrentLeader.LeaderEpoch, endpoint is null
-                ? null
-                : new HostAndPort(endpoint.Host, endpoint.Port)))
+        if (
+            partition.CurrentLeader.LeaderEpoch >= 0
+            && !ObserveLeader(
+                partition.CurrentLeader.LeaderId,
+                partition.CurrentLeader.LeaderEpoch,
+                endpoint is null ? null : new HostAndPort(endpoint.Host, endpoint.Port)
+            )
+        )
         {
             TryNextServer();
             return;
@@ -246,8 +268,10 @@ internal sealed class MetadataFetcher
             Search.OnOlderLeader(_target!, partition.CurrentLeader.LeaderEpoch, Raft.State.Epoch);
         }
 
-        if (Search.IsRejected(CurrentLeader)
-            || (partition.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _target) == _target))
+        if (
+            Search.IsRejected(CurrentLeader)
+            || (partition.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownLeaderEpoch && (_leader ?? _target) == _target)
+        )
         {
             // This controller is not the leader and names no other address. It may stay that way, for example in a network partition, so
             // try another.
@@ -341,14 +365,16 @@ internal sealed class MetadataFetcher
         }
 
         (_compared, _comparison) = (null, Comparison.Done);
-        _executor.PostExclusive(() => EndFetch(() =>
-        {
-            // A node that was elected in the meantime must keep the log that it was elected with.
-            if (ConfirmLeader())
+        _executor.PostExclusive(() =>
+            EndFetch(() =>
             {
-                _context.Node.TruncateTo(offset);
-            }
-        }));
+                // A node that was elected in the meantime must keep the log that it was elected with.
+                if (ConfirmLeader())
+                {
+                    _context.Node.TruncateTo(offset);
+                }
+            })
+        );
     }
 
     private void Download(SnapshotId id)
@@ -395,8 +421,10 @@ internal sealed class MetadataFetcher
         };
         Send<FetchSnapshotResponse>(request, response =>
         {
-            if (response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } chunk] }] }
-                && ConfirmLeader())
+            if (
+                response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [{ ErrorCode: ErrorCode.None } chunk] }] }
+                && ConfirmLeader()
+            )
             {
                 _executor.PostJob(() => OnResponse(download, chunk));
                 return;
@@ -439,13 +467,15 @@ internal sealed class MetadataFetcher
 
             _download = null;
             download.Dispose();
-            _executor.PostExclusive(() => EndFetch(() =>
-            {
-                if (ConfirmLeader())
+            _executor.PostExclusive(() =>
+                EndFetch(() =>
                 {
-                    _context.Node.ResetToSnapshot(download.Id, _context.Loop.NowWallMs);
-                }
-            }));
+                    if (ConfirmLeader())
+                    {
+                        _context.Node.ResetToSnapshot(download.Id, _context.Loop.NowWallMs);
+                    }
+                })
+            );
         });
     }
 

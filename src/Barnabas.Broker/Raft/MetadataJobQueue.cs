@@ -21,46 +21,61 @@ internal sealed class MetadataJobQueue(Loop loop, Action<string> report, Action<
     private const long RetryUs = 500_000;
     private readonly Queue<MetadataJob> _jobs = new();
     private ActionTimer? _retryTimer;
-    private bool _mayWait, _isWaiting, _isPaused;
+    private bool _mayWait,
+        _isWaiting,
+        _isPaused;
 
     /// <summary>
     /// Sets whether jobs wait for resources instead of failing. Jobs do not wait during startup and shutdown, which must finish and report
     /// the error. Any thread may call it.
     /// </summary>
-    public void SetWaitForResources(bool mayWait) => loop.Post(new ActionTask(() =>
-    {
-        _mayWait = mayWait;
-        RunAll();
-    }));
+    public void SetWaitForResources(bool mayWait) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _mayWait = mayWait;
+                RunAll();
+            })
+        );
 
     /// <summary>Queues a job. Any thread may call it.</summary>
-    public void Post(MetadataJob job) => loop.Post(new ActionTask(() =>
-    {
-        _jobs.Enqueue(job);
-        if (!_isWaiting)
-        {
-            RunAll();
-        }
-    }));
+    public void Post(MetadataJob job) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _jobs.Enqueue(job);
+                if (!_isWaiting)
+                {
+                    RunAll();
+                }
+            })
+        );
 
     /// <summary>
     /// Runs <paramref name="paused"/> after the jobs already queued, and holds later jobs until <see cref="Resume"/>. Any thread may call
     /// it.
     /// </summary>
-    public void Pause(Action paused) => Post(new MetadataJob(
-        () =>
-        {
-            _isPaused = true;
-            paused();
-        },
-        static () => { }));
+    public void Pause(Action paused) =>
+        Post(
+            new MetadataJob(
+                () =>
+                {
+                    _isPaused = true;
+                    paused();
+                },
+                static () => { }
+            )
+        );
 
     /// <summary>Ends a pause. Any thread may call it.</summary>
-    public void Resume() => loop.Post(new ActionTask(() =>
-    {
-        _isPaused = false;
-        RunAll();
-    }));
+    public void Resume() =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isPaused = false;
+                RunAll();
+            })
+        );
 
     private void RunAll()
     {

@@ -23,7 +23,12 @@ internal static class MetadataLogOpener
     /// <exception cref="StartupException">This node cannot lead the quorum, or the metadata is unsupported.</exception>
     /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     public static IReadOnlyList<HostAndPort> Validate(
-        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> endpoints, IClock clock)
+        BrokerConfig config,
+        LogDirectory directory,
+        IDisk disk,
+        ImmutableArray<VoterEndpoint> endpoints,
+        IClock clock
+    )
     {
         using var dryRunDisk = new DryRunDisk(disk);
         var settings = ControllerSettingsFactory.Create(config, new LiveConfig(config), new Randomness(0), "", default);
@@ -38,17 +43,24 @@ internal static class MetadataLogOpener
             }
 
             var (raft, storedVoters) = (node.Raft, node.StateFile.LoadStaticVoters());
-            if (config.HasController && raft.KRaftVersion == 0 && storedVoters.Count > 0
-                && !storedVoters.Order().SequenceEqual(raft.Voters.Voters.Select(voter => voter.Key.Id).Order()))
+            if (
+                config.HasController
+                && raft.KRaftVersion == 0
+                && storedVoters.Count > 0
+                && !storedVoters.Order().SequenceEqual(raft.Voters.Voters.Select(voter => voter.Key.Id).Order())
+            )
             {
                 throw new StartupException(
                     $"the static quorum in {directory.Path} consists of the nodes {string.Join(", ", storedVoters.Order())}, and "
-                    + $"cannot change until kraft.version is 1: {QuorumServers.VotersKey} must list exactly these nodes");
+                        + $"cannot change until kraft.version is 1: {QuorumServers.VotersKey} must list exactly these nodes"
+                );
             }
 
             otherVoters.AddRange(
-                raft.Voters.Voters.Where(voter => voter.Key.Id != config.NodeId).SelectMany(voter => voter.Endpoints.Take(1))
-                .Select(endpoint => new HostAndPort(endpoint.Host, endpoint.Port)));
+                raft.Voters.Voters.Where(voter => voter.Key.Id != config.NodeId)
+                    .SelectMany(voter => voter.Endpoints.Take(1))
+                    .Select(endpoint => new HostAndPort(endpoint.Host, endpoint.Port))
+            );
             if (!config.HasPeers && otherVoters.Count == 0)
             {
                 QuorumDriver.ValidateSoleVoter(setup, raft);
@@ -64,8 +76,13 @@ internal static class MetadataLogOpener
 
     /// <summary>Returns the settings of the node's Raft node, metadata log and controller.</summary>
     public static MetadataNodeDependencies CreateNodeDependencies(
-        BrokerConfig config, LogDirectory directory, IDisk disk, ImmutableArray<VoterEndpoint> endpoints, ControllerSettings settings,
-        LogOverrides overrides) =>
+        BrokerConfig config,
+        LogDirectory directory,
+        IDisk disk,
+        ImmutableArray<VoterEndpoint> endpoints,
+        ControllerSettings settings,
+        LogOverrides overrides
+    ) =>
         new()
         {
             Disk = disk,
@@ -73,17 +90,31 @@ internal static class MetadataLogOpener
             HasPeers = config.HasPeers,
             Raft = new RaftSettings(
                 DataDirectoryOpener.CreateVoter(config, directory.Id, endpoints),
-                DataDirectoryOpener.GetStaticVoters(config, endpoints[0],
-                    new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()))
+                DataDirectoryOpener.GetStaticVoters(
+                    config,
+                    endpoints[0],
+                    new QuorumStateFile(disk, Path.Join(directory.Path, MetadataLog.DirectoryName)).LoadStaticVoters()
+                )
+            )
             {
                 Timeouts = new RaftTimeouts(
-                    config.Quorum.ElectionTimeoutMs, config.Quorum.MaxElectionBackoffMs, config.Quorum.FetchTimeoutMs),
+                    config.Quorum.ElectionTimeoutMs,
+                    config.Quorum.MaxElectionBackoffMs,
+                    config.Quorum.FetchTimeoutMs
+                ),
                 Seed = directory.Id.High ^ directory.Id.Low,
             },
             Controller = settings,
-            Log = overrides.MetadataLog(new MetadataLogConfig(
-                config.Quorum.SegmentBytes, config.Quorum.SegmentMs, config.Quorum.SnapshotAfterBytes, config.Quorum.SnapshotAfterMs,
-                config.Quorum.RetentionBytes, config.Quorum.RetentionMs)),
+            Log = overrides.MetadataLog(
+                new MetadataLogConfig(
+                    config.Quorum.SegmentBytes,
+                    config.Quorum.SegmentMs,
+                    config.Quorum.SnapshotAfterBytes,
+                    config.Quorum.SnapshotAfterMs,
+                    config.Quorum.RetentionBytes,
+                    config.Quorum.RetentionMs
+                )
+            ),
         };
 
     private static void ConvertToStartupErrors(Action load)

@@ -21,7 +21,14 @@ namespace Barnabas.Broker.Raft;
 /// <param name="Topics">The number of topics.</param>
 /// <param name="Partitions">The total number of partitions.</param>
 public sealed record MetadataLogSummary(
-    string ClusterId, IReadOnlyList<int> Voters, int Epoch, long Changes, long LastChangeMs, int Topics, int Partitions);
+    string ClusterId,
+    IReadOnlyList<int> Voters,
+    int Epoch,
+    long Changes,
+    long LastChangeMs,
+    int Topics,
+    int Partitions
+);
 
 /// <summary>
 /// Recovers a quorum that has permanently lost its majority, by making a surviving, stopped controller the only voter. Stateless; its
@@ -37,7 +44,10 @@ public static class OfflineController
         using var directory = Open(config);
         using var dryRunDisk = new DryRunDisk(new FileDisk());
         var node = MetadataNode.Load(
-            CreateNodeDependencies(config, directory, dryRunDisk), new MetadataPublisher(), SystemClock.Instance.WallMs);
+            CreateNodeDependencies(config, directory, dryRunDisk),
+            new MetadataPublisher(),
+            SystemClock.Instance.WallMs
+        );
         var image = node.Replica.Images.Latest;
         return new MetadataLogSummary(
             directory.Meta.ClusterId,
@@ -46,7 +56,8 @@ public static class OfflineController
             node.Raft.EndOffset,
             image.TimestampMs,
             image.Topics.All.Count(),
-            image.Topics.All.Sum(topic => topic.Partitions.Length));
+            image.Topics.All.Sum(topic => topic.Partitions.Length)
+        );
     }
 
     /// <summary>Makes the controller the only voter. Metadata that only the other controllers had is lost.</summary>
@@ -71,7 +82,8 @@ public static class OfflineController
             if (LogDirectory.Inspect(disk, config.MetadataLogDir) == DirectoryKind.Empty)
             {
                 throw new StartupException(
-                    $"there is no data in {config.MetadataLogDir}; pass the configuration of a controller that still has its metadata");
+                    $"there is no data in {config.MetadataLogDir}; pass the configuration of a controller that still has its metadata"
+                );
             }
 
             var directory = LogDirectory.Open(disk, config.MetadataLogDir, default);
@@ -92,10 +104,20 @@ public static class OfflineController
     private static MetadataNodeDependencies CreateNodeDependencies(BrokerConfig config, LogDirectory directory, IDisk disk)
     {
         var controllerListener = config.Listeners.First(listener => listener.IsController);
-        var settings =
-            ControllerSettingsFactory.Create(config, new LiveConfig(config), new Randomness(0), directory.Meta.ClusterId, default);
+        var settings = ControllerSettingsFactory.Create(
+            config,
+            new LiveConfig(config),
+            new Randomness(0),
+            directory.Meta.ClusterId,
+            default
+        );
         return MetadataLogOpener.CreateNodeDependencies(
-            config, directory, disk, [new VoterEndpoint(controllerListener.Name, controllerListener.Advertised.Host,
-                (ushort)controllerListener.Advertised.Port)], settings, LogOverrides.None);
+            config,
+            directory,
+            disk,
+            [new VoterEndpoint(controllerListener.Name, controllerListener.Advertised.Host, (ushort)controllerListener.Advertised.Port)],
+            settings,
+            LogOverrides.None
+        );
     }
 }

@@ -11,7 +11,8 @@ namespace Barnabas.Broker.Raft;
 /// </summary>
 internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop loop, IClock clock)
 {
-    private readonly long _startWallMs = clock.WallMs, _startUs = clock.MonotonicUs;
+    private readonly long _startWallMs = clock.WallMs,
+        _startUs = clock.MonotonicUs;
     private volatile QuorumStatus _status = QuorumStatus.None;
     private volatile bool _hasOtherVoters;
 
@@ -27,10 +28,18 @@ internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop 
     public MetadataNode Node { get; set; } = null!;
 
     /// <inheritdoc cref="QuorumDriver.Status"/>
-    public QuorumStatus Status { get => _status; set => _status = value; }
+    public QuorumStatus Status
+    {
+        get => _status;
+        set => _status = value;
+    }
 
     /// <inheritdoc cref="QuorumDriver.HasOtherVoters"/>
-    public bool HasOtherVoters { get => _hasOtherVoters; set => _hasOtherVoters = value; }
+    public bool HasOtherVoters
+    {
+        get => _hasOtherVoters;
+        set => _hasOtherVoters = value;
+    }
 
     /// <summary>Whether the metadata log has failed, after which it accepts no writes.</summary>
     public bool HasFailed { get; set; }

@@ -27,9 +27,11 @@ internal static class QuorumDescription
             {
                 var isMetadata = topic.TopicName == TopicNames.ClusterMetadata && partition.PartitionIndex == 0;
                 isMetadataRequested |= isMetadata;
-                topicResult.Partitions.Add(!isMetadata
-                    ? CreateUnknownPartition(partition.PartitionIndex)
-                    : isLeader ? DescribeMetadataPartition(quorum, version) : CreateNotLeader());
+                topicResult.Partitions.Add(
+                    !isMetadata ? CreateUnknownPartition(partition.PartitionIndex)
+                    : isLeader ? DescribeMetadataPartition(quorum, version)
+                    : CreateNotLeader()
+                );
             }
 
             response.Topics.Add(topicResult);
@@ -44,29 +46,36 @@ internal static class QuorumDescription
     }
 
     /// <summary>Returns the number of voters that have not fetched recently, or null unless this node leads. Call it on the loop.</summary>
-    public static int? CountUnavailableVoters(QuorumDriver quorum) => !quorum.Status.IsLeader ? null
-        : DescribeMetadataPartition(quorum, version: 0).CurrentVoters
-            .Count(voter => quorum.NowMs - voter.LastFetchTimestamp > MaxFetchAgeMs);
+    public static int? CountUnavailableVoters(QuorumDriver quorum) =>
+        !quorum.Status.IsLeader
+            ? null
+            : DescribeMetadataPartition(quorum, version: 0)
+                .CurrentVoters.Count(voter => quorum.NowMs - voter.LastFetchTimestamp > MaxFetchAgeMs);
 
-    private static DescribeQuorumResponse.PartitionData CreateUnknownPartition(int partition) => new()
-    {
-        PartitionIndex = partition,
-        ErrorCode = ErrorCode.UnknownTopicOrPartition,
-        ErrorMessage = "Only __cluster_metadata-0 has a quorum. Request that partition.",
-    };
+    private static DescribeQuorumResponse.PartitionData CreateUnknownPartition(int partition) =>
+        new()
+        {
+            PartitionIndex = partition,
+            ErrorCode = ErrorCode.UnknownTopicOrPartition,
+            ErrorMessage = "Only __cluster_metadata-0 has a quorum. Request that partition.",
+        };
 
-    private static DescribeQuorumResponse.PartitionData CreateNotLeader() => new()
-    {
-        ErrorCode = ErrorCode.NotLeaderOrFollower,
-        ErrorMessage = "This node does not lead the metadata quorum. Send the request to the active controller.",
-    };
+    private static DescribeQuorumResponse.PartitionData CreateNotLeader() =>
+        new()
+        {
+            ErrorCode = ErrorCode.NotLeaderOrFollower,
+            ErrorMessage = "This node does not lead the metadata quorum. Send the request to the active controller.",
+        };
 
     private static DescribeQuorumResponse.PartitionData DescribeMetadataPartition(QuorumDriver quorum, short version)
     {
         var status = quorum.Status;
         var partition = new DescribeQuorumResponse.PartitionData
         {
-            ErrorMessage = "", LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, HighWatermark = status.HighWatermark,
+            ErrorMessage = "",
+            LeaderId = status.LeaderId,
+            LeaderEpoch = status.LeaderEpoch,
+            HighWatermark = status.HighWatermark,
         };
         var (nowMs, raft) = (quorum.NowMs, quorum.Node.Raft);
         var followers = raft.Followers!.List(nowMs);
@@ -82,14 +91,15 @@ internal static class QuorumDescription
         return partition;
     }
 
-    private static DescribeQuorumResponse.ReplicaState ToReplicaState(FollowerLog log, short version) => new()
-    {
-        ReplicaId = log.Key.Id,
-        ReplicaDirectoryId = version >= 2 ? log.Key.DirectoryId : Uuid.Zero,
-        LogEndOffset = log.EndOffset,
-        LastFetchTimestamp = log.FetchedMs,
-        LastCaughtUpTimestamp = log.CaughtUpMs,
-    };
+    private static DescribeQuorumResponse.ReplicaState ToReplicaState(FollowerLog log, short version) =>
+        new()
+        {
+            ReplicaId = log.Key.Id,
+            ReplicaDirectoryId = version >= 2 ? log.Key.DirectoryId : Uuid.Zero,
+            LogEndOffset = log.EndOffset,
+            LastFetchTimestamp = log.FetchedMs,
+            LastCaughtUpTimestamp = log.CaughtUpMs,
+        };
 
     private static void AddNodes(DescribeQuorumResponse response, QuorumStatus status)
     {
@@ -98,7 +108,14 @@ internal static class QuorumDescription
             var node = new DescribeQuorumResponse.Node { NodeId = voter.Key.Id };
             foreach (var endpoint in voter.Endpoints)
             {
-                node.Listeners.Add(new() { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port });
+                node.Listeners.Add(
+                    new()
+                    {
+                        Name = endpoint.Listener,
+                        Host = endpoint.Host,
+                        Port = endpoint.Port,
+                    }
+                );
             }
 
             response.Nodes.Add(node);

@@ -18,7 +18,12 @@ namespace Barnabas.Broker.Raft;
 /// <param name="Clock">The node's clock.</param>
 /// <param name="Failed">Called once, on the metadata loop, when the metadata log can no longer be written. The node must then stop.</param>
 public sealed record QuorumDriverDependencies(
-    MetadataNodeDependencies Node, ILoopHost Host, ILoopHost Background, IClock Clock, Action<Exception> Failed)
+    MetadataNodeDependencies Node,
+    ILoopHost Host,
+    ILoopHost Background,
+    IClock Clock,
+    Action<Exception> Failed
+)
 {
     /// <summary>How to reach the other controllers; null for a node that cannot have peers.</summary>
     public QuorumPeers? Peers { get; init; }
@@ -44,7 +49,10 @@ public sealed class QuorumDriver
     private readonly DeadBrokerDetector? _deadBrokers;
     private readonly LoopTimer _tick;
     private Action? _ready;
-    private bool _wantsSync, _isSyncing, _isStopped, _isRejecting;
+    private bool _wantsSync,
+        _isSyncing,
+        _isStopped,
+        _isRejecting;
 
     /// <summary>Creates a driver. Call <see cref="Load()"/> before starting it.</summary>
     public QuorumDriver(QuorumDriverDependencies dependencies)
@@ -52,10 +60,17 @@ public sealed class QuorumDriver
         _dependencies = dependencies;
         _context = new QuorumContext(dependencies.Node, new Loop("metadata", dependencies.Host, dependencies.Clock), dependencies.Clock);
         _executor = new MetadataExecutor(
-            Loop, new Loop("metadata-sync", dependencies.Background, dependencies.Clock), dependencies.Node.Report, Fail);
+            Loop,
+            new Loop("metadata-sync", dependencies.Background, dependencies.Clock),
+            dependencies.Node.Report,
+            Fail
+        );
         _snapshots = new SnapshotScheduler(_context, _executor, new Loop("metadata-snapshot", dependencies.Background, dependencies.Clock));
-        _committed =
-            new CommittedOffsetWriter(_context, _executor, new Loop("metadata-committed", dependencies.Background, dependencies.Clock));
+        _committed = new CommittedOffsetWriter(
+            _context,
+            _executor,
+            new Loop("metadata-committed", dependencies.Background, dependencies.Clock)
+        );
         ReadLoop = new Loop("metadata-reading", dependencies.Background, dependencies.Clock);
         Fetches = new MetadataFetchServer(_context, _executor, ReadLoop, Drain);
         _voterAddresses = new VoterAddresses(_context);
@@ -140,18 +155,21 @@ public sealed class QuorumDriver
         if (raft.Voters.Find(self) is null)
         {
             var voters = string.Join(", ", raft.Voters.Voters.Select(voter => $"{voter.Key.Id} (directory {voter.Key.DirectoryId})"));
-            throw new QuorumException(voters.Length == 0
-                ? $"{dependencies.LogDirectory} was formatted without a voter: "
-                    + $"list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
-                : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in "
-                    + $"{dependencies.LogDirectory}: {voters}");
+            throw new QuorumException(
+                voters.Length == 0
+                    ? $"{dependencies.LogDirectory} was formatted without a voter: "
+                        + $"list the other controllers in controller.quorum.bootstrap.servers, or format it with --standalone"
+                    : $"node {self.Id} with directory {self.DirectoryId} is not a voter of the quorum in "
+                        + $"{dependencies.LogDirectory}: {voters}"
+            );
         }
 
         if (raft.Voters.Voters.Length > 1)
         {
             throw new QuorumException(
                 $"{dependencies.LogDirectory} belongs to a quorum of {raft.Voters.Voters.Length} voters; "
-                    + $"list them in controller.quorum.bootstrap.servers");
+                    + $"list them in controller.quorum.bootstrap.servers"
+            );
         }
     }
 
@@ -159,35 +177,43 @@ public sealed class QuorumDriver
     /// Starts Raft. <paramref name="ready"/> runs on the metadata loop once committed metadata is available, which for a single voter is
     /// when it becomes the leader.
     /// </summary>
-    public void Start(Action ready) => Post(() =>
-    {
-        _ready = ready;
-        if (_dependencies is { Node.HasPeers: true, Peers: { } peers })
+    public void Start(Action ready) =>
+        Post(() =>
         {
-            new LoopTimer(Loop, () => WarnIfStillWaiting(peers)).Set(LeaderSearch.WarningDelayMs);
-        }
+            _ready = ready;
+            if (_dependencies is { Node.HasPeers: true, Peers: { } peers })
+            {
+                new LoopTimer(Loop, () => WarnIfStillWaiting(peers)).Set(LeaderSearch.WarningDelayMs);
+            }
 
-        Node.Raft.Start(NowMs);
-        Drain();
-    });
+            Node.Raft.Start(NowMs);
+            Drain();
+        });
 
     /// <summary>Rejects new requests, syncs and closes the log, and then runs <paramref name="stopped"/> on a background thread.</summary>
-    public void Stop(Action stopped) => Post(() =>
-    {
-        _isStopped = true;
-        _follower?.Stop();
-        _voterRegistration?.Stop();
-        _tick.Cancel();
-        Node.Raft.Resign(NowMs);
-        Drain();
-        _voterClient?.Close();
-        _executor.SetWaitForFreeSpace(false);
-        _committed.Stop(() => Post(() => _snapshots.Stop(() => _executor.PostJob(() =>
+    public void Stop(Action stopped) =>
+        Post(() =>
         {
-            Close();
-            stopped();
-        }))));
-    });
+            _isStopped = true;
+            _follower?.Stop();
+            _voterRegistration?.Stop();
+            _tick.Cancel();
+            Node.Raft.Resign(NowMs);
+            Drain();
+            _voterClient?.Close();
+            _executor.SetWaitForFreeSpace(false);
+            _committed.Stop(() =>
+                Post(() =>
+                    _snapshots.Stop(() =>
+                        _executor.PostJob(() =>
+                        {
+                            Close();
+                            stopped();
+                        })
+                    )
+                )
+            );
+        });
 
     /// <inheritdoc cref="MetadataExecutor.Post"/>
     internal void Post(Action action) => _executor.Post(action);
@@ -216,25 +242,28 @@ public sealed class QuorumDriver
         else if (_isRejecting != failure is not null)
         {
             _isRejecting = failure is not null;
-            _dependencies.Node.Report(_isRejecting
-                ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: "
-                    + $"{failure!.Message}"
-                : "accepting metadata changes again");
+            _dependencies.Node.Report(
+                _isRejecting
+                    ? $"rejecting metadata changes, such as new topics and configurations, until the metadata log can be written: "
+                        + $"{failure!.Message}"
+                    : "accepting metadata changes again"
+            );
         }
     }
 
     /// <summary>Delivers a Raft message from another node. Any thread may call it; the reply callback runs on the metadata loop.</summary>
-    internal void Receive(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) => Post(() =>
-    {
-        if (_context.HasFailed)
+    internal void Receive(RaftMessage message, ReplicaKey to, Action<RaftReply> reply) =>
+        Post(() =>
         {
-            reply(new RaftReply(ErrorCode.KafkaStorageError, Node.Raft.State.Epoch, Node.Raft.State.LeaderId, false));
-            return;
-        }
+            if (_context.HasFailed)
+            {
+                reply(new RaftReply(ErrorCode.KafkaStorageError, Node.Raft.State.Epoch, Node.Raft.State.LeaderId, false));
+                return;
+            }
 
-        Node.Raft.HandleRequest(message, to, reply, NowMs);
-        Drain();
-    });
+            Node.Raft.HandleRequest(message, to, reply, NowMs);
+            Drain();
+        });
 
     /// <summary>Records the address that a leader announced, which the log may not have yet. Any thread may call it.</summary>
     internal void SetLeaderAddress(int id, HostAndPort address) => Post(() => _voterAddresses.Record(id, address));
@@ -350,8 +379,11 @@ public sealed class QuorumDriver
         Node.Controller.EndLoad(Loop.NowWallMs);
         Node.Controller.Submit(
             new ControllerOperation<object>(
-                (stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision), (_, _) => { }),
-            Loop.NowWallMs);
+                (stateMachine, decision) => Activation.Decide(stateMachine, Node.Bootstrap, decision),
+                (_, _) => { }
+            ),
+            Loop.NowWallMs
+        );
         _timers.Update();
         Post(() => _deadBrokers?.CheckAllBrokers());
         Post(RepairTopicSettings);
@@ -361,15 +393,19 @@ public sealed class QuorumDriver
         }
     }
 
-    private void RepairTopicSettings() => Decide(new ControllerOperation<object>(
-        (stateMachine, decision) => TopicSettingsRepair.Decide(stateMachine, decision),
-        (_, isUnfinished) =>
-        {
-            if (isUnfinished is true)
-            {
-                Post(RepairTopicSettings);
-            }
-        }));
+    private void RepairTopicSettings() =>
+        Decide(
+            new ControllerOperation<object>(
+                (stateMachine, decision) => TopicSettingsRepair.Decide(stateMachine, decision),
+                (_, isUnfinished) =>
+                {
+                    if (isUnfinished is true)
+                    {
+                        Post(RepairTopicSettings);
+                    }
+                }
+            )
+        );
 
     private void Commit(long highWatermark)
     {
@@ -396,11 +432,15 @@ public sealed class QuorumDriver
     {
         if (_ready is not null && !_isStopped && !_context.HasFailed)
         {
-            _dependencies.Node.Report($"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
-                + (_follower!.IsNamedLeader ? "; their leader has this node's ID: check that no two nodes have the same node.id"
-                    : Node.Raft.Voters.Voters.Length > 0 ? ""
-                    : "; no voter is known: one node must bootstrap the cluster as its only voter")
-                + _follower.Search.Hint);
+            _dependencies.Node.Report(
+                $"waiting for an active controller; trying {string.Join(" and ", peers.Servers)}"
+                    + (
+                        _follower!.IsNamedLeader ? "; their leader has this node's ID: check that no two nodes have the same node.id"
+                        : Node.Raft.Voters.Voters.Length > 0 ? ""
+                        : "; no voter is known: one node must bootstrap the cluster as its only voter"
+                    )
+                    + _follower.Search.Hint
+            );
         }
     }
 

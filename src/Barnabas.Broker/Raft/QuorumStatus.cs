@@ -13,7 +13,15 @@ namespace Barnabas.Broker.Raft;
 /// <param name="Voters">The voters and their endpoints.</param>
 /// <param name="TimestampMs">The time of the snapshot.</param>
 public sealed record QuorumStatus(
-    string Role, int LeaderId, int LeaderEpoch, long HighWatermark, long EndOffset, short KRaftVersion, VoterSet Voters, long TimestampMs)
+    string Role,
+    int LeaderId,
+    int LeaderEpoch,
+    long HighWatermark,
+    long EndOffset,
+    short KRaftVersion,
+    VoterSet Voters,
+    long TimestampMs
+)
 {
     /// <summary>The status before Raft has started.</summary>
     public static readonly QuorumStatus None = new("unattached", -1, 0, 0, 0, 0, VoterSet.Empty, 0);
@@ -39,9 +47,19 @@ public sealed record QuorumStatus(
     /// <summary>Returns the leader's endpoint on the listener with this name, or null if it is unknown.</summary>
     public VoterEndpoint? FindLeaderEndpoint(string listener) => Voters.FindEndpoint(LeaderId, listener);
 
-    internal static QuorumStatus From(RaftNode raft, long nowMs) => new(
-        raft.Role, raft.State.LeaderId, raft.State.Epoch, raft.ReportedHighWatermark, raft.EndOffset, raft.KRaftVersion, raft.Voters, nowMs)
-    {
-        IsLeader = raft.IsLeader, ActiveControllerId = raft.HasLiveLeader ? raft.State.LeaderId : -1,
-    };
+    internal static QuorumStatus From(RaftNode raft, long nowMs) =>
+        new(
+            raft.Role,
+            raft.State.LeaderId,
+            raft.State.Epoch,
+            raft.ReportedHighWatermark,
+            raft.EndOffset,
+            raft.KRaftVersion,
+            raft.Voters,
+            nowMs
+        )
+        {
+            IsLeader = raft.IsLeader,
+            ActiveControllerId = raft.HasLiveLeader ? raft.State.LeaderId : -1,
+        };
 }

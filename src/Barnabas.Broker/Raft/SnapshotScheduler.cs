@@ -74,19 +74,23 @@ internal sealed class SnapshotScheduler
         var (voters, level) = _context.Node.Raft.Quorum.GetBefore(id.EndOffset);
         var head = new SnapshotHead(image.TimestampMs, level, voters);
         var (disk, directory) = (_context.Dependencies.Disk, _context.Dependencies.MetadataDirectory);
-        _background.Post(new ActionTask(() => _executor.RunGuarded(() =>
-        {
-            try
-            {
-                SnapshotWriter.Write(disk, directory, id, head, ImageRecords.FromImage(image));
-                var files = _context.Node.Replica.Snapshots.List();
-                _executor.Post(() => OnWritten(id, files));
-            }
-            catch (ResourceExhaustedException e)
-            {
-                _executor.Post(() => OnPostponed(e));
-            }
-        })));
+        _background.Post(
+            new ActionTask(() =>
+                _executor.RunGuarded(() =>
+                {
+                    try
+                    {
+                        SnapshotWriter.Write(disk, directory, id, head, ImageRecords.FromImage(image));
+                        var files = _context.Node.Replica.Snapshots.List();
+                        _executor.Post(() => OnWritten(id, files));
+                    }
+                    catch (ResourceExhaustedException e)
+                    {
+                        _executor.Post(() => OnPostponed(e));
+                    }
+                })
+            )
+        );
     }
 
     // The log still contains everything that the snapshot would have held, so the only cost is a slower next startup.

@@ -40,8 +40,10 @@ internal sealed class VoterAddresses(QuorumContext context)
     public HostAndPort? Find(int id, HostAndPort? reported = null) => _moved.GetValueOrDefault(id) ?? reported ?? FindInLog(id);
 
     /// <summary>Returns a controller's address according to the log, preferring the listener that this node uses.</summary>
-    public HostAndPort? FindInLog(int id) => context.Node.Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter
-        && (voter.Endpoints.FirstOrDefault(address => address.Listener == context.Listener)
-            ?? voter.Endpoints.FirstOrDefault()) is { } address
-            ? new HostAndPort(address.Host, address.Port) : null;
+    public HostAndPort? FindInLog(int id) =>
+        context.Node.Raft.Voters.Voters.FirstOrDefault(voter => voter.Key.Id == id) is { } voter
+        && (voter.Endpoints.FirstOrDefault(address => address.Listener == context.Listener) ?? voter.Endpoints.FirstOrDefault())
+            is { } address
+            ? new HostAndPort(address.Host, address.Port)
+            : null;
 }

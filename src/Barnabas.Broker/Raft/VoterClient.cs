@@ -13,12 +13,20 @@ namespace Barnabas.Broker.Raft;
 /// fetch. Owned by the metadata loop.
 /// </summary>
 internal sealed class VoterClient(
-    QuorumContext context, QuorumPeers peers, LeaderSearch search, VoterAddresses voterAddresses,
-    Action<RaftMessage, ReplicaKey, RaftReply> onReply)
+    QuorumContext context,
+    QuorumPeers peers,
+    LeaderSearch search,
+    VoterAddresses voterAddresses,
+    Action<RaftMessage, ReplicaKey, RaftReply> onReply
+)
 {
     private const short PreVoteVersion = 2;
     private readonly PeerConnectionPool _connections = new(
-        peers.Transport, context.Loop, peers.Randomness, $"raft-client-{context.Dependencies.Raft.Self.Key.Id}")
+        peers.Transport,
+        context.Loop,
+        peers.Randomness,
+        $"raft-client-{context.Dependencies.Raft.Self.Key.Id}"
+    )
     {
         Authentication = peers.Credentials,
     };
@@ -31,17 +39,23 @@ internal sealed class VoterClient(
             case VoteMessage vote:
                 SendRequest<VoteResponse>(message, to, CreateRequest(vote, to.Key), vote.IsPreVote ? PreVoteVersion : (short)0, response =>
                     response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var partition] }] }
-                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, partition.VoteGranted) : null);
+                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, partition.VoteGranted)
+                        : null
+                );
                 break;
             case BeginEpochMessage begin:
                 SendRequest<BeginQuorumEpochResponse>(message, to, CreateRequest(begin, to.Key), 0, response =>
                     response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var partition] }] }
-                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, false) : null);
+                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, false)
+                        : null
+                );
                 break;
             case EndEpochMessage end:
                 SendRequest<EndQuorumEpochResponse>(message, to, CreateRequest(end), 0, response =>
                     response is { ErrorCode: ErrorCode.None, Topics: [{ Partitions: [var partition] }] }
-                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, false) : null);
+                        ? new RaftReply(partition.ErrorCode, partition.LeaderEpoch, partition.LeaderId, false)
+                        : null
+                );
                 break;
         }
     }
@@ -63,14 +77,13 @@ internal sealed class VoterClient(
         var call = new PeerCall<ApiVersionsResponse>(request, (response, _) =>
         {
             connection.Close();
-            done(response is not { ErrorCode: ErrorCode.None } ? null
+            done(
+                response is not { ErrorCode: ErrorCode.None } ? null
                 : response.SupportedFeatures.Find(feature => feature.Name == SupportedFeatures.KRaftVersion) is { } kraft
                     ? new FeatureRange(kraft.Name, kraft.MinVersion, kraft.MaxVersion)
-                    : new FeatureRange(SupportedFeatures.KRaftVersion, 0, 0));
-        })
-        {
-            MinVersion = FeaturesVersion,
-        };
+                : new FeatureRange(SupportedFeatures.KRaftVersion, 0, 0)
+            );
+        }) { MinVersion = FeaturesVersion };
         connection.Send(call, peers.RequestTimeoutMs);
     }
 
@@ -103,20 +116,30 @@ internal sealed class VoterClient(
     }
 
     private void SendRequest<TResponse>(
-        HostAndPort endpoint, RaftMessage message, Voter to, IMessage request, short minVersion, Func<TResponse, RaftReply?> read,
-        Action tryNext)
+        HostAndPort endpoint,
+        RaftMessage message,
+        Voter to,
+        IMessage request,
+        short minVersion,
+        Func<TResponse, RaftReply?> read,
+        Action tryNext
+    )
         where TResponse : class, IMessage<TResponse>
     {
         var call = new PeerCall<TResponse>(request, (response, error) =>
         {
-            if (response is VoteResponse { ErrorCode: ErrorCode.InconsistentClusterId }
-                or BeginQuorumEpochResponse { ErrorCode: ErrorCode.InconsistentClusterId })
+            if (
+                response
+                is VoteResponse { ErrorCode: ErrorCode.InconsistentClusterId }
+                    or BeginQuorumEpochResponse { ErrorCode: ErrorCode.InconsistentClusterId }
+            )
             {
                 search.OnResponse(endpoint, isForeign: true);
             }
 
             // A voter that does not support pre-votes counts as granting one.
-            var reply = response is not null ? read(response)
+            var reply =
+                response is not null ? read(response)
                 : error == PeerFailure.Unsupported && minVersion == PreVoteVersion ? new RaftReply(ErrorCode.None, message.Epoch, -1, true)
                 : null;
             if (reply is { Error: not ErrorCode.InvalidVoterKey })
@@ -128,89 +151,105 @@ internal sealed class VoterClient(
             {
                 tryNext();
             }
-        })
-        {
-            MinVersion = minVersion,
-        };
+        }) { MinVersion = minVersion };
         _connections.GetConnection(endpoint).Send(call, peers.RequestTimeoutMs);
     }
 
-    private VoteRequest CreateRequest(VoteMessage vote, ReplicaKey to) => new()
-    {
-        ClusterId = peers.ClusterId,
-        VoterId = to.Id,
-        Topics =
-        [
-            new()
-            {
-                TopicName = TopicNames.ClusterMetadata,
-                Partitions =
-                [
-                    new()
-                    {
-                        ReplicaEpoch = vote.Epoch,
-                        ReplicaId = vote.From.Id,
-                        ReplicaDirectoryId = vote.From.DirectoryId,
-                        VoterDirectoryId = to.DirectoryId,
-                        LastOffsetEpoch = vote.LastEpoch,
-                        LastOffset = vote.EndOffset,
-                        PreVote = vote.IsPreVote,
-                    },
-                ],
-            },
-        ],
-    };
-
-    private BeginQuorumEpochRequest CreateRequest(BeginEpochMessage begin, ReplicaKey to) => new()
-    {
-        ClusterId = peers.ClusterId,
-        VoterId = to.Id,
-        Topics =
-        [
-            new()
-            {
-                TopicName = TopicNames.ClusterMetadata,
-                Partitions = [new() { VoterDirectoryId = to.DirectoryId, LeaderId = begin.From.Id, LeaderEpoch = begin.Epoch }],
-            },
-        ],
-        LeaderEndpoints =
-        [
-            .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new BeginQuorumEpochRequest.LeaderEndpoint
-            {
-                Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port,
-            }),
-        ],
-    };
-
-    private EndQuorumEpochRequest CreateRequest(EndEpochMessage end) => new()
-    {
-        ClusterId = peers.ClusterId,
-        Topics =
-        [
-            new()
-            {
-                TopicName = TopicNames.ClusterMetadata,
-                Partitions =
-                [
-                    new()
-                    {
-                        LeaderId = end.From.Id,
-                        LeaderEpoch = end.Epoch,
-                        PreferredSuccessors = [.. end.Successors.Select(key => key.Id)],
-                        PreferredCandidates = [.. end.Successors.Select(key => new EndQuorumEpochRequest.ReplicaInfo
+    private VoteRequest CreateRequest(VoteMessage vote, ReplicaKey to) =>
+        new()
+        {
+            ClusterId = peers.ClusterId,
+            VoterId = to.Id,
+            Topics =
+            [
+                new()
+                {
+                    TopicName = TopicNames.ClusterMetadata,
+                    Partitions =
+                    [
+                        new()
                         {
-                            CandidateId = key.Id, CandidateDirectoryId = key.DirectoryId,
-                        })],
-                    },
-                ],
-            },
-        ],
-        LeaderEndpoints =
-        [
-            .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new EndQuorumEpochRequest.LeaderEndpoint
-            {
-                Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port,
-            }),
-        ],
-    };
+                            ReplicaEpoch = vote.Epoch,
+                            ReplicaId = vote.From.Id,
+                            ReplicaDirectoryId = vote.From.DirectoryId,
+                            VoterDirectoryId = to.DirectoryId,
+                            LastOffsetEpoch = vote.LastEpoch,
+                            LastOffset = vote.EndOffset,
+                            PreVote = vote.IsPreVote,
+                        },
+                    ],
+                },
+            ],
+        };
+
+    private BeginQuorumEpochRequest CreateRequest(BeginEpochMessage begin, ReplicaKey to) =>
+        new()
+        {
+            ClusterId = peers.ClusterId,
+            VoterId = to.Id,
+            Topics =
+            [
+                new()
+                {
+                    TopicName = TopicNames.ClusterMetadata,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            VoterDirectoryId = to.DirectoryId,
+                            LeaderId = begin.From.Id,
+                            LeaderEpoch = begin.Epoch,
+                        },
+                    ],
+                },
+            ],
+            LeaderEndpoints =
+            [
+                .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new BeginQuorumEpochRequest.LeaderEndpoint
+                {
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                }),
+            ],
+        };
+
+    private EndQuorumEpochRequest CreateRequest(EndEpochMessage end) =>
+        new()
+        {
+            ClusterId = peers.ClusterId,
+            Topics =
+            [
+                new()
+                {
+                    TopicName = TopicNames.ClusterMetadata,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            LeaderId = end.From.Id,
+                            LeaderEpoch = end.Epoch,
+                            PreferredSuccessors = [.. end.Successors.Select(key => key.Id)],
+                            PreferredCandidates =
+                            [
+                                .. end.Successors.Select(key => new EndQuorumEpochRequest.ReplicaInfo
+                                {
+                                    CandidateId = key.Id,
+                                    CandidateDirectoryId = key.DirectoryId,
+                                }),
+                            ],
+                        },
+                    ],
+                },
+            ],
+            LeaderEndpoints =
+            [
+                .. context.Dependencies.Raft.Self.Endpoints.Select(endpoint => new EndQuorumEpochRequest.LeaderEndpoint
+                {
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                }),
+            ],
+        };
 }

@@ -16,7 +16,8 @@ internal sealed class VoterRegistration
     private readonly QuorumPeers _peers;
     private readonly VoterClient _client;
     private readonly LoopTimer _retryTimer;
-    private bool _isInFlight, _hasJoined;
+    private bool _isInFlight,
+        _hasJoined;
     private string? _lastWarning;
 
     public VoterRegistration(QuorumContext context, QuorumPeers peers, VoterClient client, MetadataFetcher follower)
@@ -90,10 +91,14 @@ internal sealed class VoterRegistration
     // Retriable errors are not logged, and any other error is logged once.
     private void ReportError(ErrorCode error, string? message)
     {
-        var warning = error is ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch
-            or ErrorCode.UnknownLeaderEpoch
-                ? null
-                : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
+        var warning = error
+            is ErrorCode.None
+                or ErrorCode.RequestTimedOut
+                or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.FencedLeaderEpoch
+                or ErrorCode.UnknownLeaderEpoch
+            ? null
+            : $"the quorum leader rejected this controller as a voter: {error.ProtocolName()} {message}";
         if (warning is not null && warning != _lastWarning)
         {
             _context.Dependencies.Report(warning);
@@ -102,28 +107,49 @@ internal sealed class VoterRegistration
         _lastWarning = warning ?? _lastWarning;
     }
 
-    private AddRaftVoterRequest CreateAddRequest() => new()
-    {
-        ClusterId = _peers.ClusterId,
-        TimeoutMs = (int)_peers.RequestTimeoutMs,
-        VoterId = Self.Key.Id,
-        VoterDirectoryId = Self.Key.DirectoryId,
-        Listeners = [.. Self.Endpoints.Select(
-            endpoint => new AddRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
-        AckWhenCommitted = false,
-    };
+    private AddRaftVoterRequest CreateAddRequest() =>
+        new()
+        {
+            ClusterId = _peers.ClusterId,
+            TimeoutMs = (int)_peers.RequestTimeoutMs,
+            VoterId = Self.Key.Id,
+            VoterDirectoryId = Self.Key.DirectoryId,
+            Listeners =
+            [
+                .. Self.Endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
+                {
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                }),
+            ],
+            AckWhenCommitted = false,
+        };
 
     private RemoveRaftVoterRequest CreateRemoveRequest(ReplicaKey former) =>
-        new() { ClusterId = _peers.ClusterId, VoterId = former.Id, VoterDirectoryId = former.DirectoryId };
+        new()
+        {
+            ClusterId = _peers.ClusterId,
+            VoterId = former.Id,
+            VoterDirectoryId = former.DirectoryId,
+        };
 
-    private UpdateRaftVoterRequest CreateUpdateRequest() => new()
-    {
-        ClusterId = _peers.ClusterId,
-        CurrentLeaderEpoch = Raft.State.Epoch,
-        VoterId = Self.Key.Id,
-        VoterDirectoryId = Self.Key.DirectoryId,
-        Listeners = [.. Self.Endpoints.Select(
-            endpoint => new UpdateRaftVoterRequest.Listener { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port })],
-        KRaftVersionFeature = { MinSupportedVersion = Self.KRaftLowest, MaxSupportedVersion = Self.KRaftHighest },
-    };
+    private UpdateRaftVoterRequest CreateUpdateRequest() =>
+        new()
+        {
+            ClusterId = _peers.ClusterId,
+            CurrentLeaderEpoch = Raft.State.Epoch,
+            VoterId = Self.Key.Id,
+            VoterDirectoryId = Self.Key.DirectoryId,
+            Listeners =
+            [
+                .. Self.Endpoints.Select(endpoint => new UpdateRaftVoterRequest.Listener
+                {
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = endpoint.Port,
+                }),
+            ],
+            KRaftVersionFeature = { MinSupportedVersion = Self.KRaftLowest, MaxSupportedVersion = Self.KRaftHighest },
+        };
 }

@@ -37,8 +37,9 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
                 Add(add, outcome => Respond(outcome, o => new AddRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
                 break;
             case RemoveRaftVoterRequest remove:
-                Remove(remove,
-                    outcome => Respond(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message }));
+                Remove(remove, outcome =>
+                    Respond(outcome, o => new RemoveRaftVoterResponse { ErrorCode = o.Error, ErrorMessage = o.Message })
+                );
                 break;
             case UpdateRaftVoterRequest update:
                 Respond(Update(update), o => CreateUpdateResponse(o.Error, context.Status, context.Listener));
@@ -52,14 +53,18 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     /// </summary>
     public void UpgradeToDynamicQuorum(Action<ErrorCode, UpdateFeaturesResponse?> done)
     {
-        void Respond(ApiError outcome) => done(
-            outcome == NotLeader ? ErrorCode.NotController : ErrorCode.None,
-            outcome.IsNone || outcome == NotLeader
-                ? null
-                : new UpdateFeaturesResponse { ErrorCode = outcome.Error, ErrorMessage = outcome.Message });
+        void Respond(ApiError outcome) =>
+            done(
+                outcome == NotLeader ? ErrorCode.NotController : ErrorCode.None,
+                outcome.IsNone || outcome == NotLeader
+                    ? null
+                    : new UpdateFeaturesResponse { ErrorCode = outcome.Error, ErrorMessage = outcome.Message }
+            );
 
-        var result =
-            FirstError(() => Raft.IsLeader ? ApiError.None : NotLeader, () => Raft.KRaftVersion > 0 ? ApiError.None : ValidateCanChange());
+        var result = FirstError(
+            () => Raft.IsLeader ? ApiError.None : NotLeader,
+            () => Raft.KRaftVersion > 0 ? ApiError.None : ValidateCanChange()
+        );
         if (!result.IsNone || Raft.KRaftVersion > 0)
         {
             Respond(result);
@@ -78,7 +83,10 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
             ErrorCode = error,
             CurrentLeader = new()
             {
-                LeaderId = status.LeaderId, LeaderEpoch = status.LeaderEpoch, Host = endpoint?.Host ?? "", Port = endpoint?.Port ?? 0,
+                LeaderId = status.LeaderId,
+                LeaderEpoch = status.LeaderEpoch,
+                Host = endpoint?.Host ?? "",
+                Port = endpoint?.Port ?? 0,
             },
         };
     }
@@ -106,8 +114,11 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
         var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
         var result = FirstError(
-            () => ValidateRequest(request.ClusterId, key), () => ValidateListeners(endpoints), ValidateCanChange,
-            () => Raft.VoterChanges!.ValidateAdd(key));
+            () => ValidateRequest(request.ClusterId, key),
+            () => ValidateListeners(endpoints),
+            ValidateCanChange,
+            () => Raft.VoterChanges!.ValidateAdd(key)
+        );
         if (!result.IsNone)
         {
             done(result);
@@ -125,13 +136,21 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
             if (levels is not { } range)
             {
-                End(change, new ApiError(ErrorCode.RequestTimedOut,
-                    $"No response from node {key.Id} at {endpoint.Host}:{endpoint.Port}; check that it is running and reachable"));
+                End(
+                    change,
+                    new ApiError(
+                        ErrorCode.RequestTimedOut,
+                        $"No response from node {key.Id} at {endpoint.Host}:{endpoint.Port}; check that it is running and reachable"
+                    )
+                );
                 return;
             }
 
-            Await(change, Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs),
-                request.AckWhenCommitted);
+            Await(
+                change,
+                Raft.VoterChanges!.Add(new Voter(key, [.. endpoints], range.Lowest, range.Highest), context.NowMs),
+                request.AckWhenCommitted
+            );
         });
     }
 
@@ -162,7 +181,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
             () => ValidateRequest(request.ClusterId, key),
             () => ValidateListeners(endpoints),
             ValidateCanChange,
-            () => Raft.VoterChanges!.Update(new Voter(key, [.. endpoints], lowest, highest), context.NowMs));
+            () => Raft.VoterChanges!.Update(new Voter(key, [.. endpoints], lowest, highest), context.NowMs)
+        );
         drain();
         return result;
     }
@@ -183,30 +203,39 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     private bool IsOtherCluster(string? clusterId) => clusterId is not null && clusterId != context.Dependencies.Controller.ClusterId;
 
     private ApiError ValidateRequest(string? clusterId, ReplicaKey key) =>
-        IsOtherCluster(clusterId) ? new ApiError(
-            ErrorCode.InconsistentClusterId,
-            $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}")
+        IsOtherCluster(clusterId)
+            ? new ApiError(
+                ErrorCode.InconsistentClusterId,
+                $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}"
+            )
         : !Raft.IsLeader ? NotLeader
         : key.Id < 0 || key.DirectoryId == Uuid.Zero
             ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
         : ApiError.None;
 
     private ApiError ValidateListeners(List<VoterEndpoint> endpoints) =>
-        endpoints.Exists(endpoint => endpoint.Listener == context.Listener) ? ApiError.None
-        : new ApiError(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
+        endpoints.Exists(endpoint => endpoint.Listener == context.Listener)
+            ? ApiError.None
+            : new ApiError(ErrorCode.InvalidRequest, $"A voter of this quorum needs an endpoint for the listener {context.Listener}");
 
     private ApiError ValidateCanChange() =>
-        client is null ? new ApiError(
-            ErrorCode.InvalidRequest, $"Node {Raft.Settings.Self.Key.Id} has no controller listener for other controllers")
+        client is null
+            ? new ApiError(ErrorCode.InvalidRequest, $"Node {Raft.Settings.Self.Key.Id} has no controller listener for other controllers")
         : _current is not null ? new ApiError(ErrorCode.RequestTimedOut, "Another voter change is in progress; try again")
         : ApiError.None;
 
     private Change Begin(int timeoutMs, Action<ApiError> done)
     {
         var change = _current = new Change(done);
-        change.Timer = new LoopTimer(context.Loop, () => End(change, new ApiError(
-            ErrorCode.RequestTimedOut,
-            change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet")));
+        change.Timer = new LoopTimer(context.Loop, () =>
+            End(
+                change,
+                new ApiError(
+                    ErrorCode.RequestTimedOut,
+                    change.Offset < 0 ? "The new voter did not respond" : "The voter change was written but is not committed yet"
+                )
+            )
+        );
         change.Timer.Set(Math.Max(timeoutMs, peers!.RequestTimeoutMs));
         return change;
     }

@@ -26,21 +26,36 @@ internal sealed class BrokerReplication
         (_dependencies, _credentials) = (dependencies, credentials);
         var config = new ReplicationConfig(dependencies.Config);
         var random = dependencies.Randomness.Split();
-        ReplicationThrottle CreateThrottle(string side) => new(
-            side, dependencies.Config.NodeId, key => dependencies.Admin.Config().LongOrNull(key),
-            () => dependencies.Quorum.Publisher.Image);
+        ReplicationThrottle CreateThrottle(string side) =>
+            new(
+                side,
+                dependencies.Config.NodeId,
+                key => dependencies.Admin.Config().LongOrNull(key),
+                () => dependencies.Quorum.Publisher.Image
+            );
         _loop = new Loop("replication", dependencies.Threads.Io[0], dependencies.Clock);
         LeaderThrottle = CreateThrottle("leader");
         _fetchers = new ReplicaFetchers(
             new ReplicaFetcherDependencies(
-                dependencies.Config.NodeId, dependencies.BrokerEpoch, config, CreateThrottle("follower"), dependencies.FindAddress,
-                LostLeaders, warning => dependencies.Log.Warn("replication", warning)),
+                dependencies.Config.NodeId,
+                dependencies.BrokerEpoch,
+                config,
+                CreateThrottle("follower"),
+                dependencies.FindAddress,
+                LostLeaders,
+                warning => dependencies.Log.Warn("replication", warning)
+            ),
             _loop,
-            () => CreateFetcherLoop(transport, random.Split()));
+            () => CreateFetcherLoop(transport, random.Split())
+        );
         IsrProposals = new IsrProposals(
-            dependencies.Config.NodeId, dependencies.BrokerEpoch, dependencies.Admin.Controller, dependencies.Quorum.Publisher,
+            dependencies.Config.NodeId,
+            dependencies.BrokerEpoch,
+            dependencies.Admin.Controller,
+            dependencies.Quorum.Publisher,
             config.MaxLagTimeMs,
-            new Loop("isr", dependencies.Threads.Io[0], dependencies.Clock));
+            new Loop("isr", dependencies.Threads.Io[0], dependencies.Clock)
+        );
     }
 
     /// <summary>Proposes ISR changes to the controller.</summary>
@@ -80,7 +95,9 @@ internal sealed class BrokerReplication
             if (!isCaughtUp)
             {
                 _dependencies.Log.Warn(
-                    "replication", "shutting down although a follower is behind: the last records written with acks=1 may be lost");
+                    "replication",
+                    "shutting down although a follower is behind: the last records written with acks=1 may be lost"
+                );
             }
 
             done();
@@ -100,7 +117,9 @@ internal sealed class BrokerReplication
     {
         var number = _fetcherCount++;
         var loop = new Loop($"fetcher-{number}", _dependencies.Threads.Io[number % _dependencies.Threads.Io.Count], _dependencies.Clock);
-        return new PeerConnectionPool(
-            transport, loop, random, $"broker-{_dependencies.Config.NodeId}-fetcher-{number}") { Authentication = _credentials };
+        return new PeerConnectionPool(transport, loop, random, $"broker-{_dependencies.Config.NodeId}-fetcher-{number}")
+        {
+            Authentication = _credentials,
+        };
     }
 }

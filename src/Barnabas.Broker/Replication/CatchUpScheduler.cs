@@ -29,7 +29,13 @@ internal sealed class CatchUpScheduler(ReplicationConfig config, Action<Followed
     /// <param name="nowUs">The loop's current time.</param>
     /// <param name="fetchDurationUs">The time since the fetch was sent.</param>
     public long OnFetchResponse(
-        FollowedPartition followed, long endBefore, long end, long leaderHighWatermark, long nowUs, long fetchDurationUs)
+        FollowedPartition followed,
+        long endBefore,
+        long end,
+        long leaderHighWatermark,
+        long nowUs,
+        long fetchDurationUs
+    )
     {
         var (fetched, lag) = (end - endBefore, leaderHighWatermark - end);
         var written = followed.Lag < 0 ? 0 : lag + fetched - followed.Lag;

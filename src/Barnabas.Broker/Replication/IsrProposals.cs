@@ -14,8 +14,13 @@ namespace Barnabas.Broker.Replication;
 /// these events can come in any order. Owned by its loop; any thread may notify it.
 /// </summary>
 internal sealed class IsrProposals(
-    int nodeId, Func<long> brokerEpoch, ControllerChannel controller, MetadataPublisher metadata, long maxLagMs, Loop loop)
-        : IMetadataSubscriber
+    int nodeId,
+    Func<long> brokerEpoch,
+    ControllerChannel controller,
+    MetadataPublisher metadata,
+    long maxLagMs,
+    Loop loop
+) : IMetadataSubscriber
 {
     private const long RetryMs = 1_000;
     private readonly HashSet<Replica> _led = [];
@@ -24,27 +29,36 @@ internal sealed class IsrProposals(
     private readonly Dictionary<Replica, int> _accepted = [];
     private HashSet<Replica> _toCheck = [];
     private LoopTimer? _check;
-    private bool _isInFlight, _isStopped;
+    private bool _isInFlight,
+        _isStopped;
 
     /// <summary>Schedules a check of a partition whose out-of-sync follower may have caught up. Thread-safe.</summary>
-    public void RequestCheck(Replica replica) => loop.Post(new ActionTask(() =>
-    {
-        _toCheck.Add(replica);
-        SendNext();
-    }));
+    public void RequestCheck(Replica replica) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _toCheck.Add(replica);
+                SendNext();
+            })
+        );
 
     /// <summary>Called when a local replica is created, changed or removed. Takes effect after the shard has applied the change.</summary>
-    public void OnReplicaChanged(Replica replica, bool isPresent) => replica.Shard.Loop.Post(new ActionTask(() =>
-    {
-        var state = replica.State;
-        var leads = isPresent && replica.Failure is null && state is { IsLeader: true, ReplicaCount: > 1 };
-        loop.Post(new ActionTask(() => SetLeadership(replica, leads, leads && state.Isr.Length < state.ReplicaCount)));
-    }));
+    public void OnReplicaChanged(Replica replica, bool isPresent) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                var state = replica.State;
+                var leads = isPresent && replica.Failure is null && state is { IsLeader: true, ReplicaCount: > 1 };
+                loop.Post(new ActionTask(() => SetLeadership(replica, leads, leads && state.Isr.Length < state.ReplicaCount)));
+            })
+        );
 
     /// <summary>Checks all partitions when a broker becomes active, because it may now join an ISR.</summary>
     public void OnMetadata(MetadataDelta delta)
     {
-        bool IsNew(BrokerImage broker) => broker.IsActive && broker.Id != nodeId
+        bool IsNew(BrokerImage broker) =>
+            broker.IsActive
+            && broker.Id != nodeId
             && !(delta.Before.Brokers.Find(broker.Id) is { IsActive: true } before && before.Epoch == broker.Epoch);
         if (!ReferenceEquals(delta.Before.Brokers, delta.After.Brokers) && delta.After.Brokers.Values.Any(IsNew))
         {
@@ -53,11 +67,14 @@ internal sealed class IsrProposals(
     }
 
     /// <summary>Stops sending proposals.</summary>
-    public void Stop() => loop.Post(new ActionTask(() =>
-    {
-        _isStopped = true;
-        _check?.Cancel();
-    }));
+    public void Stop() =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isStopped = true;
+                _check?.Cancel();
+            })
+        );
 
     private void SetLeadership(Replica replica, bool leads, bool lacksReplicas)
     {
@@ -109,22 +126,26 @@ internal sealed class IsrProposals(
         var proposals = new List<(Replica Replica, IsrProposal Proposal)>();
         foreach (var replica in replicas)
         {
-            replica.Shard.Loop.Post(new ActionTask(() =>
-            {
-                var proposal = replica.ProposeIsr(MayJoin);
-                loop.Post(new ActionTask(() =>
+            replica.Shard.Loop.Post(
+                new ActionTask(() =>
                 {
-                    if (proposal is not null && _accepted.GetValueOrDefault(replica, -1) != proposal.PartitionEpoch)
-                    {
-                        proposals.Add((replica, proposal));
-                    }
+                    var proposal = replica.ProposeIsr(MayJoin);
+                    loop.Post(
+                        new ActionTask(() =>
+                        {
+                            if (proposal is not null && _accepted.GetValueOrDefault(replica, -1) != proposal.PartitionEpoch)
+                            {
+                                proposals.Add((replica, proposal));
+                            }
 
-                    if (--remaining == 0)
-                    {
-                        Send(proposals);
-                    }
-                }));
-            }));
+                            if (--remaining == 0)
+                            {
+                                Send(proposals);
+                            }
+                        })
+                    );
+                })
+            );
         }
     }
 
@@ -140,35 +161,46 @@ internal sealed class IsrProposals(
         var request = new AlterPartitionRequest { BrokerId = nodeId, BrokerEpoch = brokerEpoch() };
         foreach (var topic in proposals.GroupBy(proposal => proposal.Replica.TopicId))
         {
-            request.Topics.Add(new AlterPartitionRequest.TopicData
-            {
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(entry => new AlterPartitionRequest.PartitionData
+            request.Topics.Add(
+                new AlterPartitionRequest.TopicData
                 {
-                    PartitionIndex = entry.Replica.Partition.Partition,
-                    LeaderEpoch = entry.Proposal.LeaderEpoch,
-                    PartitionEpoch = entry.Proposal.PartitionEpoch,
-                    NewIsrWithEpochs = [.. entry.Proposal.Isr.Select(member => new AlterPartitionRequest.BrokerState
-                    {
-                        BrokerId = member.Id,
-                        BrokerEpoch = member.Epoch >= 0 ? member.Epoch : image.Brokers.Find(member.Id)?.Epoch ?? -1,
-                    })],
-                })],
-            });
+                    TopicId = topic.Key,
+                    Partitions =
+                    [
+                        .. topic.Select(entry => new AlterPartitionRequest.PartitionData
+                        {
+                            PartitionIndex = entry.Replica.Partition.Partition,
+                            LeaderEpoch = entry.Proposal.LeaderEpoch,
+                            PartitionEpoch = entry.Proposal.PartitionEpoch,
+                            NewIsrWithEpochs =
+                            [
+                                .. entry.Proposal.Isr.Select(member => new AlterPartitionRequest.BrokerState
+                                {
+                                    BrokerId = member.Id,
+                                    BrokerEpoch = member.Epoch >= 0 ? member.Epoch : image.Brokers.Find(member.Id)?.Epoch ?? -1,
+                                }),
+                            ],
+                        }),
+                    ],
+                }
+            );
         }
 
         controller.Send<AlterPartitionResponse>(request, AlterPartitionRequest.HighestVersion, long.MaxValue, (error, response) =>
-            loop.Post(new ActionTask(() =>
-            {
-                var errors = GetErrors(response);
-                var fallback = response is { ErrorCode: not ErrorCode.None } ? response.ErrorCode : ErrorCode.UnknownServerError;
-                foreach (var (replica, proposal) in proposals)
+            loop.Post(
+                new ActionTask(() =>
                 {
-                    OnResponse(replica, proposal, errors.GetValueOrDefault((replica.TopicId, replica.Partition.Partition), fallback));
-                }
+                    var errors = GetErrors(response);
+                    var fallback = response is { ErrorCode: not ErrorCode.None } ? response.ErrorCode : ErrorCode.UnknownServerError;
+                    foreach (var (replica, proposal) in proposals)
+                    {
+                        OnResponse(replica, proposal, errors.GetValueOrDefault((replica.TopicId, replica.Partition.Partition), fallback));
+                    }
 
-                End();
-            })));
+                    End();
+                })
+            )
+        );
     }
 
     // An accepted or superseded proposal ends with a metadata change. After any other error, the high watermark keeps waiting for a joining

@@ -21,9 +21,14 @@ namespace Barnabas.Broker.Replication;
 /// <param name="Lost">Records leaders whose connection was lost.</param>
 /// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
 internal sealed record ReplicaFetcherDependencies(
-    int NodeId, Func<long> BrokerEpoch, ReplicationConfig Config, ReplicationThrottle Throttle, Func<int, HostAndPort?> GetAddress,
+    int NodeId,
+    Func<long> BrokerEpoch,
+    ReplicationConfig Config,
+    ReplicationThrottle Throttle,
+    Func<int, HostAndPort?> GetAddress,
     UnreachableLeaders Lost,
-    Action<string> Warn);
+    Action<string> Warn
+);
 
 /// <summary>
 /// Replicates all partitions that one leader leads: fetches from each log end offset, has the shards append the response, and fetches
@@ -32,7 +37,9 @@ internal sealed record ReplicaFetcherDependencies(
 /// </summary>
 internal sealed class ReplicaFetcher
 {
-    private const long ShortRetryMs = 2, InitialBackoffMs = 20, WarningIntervalMs = 600_000;
+    private const long ShortRetryMs = 2,
+        InitialBackoffMs = 20,
+        WarningIntervalMs = 600_000;
     private readonly int _leaderId;
     private readonly ReplicaFetcherDependencies _dependencies;
     private readonly PeerConnectionPool _shared;
@@ -53,8 +60,10 @@ internal sealed class ReplicaFetcher
 
     // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _nextWarningUs;
-    private int _sessionId, _sessionEpoch;
-    private bool _isInFlight, _isLost;
+    private int _sessionId,
+        _sessionEpoch;
+    private bool _isInFlight,
+        _isLost;
 
     public ReplicaFetcher(int leaderId, ReplicaFetcherDependencies dependencies, PeerConnectionPool shared)
     {
@@ -80,13 +89,16 @@ internal sealed class ReplicaFetcher
     public void Remove(Replica replica) => _shared.Loop.Post(new ActionTask(() => Unfollow(replica)));
 
     /// <summary>Closes the connection and stops all fetching.</summary>
-    public void Close() => _shared.Loop.Post(new ActionTask(() =>
-    {
-        _partitions.Clear();
-        _retryTimer.Cancel();
-        _connection?.Close();
-        SetLost(isLost: false);
-    }));
+    public void Close() =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                _partitions.Clear();
+                _retryTimer.Cancel();
+                _connection?.Close();
+                SetLost(isLost: false);
+            })
+        );
 
     private void Follow(Replica replica, int leaderEpoch)
     {
@@ -135,8 +147,10 @@ internal sealed class ReplicaFetcher
         _isInFlight = true;
         if (_dependencies.GetAddress(_leaderId) is not { } address)
         {
-            WarnIfPersistent($"it does not advertise the listener {_dependencies.Config.Listener}; "
-                + $"use the same inter.broker.listener.name on all brokers");
+            WarnIfPersistent(
+                $"it does not advertise the listener {_dependencies.Config.Listener}; "
+                    + $"use the same inter.broker.listener.name on all brokers"
+            );
             _retryTimer.Set(_dependencies.Config.BackoffMs);
             return;
         }
@@ -145,8 +159,10 @@ internal sealed class ReplicaFetcher
         {
             if (address == _dependencies.GetAddress(_dependencies.NodeId))
             {
-                WarnIfPersistent($"it advertises {address}, which is also this broker's address; "
-                    + $"give each broker a unique address in advertised.listeners");
+                WarnIfPersistent(
+                    $"it advertises {address}, which is also this broker's address; "
+                        + $"give each broker a unique address in advertised.listeners"
+                );
                 _retryTimer.Set(_dependencies.Config.BackoffMs);
                 return;
             }
@@ -193,10 +209,9 @@ internal sealed class ReplicaFetcher
 
         foreach (var topic in _forgotten.GroupBy(forgotten => forgotten.TopicId))
         {
-            request.ForgottenTopicsData.Add(new FetchRequest.ForgottenTopic
-            {
-                TopicId = topic.Key, Partitions = [.. topic.Select(forgotten => forgotten.Partition)],
-            });
+            request.ForgottenTopicsData.Add(
+                new FetchRequest.ForgottenTopic { TopicId = topic.Key, Partitions = [.. topic.Select(forgotten => forgotten.Partition)] }
+            );
         }
 
         _updated.Clear();
@@ -253,7 +268,10 @@ internal sealed class ReplicaFetcher
         }
 
         _sessionId = response.SessionId;
-        _sessionEpoch = _sessionId == 0 ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
+        _sessionEpoch =
+            _sessionId == 0 ? 0
+            : _sessionEpoch == int.MaxValue ? 1
+            : _sessionEpoch + 1;
         _responseBuffer = frame.Lease;
         _responseBuffer.Retain();
         _pendingAppends = 1;
@@ -292,9 +310,11 @@ internal sealed class ReplicaFetcher
         if (response.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
         {
             followed.HasWarnedOfTieredStorage = true;
-            _dependencies.Warn($"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {response.Error.ProtocolName()}. "
-                + "Barnabas does not support tiered storage, so this replica stays out of the ISR. "
-                + "Cancel the reassignment, or move the replica to a Kafka broker");
+            _dependencies.Warn(
+                $"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {response.Error.ProtocolName()}. "
+                    + "Barnabas does not support tiered storage, so this replica stays out of the ISR. "
+                    + "Cancel the reassignment, or move the replica to a Kafka broker"
+            );
         }
 
         if (response.Error != ErrorCode.None)
@@ -324,40 +344,46 @@ internal sealed class ReplicaFetcher
     }
 
     // Called on the shard.
-    private void OnApplied(FollowedPartition followed) => _shared.Loop.Post(new ActionTask(() =>
-    {
-        var isCurrent = IsCurrent(followed);
-        if (isCurrent && followed.Task.Error == ErrorCode.ReplicaNotAvailable)
-        {
-            new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(ShortRetryMs);
-        }
-        else if (isCurrent && followed.Task.Error != ErrorCode.None)
-        {
-            BackOff(followed);
-        }
-        else if (isCurrent && followed.SkippedOffsets is var (highWatermark, logStartOffset)
-            && (highWatermark > followed.Task.HighWatermark || logStartOffset > followed.Task.LogStartOffset))
-        {
-            followed.SkippedOffsets = null;
-            followed.Task.PrepareOffsetUpdate(highWatermark, logStartOffset);
-            followed.Replica.Shard.Loop.Post(followed.Task);
-        }
-        else if (isCurrent)
-        {
-            followed.ErrorCount = 0;
-            ScheduleNextFetch(followed);
-        }
+    private void OnApplied(FollowedPartition followed) =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                var isCurrent = IsCurrent(followed);
+                if (isCurrent && followed.Task.Error == ErrorCode.ReplicaNotAvailable)
+                {
+                    new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(ShortRetryMs);
+                }
+                else if (isCurrent && followed.Task.Error != ErrorCode.None)
+                {
+                    BackOff(followed);
+                }
+                else if (
+                    isCurrent
+                    && followed.SkippedOffsets is var (highWatermark, logStartOffset)
+                    && (highWatermark > followed.Task.HighWatermark || logStartOffset > followed.Task.LogStartOffset)
+                )
+                {
+                    followed.SkippedOffsets = null;
+                    followed.Task.PrepareOffsetUpdate(highWatermark, logStartOffset);
+                    followed.Replica.Shard.Loop.Post(followed.Task);
+                }
+                else if (isCurrent)
+                {
+                    followed.ErrorCount = 0;
+                    ScheduleNextFetch(followed);
+                }
 
-        if (followed.HoldsResponse)
-        {
-            followed.HoldsResponse = false;
-            OnAppendDone();
-        }
-        else
-        {
-            FetchNext();
-        }
-    }));
+                if (followed.HoldsResponse)
+                {
+                    followed.HoldsResponse = false;
+                    OnAppendDone();
+                }
+                else
+                {
+                    FetchNext();
+                }
+            })
+        );
 
     // False once the partition was removed, or replaced for another leader epoch.
     private bool IsCurrent(FollowedPartition followed) => _partitions.GetValueOrDefault(followed.Key) == followed;
@@ -392,15 +418,15 @@ internal sealed class ReplicaFetcher
                     [
                         new()
                         {
-                            PartitionIndex = followed.Replica.Partition.Partition, CurrentLeaderEpoch = followed.LeaderEpoch,
+                            PartitionIndex = followed.Replica.Partition.Partition,
+                            CurrentLeaderEpoch = followed.LeaderEpoch,
                             Timestamp = Earliest,
                         },
                     ],
                 },
             ],
         };
-        _connection!.Send(
-            new PeerCall<ListOffsetsResponse>(request, (response, _) =>
+        _connection!.Send(new PeerCall<ListOffsetsResponse>(request, (response, _) =>
             {
                 if (response?.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None } found] }])
                 {
@@ -410,15 +436,20 @@ internal sealed class ReplicaFetcher
 
                 (followed.Task.Requested, followed.Task.LogStartOffset, followed.Task.ResetsLog) = (followed.Requested, found.Offset, true);
                 followed.Replica.Shard.Loop.Post(followed.Task);
-            }),
-            _dependencies.Config.SocketTimeoutMs);
+            }), _dependencies.Config.SocketTimeoutMs);
     }
 
     private void ScheduleNextFetch(FollowedPartition followed)
     {
         var nowUs = _shared.Loop.NowUs;
         var backoffMs = _catchUp.OnFetchResponse(
-            followed, followed.EndBefore, followed.Replica.View.LogEndOffset, followed.Task.HighWatermark, nowUs, nowUs - _sentUs);
+            followed,
+            followed.EndBefore,
+            followed.Replica.View.LogEndOffset,
+            followed.Task.HighWatermark,
+            nowUs,
+            nowUs - _sentUs
+        );
         if (backoffMs == 0)
         {
             Continue(followed);
@@ -500,7 +531,8 @@ internal sealed class ReplicaFetcher
         if (_partitions.Count > 0 && failure is not (PeerFailure.Closed or PeerFailure.NotLoggedIn))
         {
             WarnIfPersistent(
-                $"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners");
+                $"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners"
+            );
         }
     }
 

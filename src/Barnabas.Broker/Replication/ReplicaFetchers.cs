@@ -15,24 +15,30 @@ internal sealed class ReplicaFetchers(ReplicaFetcherDependencies dependencies, L
     private bool _isStopped;
 
     /// <summary>Called when a local replica is created, changed or removed. Takes effect after the shard has applied the change.</summary>
-    public void OnReplicaChanged(Replica replica, bool isPresent) => replica.Shard.Loop.Post(new ActionTask(() =>
-    {
-        // Read the state on the shard, which has applied the change by then.
-        var (leader, epoch) = isPresent && replica.Failure is null ? (replica.State.LeaderId, replica.State.LeaderEpoch) : (-1, -1);
-        loop.Post(new ActionTask(() => Follow(replica, leader == dependencies.NodeId ? -1 : leader, epoch)));
-    }));
+    public void OnReplicaChanged(Replica replica, bool isPresent) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                // Read the state on the shard, which has applied the change by then.
+                var (leader, epoch) = isPresent && replica.Failure is null ? (replica.State.LeaderId, replica.State.LeaderEpoch) : (-1, -1);
+                loop.Post(new ActionTask(() => Follow(replica, leader == dependencies.NodeId ? -1 : leader, epoch)));
+            })
+        );
 
     /// <summary>Stops all fetchers. <paramref name="stopped"/> runs on the owning loop.</summary>
-    public void Stop(Action stopped) => loop.Post(new ActionTask(() =>
-    {
-        _isStopped = true;
-        foreach (var fetcher in _byLeader.Values)
-        {
-            fetcher.Close();
-        }
+    public void Stop(Action stopped) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isStopped = true;
+                foreach (var fetcher in _byLeader.Values)
+                {
+                    fetcher.Close();
+                }
 
-        stopped();
-    }));
+                stopped();
+            })
+        );
 
     private void Follow(Replica replica, int leader, int epoch)
     {

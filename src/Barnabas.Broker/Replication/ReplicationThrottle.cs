@@ -16,7 +16,8 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
 {
     // The allowed burst, as a duration at the configured rate. A burst is needed because a single response carries many bytes.
     private const long BurstUs = 1_000_000;
-    private readonly string _rateKey = $"{side}.replication.throttled.rate", _replicasKey = $"{side}.replication.throttled.replicas";
+    private readonly string _rateKey = $"{side}.replication.throttled.rate",
+        _replicasKey = $"{side}.replication.throttled.replicas";
     private readonly string _node = nodeId.ToString(CultureInfo.InvariantCulture);
 
     // The loop time at which the bytes replicated so far are within the configured rate.
@@ -41,7 +42,7 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
         }
 
         var costUs = (long)(bytes * 1e6 / Math.Max(1, perSecond));
-        for (var paidUs = Volatile.Read(ref _paidUs); ;)
+        for (var paidUs = Volatile.Read(ref _paidUs); ; )
         {
             var before = Interlocked.CompareExchange(ref _paidUs, Math.Max(paidUs, nowUs) + costUs, paidUs);
             if (before == paidUs)
@@ -73,11 +74,20 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
         }
 
         var (topic, partition) = (replica.Partition.Topic, replica.Partition.Partition);
-        foreach (var item in (image().Configs.Find(new ConfigResource(ConfigKind.Topic, topic), _replicasKey) ?? "").Split(
-            ',', StringSplitOptions.TrimEntries))
+        foreach (
+            var item in (image().Configs.Find(new ConfigResource(ConfigKind.Topic, topic), _replicasKey) ?? "").Split(
+                ',',
+                StringSplitOptions.TrimEntries
+            )
+        )
         {
-            if (item == "*" || (item.EndsWith($":{_node}", StringComparison.Ordinal)
-                && item.StartsWith($"{partition.ToString(CultureInfo.InvariantCulture)}:", StringComparison.Ordinal)))
+            if (
+                item == "*"
+                || (
+                    item.EndsWith($":{_node}", StringComparison.Ordinal)
+                    && item.StartsWith($"{partition.ToString(CultureInfo.InvariantCulture)}:", StringComparison.Ordinal)
+                )
+            )
             {
                 return true;
             }

@@ -22,29 +22,39 @@ internal sealed class ShutdownReplicationWait
         (_loop, _table, _limit) = (loop, table, new LoopTimer(loop, () => End(isReplicated: false)));
 
     /// <summary>Starts waiting. <paramref name="done"/> receives whether the followers caught up. Call once, from any thread.</summary>
-    public void Begin(IEnumerable<Replica> replicas, Action<bool> done) => _loop.Post(new ActionTask(() =>
-    {
-        _done = done;
-        _limit.Set(MaxWaitMs);
-        AsyncSteps.RunConcurrently(replicas.Select(WaitForReplication), () => _loop.Post(new ActionTask(() => End(isReplicated: true))));
-    }));
+    public void Begin(IEnumerable<Replica> replicas, Action<bool> done) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                _done = done;
+                _limit.Set(MaxWaitMs);
+                AsyncSteps.RunConcurrently(replicas.Select(WaitForReplication), () =>
+                    _loop.Post(new ActionTask(() => End(isReplicated: true)))
+                );
+            })
+        );
 
     /// <summary>Stops waiting. Thread-safe.</summary>
     public void Cancel() => _loop.Post(new ActionTask(() => End(isReplicated: false)));
 
     private Action<Action> WaitForReplication(Replica replica) => replicated => HandOver(replica, replicated);
 
-    private void HandOver(Replica replica, Action replicated) => replica.Shard.Loop.Post(new ActionTask(() => replica.HandOver(() =>
-    {
-        if (replica.Failure is null || !replica.State.IsLeader)
-        {
-            replicated();
-            return;
-        }
+    private void HandOver(Replica replica, Action replicated) =>
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+                replica.HandOver(() =>
+                {
+                    if (replica.Failure is null || !replica.State.IsLeader)
+                    {
+                        replicated();
+                        return;
+                    }
 
-        // After a move or a rewind, another object continues as the leader, and the followers may still lack its records.
-        _loop.Post(new ActionTask(() => new LoopTimer(_loop, () => Retry(replica, replicated)).Set(RetryMs)));
-    })));
+                    // After a move or a rewind, another object continues as the leader, and the followers may still lack its records.
+                    _loop.Post(new ActionTask(() => new LoopTimer(_loop, () => Retry(replica, replicated)).Set(RetryMs)));
+                })
+            )
+        );
 
     private void Retry(Replica offline, Action replicated)
     {

@@ -24,7 +24,8 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
     private readonly long _nameSeed;
     private SchedulerDependencies? _dependencies;
     private BrokerConnections? _connections;
-    private long _memoryBytes, _trimDelayMs;
+    private long _memoryBytes,
+        _trimDelayMs;
 
     /// <summary>Call it before the first log is opened.</summary>
     /// <param name="broker">The broker's components.</param>
@@ -57,8 +58,9 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             if (delta.ChangedTopics.Count > 0 || delta.ChangedConfigs.Count > 0 || delta.BrokersChanged)
             {
                 var schedulers = _schedulers.ToArray();
-                _broker.Logs.Replicas.WhenApplied(
-                    delta.After.EndOffset, null, () => Array.ForEach(schedulers, scheduler => scheduler.RetryNow()));
+                _broker.Logs.Replicas.WhenApplied(delta.After.EndOffset, null, () =>
+                    Array.ForEach(schedulers, scheduler => scheduler.RetryNow())
+                );
             }
         }
     }

@@ -32,13 +32,19 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
             {
                 Acks = -1,
                 TimeoutMs = AckTimeoutMs,
-                TopicData = [new()
-                {
-                    Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = batch.ToArray() }],
-                }],
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = topic.Name,
+                        TopicId = topic.Id,
+                        PartitionData = [new() { Index = partition, Records = batch.ToArray() }],
+                    },
+                ],
             };
             brokers.Send<ProduceResponse>(leader, request, RequestTimeoutMs, response =>
-                done(response?.Responses is [{ PartitionResponses: [var result] }] ? result.ErrorCode : ErrorCode.NetworkException));
+                done(response?.Responses is [{ PartitionResponses: [var result] }] ? result.ErrorCode : ErrorCode.NetworkException)
+            );
         }
         else if (replicas.Find(topic.Id, partition) is { } replica)
         {
@@ -74,9 +80,7 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
             task.Shard.Loop.Post(task);
         }
 
-        protected override void OnAppended()
-        {
-        }
+        protected override void OnAppended() { }
 
         protected override void OnAcknowledged()
         {

@@ -21,8 +21,12 @@ namespace Barnabas.Broker.Shares;
 /// <param name="deadLetterBrokers">Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</param>
 /// <param name="failures">Lists the dead letters that cannot be written.</param>
 internal sealed class BrokerShares(
-    BrokerStageDependencies broker, ShareStateClient state, ColdReads coldReads, BrokerConnections deadLetterBrokers,
-    ContainedFailures failures)
+    BrokerStageDependencies broker,
+    ShareStateClient state,
+    ColdReads coldReads,
+    BrokerConnections deadLetterBrokers,
+    ContainedFailures failures
+)
 {
     private readonly Lock _lock = new();
     private ShareShard[] _shards = [];
@@ -48,12 +52,21 @@ internal sealed class BrokerShares(
     {
         var all = new List<SharePartitionStatus>();
         AsyncSteps.RunInSequence(
-            [.. Volatile.Read(ref _shards).Select(shard => new Action<Action>(next => shard.Loop.Post(new ActionTask(() =>
-            {
-                all.AddRange(shard.ListPartitions());
-                next();
-            }))))],
-            () => done(all));
+            [
+                .. Volatile
+                    .Read(ref _shards)
+                    .Select(shard => new Action<Action>(next =>
+                        shard.Loop.Post(
+                            new ActionTask(() =>
+                            {
+                                all.AddRange(shard.ListPartitions());
+                                next();
+                            })
+                        )
+                    )),
+            ],
+            () => done(all)
+        );
     }
 
     /// <summary>
@@ -97,8 +110,19 @@ internal sealed class BrokerShares(
 
                 // The generators only add jitter, and the broker's own may be used only during startup.
                 var seed = (ulong)broker.Clock.MonotonicUs;
-                Volatile.Write(ref _shards, [.. broker.Threads.Io.Select((host, index) =>
-                    new ShareShard(new Loop($"shares-{index}", host, broker.Clock), dependencies, new Randomness(seed + (ulong)index)))]);
+                Volatile.Write(
+                    ref _shards,
+                    [
+                        .. broker.Threads.Io.Select(
+                            (host, index) =>
+                                new ShareShard(
+                                    new Loop($"shares-{index}", host, broker.Clock),
+                                    dependencies,
+                                    new Randomness(seed + (ulong)index)
+                                )
+                        ),
+                    ]
+                );
             }
 
             return _shards;

@@ -21,9 +21,13 @@ internal sealed record DeadLetterBatch(byte[] Bytes, int Count, IReadOnlyList<lo
 /// </summary>
 internal sealed class DeadLetterBatches(DeadLetters letters)
 {
-    private const int HeaderCount = 6, RecordOverheadBytes = 32, TargetBatchBytes = 512 << 10, MaxSourceBytes = 256 << 20;
+    private const int HeaderCount = 6,
+        RecordOverheadBytes = 32,
+        TargetBatchBytes = 512 << 10,
+        MaxSourceBytes = 256 << 20;
 
-    private Position _position = new(0, letters.Ranges[0].FirstOffset), _builtEnd;
+    private Position _position = new(0, letters.Ranges[0].FirstOffset),
+        _builtEnd;
 
     public bool IsDone => _position.RangeIndex == letters.Ranges.Count;
 
@@ -39,7 +43,9 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
     {
         // The margin allows for a codec that enlarges the records.
         var sharedBytes = Math.Min(TargetBatchBytes, Math.Min(GetMaxBytes(destination), destination.MaxDecompressedMessageBytes) / 4 * 3);
-        using ByteWriter output = new(), headers = new(), source = new();
+        using ByteWriter output = new(),
+            headers = new(),
+            source = new();
         using var batch = new RecordBatchBuilder(output);
         batch.Begin(new BatchOptions { Compression = destination.StoredCompression ?? CompressionType.None });
         var omitted = new List<long>();
@@ -76,7 +82,13 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
             }
 
             batch.Append(
-                batch.Count, nowMs, isCopied ? record.Key : default, isCopied ? record.Value : default, HeaderCount, headers.Written);
+                batch.Count,
+                nowMs,
+                isCopied ? record.Key : default,
+                isCopied ? record.Value : default,
+                HeaderCount,
+                headers.Written
+            );
         }
 
         batch.End();
@@ -89,8 +101,9 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
     private static byte[]? BuildAlone(in Record record, ByteWriter headers, LogConfig destination, long nowMs)
     {
         var recordBytes = (long)record.Key.Span.Length + record.Value.Span.Length + headers.Length + RecordOverheadBytes;
-        CompressionType[] codecs =
-            destination.StoredCompression is { } stored ? [stored] : [CompressionType.None, CompressionType.Zstd, CompressionType.Gzip];
+        CompressionType[] codecs = destination.StoredCompression is { } stored
+            ? [stored]
+            : [CompressionType.None, CompressionType.Zstd, CompressionType.Gzip];
         foreach (var codec in codecs)
         {
             if (codec != CompressionType.None && recordBytes > destination.MaxDecompressedMessageBytes)
@@ -153,14 +166,17 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
         {
             // A new leader resumes letters before its high watermark has reached their records.
             slice = letters.Source.View.Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true);
-        }
-        while (slice.IsStale);
+        } while (slice.IsStale);
 
         try
         {
             var bytes = new byte[slice.Bytes.Length];
-            if (slice.Bytes.IsEmpty || slice.Bytes.Data.Read(bytes, slice.Bytes.Position) != bytes.Length
-                || !RecordBatchHeader.TryRead(bytes, out var header) || BatchStamp.ComputeCrc(bytes) != header.Crc)
+            if (
+                slice.Bytes.IsEmpty
+                || slice.Bytes.Data.Read(bytes, slice.Bytes.Position) != bytes.Length
+                || !RecordBatchHeader.TryRead(bytes, out var header)
+                || BatchStamp.ComputeCrc(bytes) != header.Crc
+            )
             {
                 return null;
             }

@@ -18,11 +18,19 @@ namespace Barnabas.Broker.Shares;
 /// among the broker's failures. Owned by a background loop; any thread may call <see cref="Write"/>.
 /// </summary>
 internal sealed class DeadLetterWriter(
-    BrokerStageDependencies broker, BrokerConnections brokers, ContainedFailures failures, Func<bool> isStopped)
+    BrokerStageDependencies broker,
+    BrokerConnections brokers,
+    ContainedFailures failures,
+    Func<bool> isStopped
+)
 {
-    private const string EnableKey = "errors.deadletterqueue.group.enable", PrefixKey = "errors.deadletterqueue.topic.name.prefix";
+    private const string EnableKey = "errors.deadletterqueue.group.enable",
+        PrefixKey = "errors.deadletterqueue.topic.name.prefix";
     private const string AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
-    private const int MinBackoffMs = 50, MaxBackoffMs = 5_000, FirstReportedFailure = 5, FailuresPerReport = 12;
+    private const int MinBackoffMs = 50,
+        MaxBackoffMs = 5_000,
+        FirstReportedFailure = 5,
+        FailuresPerReport = 12;
 
     private readonly Loop _loop = new("dead-letters", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
     private readonly ReleaseWriter _writer = new(broker.Config.NodeId, broker.Logs.Replicas.Table, brokers, broker.Traffic);
@@ -61,7 +69,8 @@ internal sealed class DeadLetterWriter(
         else
         {
             broker.AutoTopics.Create(name, [(EnableKey, "true"), ("message.timestamp.type", "LogAppendTime")], error =>
-                _loop.Post(new ActionTask(() => OnCreated(job, error))));
+                _loop.Post(new ActionTask(() => OnCreated(job, error)))
+            );
         }
     }
 
@@ -116,16 +125,22 @@ internal sealed class DeadLetterWriter(
         {
             // If the brokers' clocks disagree, that must not delay the letters.
             job.OmitsTimestamps |= error == ErrorCode.InvalidTimestamp;
-            RetryLater(job, $"its leader responded with {error.ProtocolName()}"
-                + (error == ErrorCode.TopicAuthorizationFailed ? ". Allow the brokers' principal to write to it" : ""));
+            RetryLater(
+                job,
+                $"its leader responded with {error.ProtocolName()}"
+                    + (error == ErrorCode.TopicAuthorizationFailed ? ". Allow the brokers' principal to write to it" : "")
+            );
             return;
         }
 
         if (batch.OmittedOffsets.Count > 0)
         {
-            broker.Log.Warn("shares", $"the dead letters of {job.Letters.Source.Partition} at the offsets "
-                + $"{string.Join(", ", batch.OmittedOffsets.Take(10))} ({batch.OmittedOffsets.Count} in total) have no key and value, "
-                + $"because the records are deleted or corrupt, or exceed max.message.bytes of the topic '{job.Topic}'");
+            broker.Log.Warn(
+                "shares",
+                $"the dead letters of {job.Letters.Source.Partition} at the offsets "
+                    + $"{string.Join(", ", batch.OmittedOffsets.Take(10))} ({batch.OmittedOffsets.Count} in total) have no key and value, "
+                    + $"because the records are deleted or corrupt, or exceed max.message.bytes of the topic '{job.Topic}'"
+            );
         }
 
         job.Batches.Advance();
@@ -143,8 +158,11 @@ internal sealed class DeadLetterWriter(
 
         if (job.Failures % FailuresPerReport == FirstReportedFailure)
         {
-            broker.Log.Warn("shares", $"dead letters of {job.Letters.Source.Partition} are waiting, because share group "
-                + $"'{job.Letters.GroupId}' cannot write to the topic '{job.Topic}': {problem}");
+            broker.Log.Warn(
+                "shares",
+                $"dead letters of {job.Letters.Source.Partition} are waiting, because share group "
+                    + $"'{job.Letters.GroupId}' cannot write to the topic '{job.Topic}': {problem}"
+            );
         }
 
         new LoopTimer(_loop, () => Continue(job)).Set(Math.Min(MaxBackoffMs, MinBackoffMs << Math.Min(job.Failures++, 10)));
@@ -163,8 +181,11 @@ internal sealed class DeadLetterWriter(
     private void Drop(Job job, string problem)
     {
         var letters = job.Letters;
-        broker.Log.Error("shares", $"records of {letters.Source.Partition} are archived without dead letters, because share group "
-            + $"'{letters.GroupId}' cannot use the topic '{job.Topic}': {problem}");
+        broker.Log.Error(
+            "shares",
+            $"records of {letters.Source.Partition} are archived without dead letters, because share group "
+                + $"'{letters.GroupId}' cannot use the topic '{job.Topic}': {problem}"
+        );
         EndRetries(job);
         job.Done(job.WrittenCount);
     }

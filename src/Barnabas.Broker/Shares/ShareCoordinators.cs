@@ -23,9 +23,18 @@ internal readonly record struct SharePosition(SharePartitionKey Key, long Finish
 /// <param name="background">A loop that may block, for loading. It is created on first use.</param>
 /// <param name="report">Logs that a partition cannot be loaded. Called on any thread.</param>
 internal sealed class ShareCoordinators(
-    ReplicaTable replicas, MetadataPublisher metadata, ShareCoordinatorConfig config, Lazy<Loop> background, Action<string> report)
+    ReplicaTable replicas,
+    MetadataPublisher metadata,
+    ShareCoordinatorConfig config,
+    Lazy<Loop> background,
+    Action<string> report
+)
     : PartitionCoordinators<ShareCoordinator, ShareStateRecord, ShareCoordinatorConfig>(
-        SharePartitionKey.StateTopic, replicas, metadata, config)
+        SharePartitionKey.StateTopic,
+        replicas,
+        metadata,
+        config
+    )
 {
     /// <summary>Queues a request for its coordinator, or fails it if this broker is not that coordinator. Any loop may call it.</summary>
     public void Post(ShareStateRequest request, Action<ShareStateResult> done)
@@ -42,21 +51,32 @@ internal sealed class ShareCoordinators(
     {
         var all = new List<SharePosition>();
         AsyncSteps.RunInSequence(
-            [.. GetLeaderReplicas().Select(replica => new Action<Action>(next => replica.Shard.Loop.Post(new ActionTask(() =>
-            {
-                if (replica.StateMachine is PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: var host }
-                    && host.State == StateMachineStatus.Active)
-                {
-                    all.AddRange(
-                        from key in host.StateMachine.Keys
-                        let state = host.StateMachine.Find(key)!
-                        where state.StartOffset >= 0
-                        select new SharePosition(key, state.StartOffset + Math.Max(0, state.DeliveryCompleteCount)));
-                }
+            [
+                .. GetLeaderReplicas()
+                    .Select(replica => new Action<Action>(next =>
+                        replica.Shard.Loop.Post(
+                            new ActionTask(() =>
+                            {
+                                if (
+                                    replica.StateMachine is PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: var host }
+                                    && host.State == StateMachineStatus.Active
+                                )
+                                {
+                                    all.AddRange(
+                                        from key in host.StateMachine.Keys
+                                        let state = host.StateMachine.Find(key)!
+                                        where state.StartOffset >= 0
+                                        select new SharePosition(key, state.StartOffset + Math.Max(0, state.DeliveryCompleteCount))
+                                    );
+                                }
 
-                next();
-            }))))],
-            () => done(all));
+                                next();
+                            })
+                        )
+                    )),
+            ],
+            () => done(all)
+        );
     }
 
     private protected override bool Contains(ShareCoordinator stateMachine, string name) =>
@@ -66,7 +86,16 @@ internal sealed class ShareCoordinators(
     {
         var coordinator = new ShareCoordinator(Config, replica.Shard.Loop, () => Image);
         var stateMachine = new PartitionStateMachine<ShareCoordinator, ShareStateRecord>(
-            replica, coordinator, new ShareStateCodec(), errors, background.Value, report) { Progress = Progress };
+            replica,
+            coordinator,
+            new ShareStateCodec(),
+            errors,
+            background.Value,
+            report
+        )
+        {
+            Progress = Progress,
+        };
         coordinator.Trimmer = new ShareStateTrimmer(replica, stateMachine.Host);
         return stateMachine;
     }

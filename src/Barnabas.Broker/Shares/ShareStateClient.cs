@@ -21,10 +21,15 @@ namespace Barnabas.Broker.Shares;
 /// <param name="topics">Creates the state topic.</param>
 internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, BrokerConnections brokers, AutoTopicCreator topics)
 {
-    private const int RetryForMs = 10_000, RequestTimeoutMs = 10_000, MinBackoffMs = 20, MaxBackoffMs = 1_000;
+    private const int RetryForMs = 10_000,
+        RequestTimeoutMs = 10_000,
+        MinBackoffMs = 20,
+        MaxBackoffMs = 1_000;
 
-    private static readonly ShareStateResult Unavailable =
-        new(ErrorCode.CoordinatorNotAvailable, "No share coordinator responded. Retry the request.");
+    private static readonly ShareStateResult Unavailable = new(
+        ErrorCode.CoordinatorNotAvailable,
+        "No share coordinator responded. Retry the request."
+    );
 
     // The calls that the next flush sends. A request names one group, and each partition at most once.
     private readonly Dictionary<(int BrokerId, ApiKey Api, string GroupId), Dictionary<SharePartitionKey, Call>> _batches = [];
@@ -85,29 +90,35 @@ internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, Brok
     {
         foreach (var ((brokerId, api, groupId), calls) in _batches)
         {
-            ShareStateWire.Get(api).Send(brokers, brokerId, groupId, calls.Values.Select(call => call.Request), RequestTimeoutMs, results =>
-            {
-                foreach (var (topicId, partition, result) in results)
+            ShareStateWire
+                .Get(api)
+                .Send(brokers, brokerId, groupId, calls.Values.Select(call => call.Request), RequestTimeoutMs, results =>
                 {
-                    if (calls.Remove(new SharePartitionKey(groupId, topicId, partition), out var call))
+                    foreach (var (topicId, partition, result) in results)
                     {
-                        call.Complete(result);
+                        if (calls.Remove(new SharePartitionKey(groupId, topicId, partition), out var call))
+                        {
+                            call.Complete(result);
+                        }
                     }
-                }
 
-                foreach (var call in calls.Values)
-                {
-                    call.Complete(Unavailable);
-                }
-            });
+                    foreach (var call in calls.Values)
+                    {
+                        call.Complete(Unavailable);
+                    }
+                });
         }
 
         _batches.Clear();
     }
 
     // A coordinator whose metadata lags does not know a new topic yet.
-    private bool ShouldRetry(SharePartitionKey key, ShareStateResult result) => !_isStopped && (result.IsUnavailable
-        || (result.Error == ErrorCode.UnknownTopicOrPartition && local.Image.Topics.Find(key.TopicId)?.Find(key.Partition) is not null));
+    private bool ShouldRetry(SharePartitionKey key, ShareStateResult result) =>
+        !_isStopped
+        && (
+            result.IsUnavailable
+            || (result.Error == ErrorCode.UnknownTopicOrPartition && local.Image.Topics.Find(key.TopicId)?.Find(key.Partition) is not null)
+        );
 
     /// <summary>A request and its retries. Owned by the component that works on the current attempt.</summary>
     private sealed class Call(ShareStateClient client, ShareStateRequest request, Action<ShareStateResult> done) : TimerEntry

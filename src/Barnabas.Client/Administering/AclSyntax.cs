@@ -10,14 +10,16 @@ internal static class AclSyntax
 
     private static readonly (string Word, AclResource Kind)[] Kinds =
     [
-        ("topic", AclResource.Topic), ("group", AclResource.Group), ("cluster", AclResource.Cluster),
+        ("topic", AclResource.Topic),
+        ("group", AclResource.Group),
+        ("cluster", AclResource.Cluster),
         ("transaction", AclResource.TransactionalId),
-        ("token", AclResource.DelegationToken), ("user", AclResource.User),
+        ("token", AclResource.DelegationToken),
+        ("user", AclResource.User),
     ];
 
     /// <summary>Parses a principal. A name without a type, such as <c>alice</c>, is a user.</summary>
-    public static string ParsePrincipal(string text) =>
-        text.Contains(':', StringComparison.Ordinal) ? text : $"User:{text}";
+    public static string ParsePrincipal(string text) => text.Contains(':', StringComparison.Ordinal) ? text : $"User:{text}";
 
     /// <summary>Parses an operation, written as one word or with the hyphens of Kafka's tools.</summary>
     /// <exception cref="ArgumentException">The operation is unknown.</exception>
@@ -54,6 +56,8 @@ internal static class AclSyntax
     }
 
     /// <summary>Formats the resource of an ACL in the form that <see cref="ParseResource"/> parses.</summary>
-    public static string FormatResource(Acl acl) => acl.Resource == AclResource.Cluster ? "cluster"
-        : $"{Array.Find(Kinds, entry => entry.Kind == acl.Resource).Word ?? $"{acl.Resource}"}:{acl.Name}{(acl.IsPrefix ? All : "")}";
+    public static string FormatResource(Acl acl) =>
+        acl.Resource == AclResource.Cluster
+            ? "cluster"
+            : $"{Array.Find(Kinds, entry => entry.Kind == acl.Resource).Word ?? $"{acl.Resource}"}:{acl.Name}{(acl.IsPrefix ? All : "")}";
 }

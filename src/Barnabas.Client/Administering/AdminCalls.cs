@@ -22,37 +22,74 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// can read the broker's message.
     /// </summary>
     public Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, IMessage request, Func<TResponse, ErrorCode> error, Deadline deadline, short highestVersion = short.MaxValue)
+        RequestTarget target,
+        IMessage request,
+        Func<TResponse, ErrorCode> error,
+        Deadline deadline,
+        short highestVersion = short.MaxValue
+    )
         where TResponse : class, IMessage<TResponse> =>
-        client.SendAsync<TResponse>(target, _ => request, response => GetRetriableError(response, error), deadline.RemainingMs,
-            deadline.CancellationToken, highestVersion);
+        client.SendAsync<TResponse>(
+            target,
+            _ => request,
+            response => GetRetriableError(response, error),
+            deadline.RemainingMs,
+            deadline.CancellationToken,
+            highestVersion
+        );
 
     /// <summary>Sends a request that is created for each attempt, and retries transient errors.</summary>
     public Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> error, Deadline deadline, short highestVersion)
+        RequestTarget target,
+        Func<short, IMessage> request,
+        Func<TResponse, ErrorCode> error,
+        Deadline deadline,
+        short highestVersion
+    )
         where TResponse : class, IMessage<TResponse> =>
-        client.SendAsync<TResponse>(target, request, response => GetRetriableError(response, error), deadline.RemainingMs,
-            deadline.CancellationToken, highestVersion);
+        client.SendAsync<TResponse>(
+            target,
+            request,
+            response => GetRetriableError(response, error),
+            deadline.RemainingMs,
+            deadline.CancellationToken,
+            highestVersion
+        );
 
     /// <summary>Sends a request about one item, and returns a successful response.</summary>
     /// <exception cref="AdminException">The response contains an error.</exception>
     public Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, IMessage request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error, Deadline deadline,
-        short highestVersion = short.MaxValue)
+        RequestTarget target,
+        IMessage request,
+        string item,
+        Func<TResponse, (ErrorCode Error, string? Message)> error,
+        Deadline deadline,
+        short highestVersion = short.MaxValue
+    )
         where TResponse : class, IMessage<TResponse> => SendAsync(target, _ => request, item, error, deadline, highestVersion);
 
     /// <summary>Sends a request whose fields depend on the negotiated version, and returns a successful response.</summary>
     /// <exception cref="AdminException">The response contains an error.</exception>
     public async Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, Func<short, IMessage> request, string item, Func<TResponse, (ErrorCode Error, string? Message)> error,
+        RequestTarget target,
+        Func<short, IMessage> request,
+        string item,
+        Func<TResponse, (ErrorCode Error, string? Message)> error,
         Deadline deadline,
-        short highestVersion = short.MaxValue)
+        short highestVersion = short.MaxValue
+    )
         where TResponse : class, IMessage<TResponse>
     {
-        var reply = await client.SendAsync<TResponse>(
-            target, request, response => GetRetriableError(response, each => error(each).Error), deadline.RemainingMs,
-            deadline.CancellationToken, highestVersion)
-                .ConfigureAwait(false);
+        var reply = await client
+            .SendAsync<TResponse>(
+                target,
+                request,
+                response => GetRetriableError(response, each => error(each).Error),
+                deadline.RemainingMs,
+                deadline.CancellationToken,
+                highestVersion
+            )
+            .ConfigureAwait(false);
         var (code, message) = error(reply);
         AdminFailureCollector.ThrowIf(item, code, message);
         return reply;
@@ -63,23 +100,30 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// the caller can then treat an error such as TOPIC_ALREADY_EXISTS as success.
     /// </summary>
     public async Task<(TResponse Response, bool WasRetried)> SendChangeAsync<TResponse>(
-        IMessage request, Func<TResponse, ErrorCode> error, Deadline deadline)
+        IMessage request,
+        Func<TResponse, ErrorCode> error,
+        Deadline deadline
+    )
         where TResponse : class, IMessage<TResponse>
     {
         var withoutResponse = 0;
-        var reply = await client.SendAsync<TResponse>(
-            RequestTarget.AnyWithoutHedging,
-            _ =>
-            {
-                Interlocked.Increment(ref withoutResponse);
-                return request;
-            },
-            response =>
-            {
-                Interlocked.Decrement(ref withoutResponse);
-                return GetRetriableError(response, error);
-            },
-            deadline.RemainingMs, deadline.CancellationToken).ConfigureAwait(false);
+        var reply = await client
+            .SendAsync<TResponse>(
+                RequestTarget.AnyWithoutHedging,
+                _ =>
+                {
+                    Interlocked.Increment(ref withoutResponse);
+                    return request;
+                },
+                response =>
+                {
+                    Interlocked.Decrement(ref withoutResponse);
+                    return GetRetriableError(response, error);
+                },
+                deadline.RemainingMs,
+                deadline.CancellationToken
+            )
+            .ConfigureAwait(false);
         return (reply, withoutResponse > 0);
     }
 
@@ -99,8 +143,10 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
 
     /// <summary>Returns the result for the single item of a request.</summary>
     /// <exception cref="BarnabasException">The response contains no result.</exception>
-    public static T GetSingle<T>(IReadOnlyList<T>? items) => items is [var item, ..]
-        ? item : throw new BarnabasException(ErrorCode.UnknownServerError, "the broker's response does not contain the requested item");
+    public static T GetSingle<T>(IReadOnlyList<T>? items) =>
+        items is [var item, ..]
+            ? item
+            : throw new BarnabasException(ErrorCode.UnknownServerError, "the broker's response does not contain the requested item");
 
     /// <summary>
     /// Returns the error code that all items of a response share, or NONE if the codes differ. The whole request may be retried only if no
@@ -149,21 +195,29 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
 
     /// <summary>Returns the leader of each partition, which is -1 if there is none, or the reason why the partition is unknown.</summary>
     public async Task<Dictionary<TopicPartition, ItemResult<int>>> TryFindLeadersAsync(
-        IReadOnlyCollection<TopicPartition> partitions, Deadline deadline)
+        IReadOnlyCollection<TopicPartition> partitions,
+        Deadline deadline
+    )
     {
         var view = await GetMetadataAsync([.. partitions.Select(partition => partition.Topic).Distinct()], deadline).ConfigureAwait(false);
-        return partitions.Distinct().Select(partition =>
-        {
-            var topic = view.Topics[partition.Topic];
-            var found = topic.Partitions.ElementAtOrDefault(partition.Partition);
-            var error = topic.Error == ErrorCode.None && found is null ? ErrorCode.UnknownTopicOrPartition : topic.Error;
-            return ItemResult.Create(partition, error, null, found?.Leader ?? -1);
-        }).ToDictionary();
+        return partitions
+            .Distinct()
+            .Select(partition =>
+            {
+                var topic = view.Topics[partition.Topic];
+                var found = topic.Partitions.ElementAtOrDefault(partition.Partition);
+                var error = topic.Error == ErrorCode.None && found is null ? ErrorCode.UnknownTopicOrPartition : topic.Error;
+                return ItemResult.Create(partition, error, null, found?.Leader ?? -1);
+            })
+            .ToDictionary();
     }
 
     /// <summary>Looks up offsets by timestamp, waiting for a leader where a partition has none.</summary>
     public async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> FindOffsetsAsync(
-        IReadOnlyDictionary<TopicPartition, long> times, Deadline deadline, bool readsCommitted = false)
+        IReadOnlyDictionary<TopicPartition, long> times,
+        Deadline deadline,
+        bool readsCommitted = false
+    )
     {
         var query = new AdminOffsetQuery(client);
         client.Run(() => query.Begin(times, readsCommitted, deadline.RemainingMs));
@@ -177,7 +231,8 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
         client.Run(query.Begin);
         try
         {
-            return await query.Result.WaitAsync(TimeSpan.FromMilliseconds(deadline.RemainingMs), deadline.CancellationToken)
+            return await query
+                .Result.WaitAsync(TimeSpan.FromMilliseconds(deadline.RemainingMs), deadline.CancellationToken)
                 .ConfigureAwait(false);
         }
         catch (TimeoutException)
@@ -201,8 +256,14 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// <summary>
     /// Whether an admin operation retries an error. Some errors that Kafka marks as retriable, such as an unknown topic, are not retried.
     /// </summary>
-    public static bool IsTransient(ErrorCode error) => error.IsRetriable() && error is not (
-        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.ElectionNotNeeded
-            or ErrorCode.PreferredLeaderNotAvailable
-        or ErrorCode.EligibleLeadersNotAvailable);
+    public static bool IsTransient(ErrorCode error) =>
+        error.IsRetriable()
+        && error
+            is not (
+                ErrorCode.UnknownTopicOrPartition
+                or ErrorCode.UnknownTopicId
+                or ErrorCode.ElectionNotNeeded
+                or ErrorCode.PreferredLeaderNotAvailable
+                or ErrorCode.EligibleLeadersNotAvailable
+            );
 }

@@ -21,8 +21,11 @@ internal sealed class AdminFailureCollector
         if (error != ErrorCode.None)
         {
             var name = error.ProtocolName();
-            _failures.Add(string.IsNullOrEmpty(message) ? new AdminFailure(item, error, name)
-                : new AdminFailure(item, error, $"{message.TrimEnd('.')} ({name})") { BrokerMessage = message });
+            _failures.Add(
+                string.IsNullOrEmpty(message)
+                    ? new AdminFailure(item, error, name)
+                    : new AdminFailure(item, error, $"{message.TrimEnd('.')} ({name})") { BrokerMessage = message }
+            );
         }
 
         return error == ErrorCode.None;

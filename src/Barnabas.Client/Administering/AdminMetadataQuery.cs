@@ -24,8 +24,11 @@ internal sealed class AdminMetadataQuery(ClientCore client, IReadOnlyCollection<
             return;
         }
 
-        if (topics.Count == 0 && metadata.LastFailure is null
-            && metadata.LastRefreshUs > client.Loop.NowUs - (client.Settings.MaxBackoffMs * 1000L))
+        if (
+            topics.Count == 0
+            && metadata.LastFailure is null
+            && metadata.LastRefreshUs > client.Loop.NowUs - (client.Settings.MaxBackoffMs * 1000L)
+        )
         {
             _result.SetResult(metadata.View);
             return;

@@ -6,8 +6,9 @@ namespace Barnabas.Client.Administering;
 /// <summary>An offset lookup that fails when the client is disposed. Owned by the client's loop; any thread may await the result.</summary>
 internal sealed class AdminOffsetQuery(ClientCore client) : IPendingRequest
 {
-    private readonly TaskCompletionSource<IReadOnlyDictionary<TopicPartition, FoundOffset>> _result =
-        new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<IReadOnlyDictionary<TopicPartition, FoundOffset>> _result = new(
+        TaskCreationOptions.RunContinuationsAsynchronously
+    );
 
     /// <summary>Completes with all offsets, or with the failure.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> Result => _result.Task;

@@ -12,26 +12,47 @@ internal sealed record BatchRouting<TKey>(Func<TKey, RequestTarget> GetTarget, F
 /// <summary>The routings to leaders and to coordinators. Stateless.</summary>
 internal static class BatchRouting
 {
-    public static BatchRouting<TopicPartition> ToLeaders(AdminCalls calls) => new(
-        partition => new RequestTarget.Leader(partition.Topic, partition.Partition),
-        async (partitions, deadline) =>
-        {
-            var view = await calls.GetMetadataAsync([.. partitions.Select(each => each.Topic).Distinct()], deadline).ConfigureAwait(false);
-            return [.. partitions.GroupBy(each => view.Topics[each.Topic].Partitions.ElementAtOrDefault(each.Partition)?.Leader)
-                .Select(led => led.ToArray())];
-        });
+    public static BatchRouting<TopicPartition> ToLeaders(AdminCalls calls) =>
+        new(
+            partition => new RequestTarget.Leader(partition.Topic, partition.Partition),
+            async (partitions, deadline) =>
+            {
+                var view = await calls
+                    .GetMetadataAsync([.. partitions.Select(each => each.Topic).Distinct()], deadline)
+                    .ConfigureAwait(false);
+                return
+                [
+                    .. partitions
+                        .GroupBy(each => view.Topics[each.Topic].Partitions.ElementAtOrDefault(each.Partition)?.Leader)
+                        .Select(led => led.ToArray()),
+                ];
+            }
+        );
 
-    public static BatchRouting<string> ToCoordinators(AdminCalls calls, CoordinatorKind kind = CoordinatorKind.Group) => new(
-        key => new RequestTarget.Coordinator(kind, key),
-        async (keys, deadline) =>
-        {
-            var response = await calls.SendAsync<FindCoordinatorResponse>(
-                RequestTarget.Any, version => FindCoordinatorMessages.CreateRequest(kind, keys, version), _ => ErrorCode.None, deadline,
-                short.MaxValue).ConfigureAwait(false);
-            var nodes = response.Coordinators.Where(each => each.ErrorCode == ErrorCode.None || each.ErrorCode.IsRetriable())
-                .DistinctBy(each => each.Key).ToDictionary(each => each.Key, each => each.NodeId);
+    public static BatchRouting<string> ToCoordinators(AdminCalls calls, CoordinatorKind kind = CoordinatorKind.Group) =>
+        new(
+            key => new RequestTarget.Coordinator(kind, key),
+            async (keys, deadline) =>
+            {
+                var response = await calls
+                    .SendAsync<FindCoordinatorResponse>(
+                        RequestTarget.Any,
+                        version => FindCoordinatorMessages.CreateRequest(kind, keys, version),
+                        _ => ErrorCode.None,
+                        deadline,
+                        short.MaxValue
+                    )
+                    .ConfigureAwait(false);
+                var nodes = response
+                    .Coordinators.Where(each => each.ErrorCode == ErrorCode.None || each.ErrorCode.IsRetriable())
+                    .DistinctBy(each => each.Key)
+                    .ToDictionary(each => each.Key, each => each.NodeId);
 
-            // A key that is denied, or that a broker before Kafka 3.0 cannot look up with others, gets its own request.
-            return [.. keys.GroupBy(key => nodes.TryGetValue(key, out var node) ? (node, null) : (-1, key)).Select(each => each.ToArray())];
-        });
+                // A key that is denied, or that a broker before Kafka 3.0 cannot look up with others, gets its own request.
+                return
+                [
+                    .. keys.GroupBy(key => nodes.TryGetValue(key, out var node) ? (node, null) : (-1, key)).Select(each => each.ToArray()),
+                ];
+            }
+        );
 }

@@ -14,12 +14,16 @@ namespace Barnabas.Client.Administering;
 /// <param name="create">Creates the request for some items and a version.</param>
 /// <param name="read">Returns the results in the response to the request for some items.</param>
 internal sealed class BatchedRequest<TKey, TResponse, TValue>(
-    AdminCalls calls, Deadline deadline, Func<TKey[], short, IMessage> create,
-    Func<TResponse, TKey[], IEnumerable<(TKey Key, ItemResult<TValue> Result)>> read)
+    AdminCalls calls,
+    Deadline deadline,
+    Func<TKey[], short, IMessage> create,
+    Func<TResponse, TKey[], IEnumerable<(TKey Key, ItemResult<TValue> Result)>> read
+)
     where TKey : notnull
     where TResponse : class, IMessage<TResponse>
 {
-    private const int InitialBackoffMs = 20, MaxBackoffMs = 500;
+    private const int InitialBackoffMs = 20,
+        MaxBackoffMs = 500;
 
     private readonly ConcurrentDictionary<TKey, ItemResult<TValue>> _results = [];
 
@@ -78,7 +82,8 @@ internal sealed class BatchedRequest<TKey, TResponse, TValue>(
 
         try
         {
-            await calls.SendAsync<TResponse>(target, version => create(FindOpen(batch), version), Apply, deadline, HighestVersion)
+            await calls
+                .SendAsync<TResponse>(target, version => create(FindOpen(batch), version), Apply, deadline, HighestVersion)
                 .ConfigureAwait(false);
             Fail([batch[0]], new(ErrorCode.UnknownServerError, "the broker's response does not contain the requested item"));
         }

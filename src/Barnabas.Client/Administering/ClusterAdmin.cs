@@ -30,9 +30,14 @@ public sealed class ClusterAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterBrokerAsync(int id, CancellationToken cancel = default)
     {
-        var reply = await _calls.SendAsync<UnregisterBrokerResponse>(
-            RequestTarget.AnyWithoutHedging, new UnregisterBrokerRequest { BrokerId = id }, $"broker {id}",
-            response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<UnregisterBrokerResponse>(
+                RequestTarget.AnyWithoutHedging,
+                new UnregisterBrokerRequest { BrokerId = id },
+                $"broker {id}",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 
@@ -62,28 +67,63 @@ public sealed class ClusterAdmin
     {
         var reply = await SendApiVersionsAsync(broker, "features", cancel).ConfigureAwait(false);
         var finalized = (reply.FinalizedFeatures ?? []).ToLookup(feature => feature.Name, feature => (int)feature.MaxVersionLevel);
-        return ([.. (reply.SupportedFeatures ?? []).Select(feature => new FeatureInfo(
-            feature.Name, finalized[feature.Name].FirstOrDefault(), feature.MinVersion, feature.MaxVersion))
-            .OrderBy(feature => feature.Name, StringComparer.Ordinal)], reply.FinalizedFeaturesEpoch);
+        return (
+            [
+                .. (reply.SupportedFeatures ?? [])
+                    .Select(feature => new FeatureInfo(
+                        feature.Name,
+                        finalized[feature.Name].FirstOrDefault(),
+                        feature.MinVersion,
+                        feature.MaxVersion
+                    ))
+                    .OrderBy(feature => feature.Name, StringComparer.Ordinal),
+            ],
+            reply.FinalizedFeaturesEpoch
+        );
     }
 
     /// <summary>Changes several finalized levels with one request, or only lets the controller validate the change.</summary>
     internal async Task SetFeaturesAsync(
-        IReadOnlyList<(string Name, int Level, FeatureChange Change)> updates, bool validateOnly, CancellationToken cancel)
+        IReadOnlyList<(string Name, int Level, FeatureChange Change)> updates,
+        bool validateOnly,
+        CancellationToken cancel
+    )
     {
         // Version 0 has no upgrade type. Its AllowDowngrade flag permits a safe downgrade.
-        UpdateFeaturesRequest CreateRequest(short version) => new()
-        {
-            TimeoutMs = _calls.BrokerTimeoutMs, ValidateOnly = validateOnly,
-            FeatureUpdates = [.. updates.Select(UpdateFeaturesRequest.FeatureUpdateKey (each) =>
-                version == 0 && each.Change == FeatureChange.SafeDowngrade
-                    ? new() { Feature = each.Name, MaxVersionLevel = (short)each.Level, AllowDowngrade = true }
-                    : new() { Feature = each.Name, MaxVersionLevel = (short)each.Level, UpgradeType = (sbyte)each.Change })],
-        };
+        UpdateFeaturesRequest CreateRequest(short version) =>
+            new()
+            {
+                TimeoutMs = _calls.BrokerTimeoutMs,
+                ValidateOnly = validateOnly,
+                FeatureUpdates =
+                [
+                    .. updates.Select(
+                        UpdateFeaturesRequest.FeatureUpdateKey (each) =>
+                            version == 0 && each.Change == FeatureChange.SafeDowngrade
+                                ? new()
+                                {
+                                    Feature = each.Name,
+                                    MaxVersionLevel = (short)each.Level,
+                                    AllowDowngrade = true,
+                                }
+                                : new()
+                                {
+                                    Feature = each.Name,
+                                    MaxVersionLevel = (short)each.Level,
+                                    UpgradeType = (sbyte)each.Change,
+                                }
+                    ),
+                ],
+            };
 
-        var reply = await _calls.SendAsync<UpdateFeaturesResponse>(
-            RequestTarget.AnyWithoutHedging, CreateRequest, string.Join(", ", updates.Select(each => each.Name)),
-            response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<UpdateFeaturesResponse>(
+                RequestTarget.AnyWithoutHedging,
+                CreateRequest,
+                string.Join(", ", updates.Select(each => each.Name)),
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         reply.Results?.ForEach(result => failures.Check(result.Feature, result.ErrorCode, result.ErrorMessage));
@@ -101,25 +141,43 @@ public sealed class ClusterAdmin
     internal async Task<ClusterInfo> DescribeControllersAsync(CancellationToken cancel)
     {
         // A controller that knows no leader yet is asked again.
-        var reply = await _calls.SendAsync<DescribeClusterResponse>(
-            RequestTarget.Any, new DescribeClusterRequest { EndpointType = ControllerEndpointType }, "controllers",
-            response => response is { ErrorCode: ErrorCode.None, ControllerId: < 0 } ? (ErrorCode.LeaderNotAvailable, null)
-                : (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel)).ConfigureAwait(false);
+        var reply = await _calls
+            .SendAsync<DescribeClusterResponse>(
+                RequestTarget.Any,
+                new DescribeClusterRequest { EndpointType = ControllerEndpointType },
+                "controllers",
+                response =>
+                    response is { ErrorCode: ErrorCode.None, ControllerId: < 0 }
+                        ? (ErrorCode.LeaderNotAvailable, null)
+                        : (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
+            .ConfigureAwait(false);
         return new ClusterInfo(reply.ClusterId, reply.ControllerId, GetNodes(reply));
     }
 
-    private Task<DescribeClusterResponse> SendDescribeClusterAsync(Deadline deadline) => _calls.SendAsync<DescribeClusterResponse>(
-        RequestTarget.Any, version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
-        "cluster", response => (response.ErrorCode, response.ErrorMessage), deadline);
+    private Task<DescribeClusterResponse> SendDescribeClusterAsync(Deadline deadline) =>
+        _calls.SendAsync<DescribeClusterResponse>(
+            RequestTarget.Any,
+            version => new DescribeClusterRequest { IncludeFencedBrokers = version >= FirstVersionWithFencedBrokers },
+            "cluster",
+            response => (response.ErrorCode, response.ErrorMessage),
+            deadline
+        );
 
     private static BrokerInfo[] GetNodes(DescribeClusterResponse response) =>
-        [.. (response.Brokers ?? []).Select(node => new BrokerInfo(node.BrokerId, node.Host, node.Port, node.Rack, node.IsFenced))
-            .OrderBy(node => node.Id)];
+        [
+            .. (response.Brokers ?? [])
+                .Select(node => new BrokerInfo(node.BrokerId, node.Host, node.Port, node.Rack, node.IsFenced))
+                .OrderBy(node => node.Id),
+        ];
 
     private Task<ApiVersionsResponse> SendApiVersionsAsync(int? broker, string item, CancellationToken cancel) =>
         _calls.SendAsync<ApiVersionsResponse>(
             broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any,
-            new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" }, item,
-            response => (response.ErrorCode, null), _calls.Begin(cancel));
+            new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" },
+            item,
+            response => (response.ErrorCode, null),
+            _calls.Begin(cancel)
+        );
 }

@@ -30,9 +30,17 @@ public sealed record ServedApi(short Key, short Lowest, short Highest)
 
     /// <summary>The former name of <see cref="MinVersion"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public short Lowest { get => MinVersion; init => MinVersion = value; }
+    public short Lowest
+    {
+        get => MinVersion;
+        init => MinVersion = value;
+    }
 
     /// <summary>The former name of <see cref="MaxVersion"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public short Highest { get => MaxVersion; init => MaxVersion = value; }
+    public short Highest
+    {
+        get => MaxVersion;
+        init => MaxVersion = value;
+    }
 }

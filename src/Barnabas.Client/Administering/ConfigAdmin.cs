@@ -22,27 +22,49 @@ public sealed class ConfigAdmin
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, ConfigurationKeys = null }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = (sbyte)resource.Kind,
+                    ResourceName = resource.Name,
+                    ConfigurationKeys = null,
+                },
+            ],
             IncludeSynonyms = true,
         };
-        var reply = await _calls.SendAsync<DescribeConfigsResponse>(
-            GetTarget(resource, broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any), request, $"{resource}",
-            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<DescribeConfigsResponse>(
+                GetTarget(resource, broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any),
+                request,
+                $"{resource}",
+                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
         return ToEntries(resource, AdminCalls.GetSingle(reply.Results));
     }
 
     /// <summary>Returns the configuration of many topics or groups, by name, with one request.</summary>
     internal async Task<Dictionary<string, ItemResult<IReadOnlyList<ConfigEntry>>>> TryDescribeAsync(
-        ConfigKind kind, IEnumerable<string> names, CancellationToken cancel)
+        ConfigKind kind,
+        IEnumerable<string> names,
+        CancellationToken cancel
+    )
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [.. names.Distinct().Select(name => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = (sbyte)kind, ResourceName = name, ConfigurationKeys = null,
-            })],
+            Resources =
+            [
+                .. names
+                    .Distinct()
+                    .Select(name => new DescribeConfigsRequest.DescribeConfigsResource
+                    {
+                        ResourceType = (sbyte)kind,
+                        ResourceName = name,
+                        ConfigurationKeys = null,
+                    }),
+            ],
             IncludeSynonyms = true,
         };
         if (request.Resources.Count == 0)
@@ -50,14 +72,22 @@ public sealed class ConfigAdmin
             return [];
         }
 
-        var reply = await _calls.SendAsync<DescribeConfigsResponse>(
-            RequestTarget.Any, request, response => AdminCalls.FindTransientError(response.Results.Select(each => each.ErrorCode)),
-            _calls.Begin(cancel)).ConfigureAwait(false);
-        return reply.Results.ToDictionary(each => each.ResourceName, each =>
-        {
-            var resource = new ConfigResource(kind, each.ResourceName);
-            return ItemResult.Create(resource, each.ErrorCode, each.ErrorMessage, ToEntries(resource, each)).Result;
-        });
+        var reply = await _calls
+            .SendAsync<DescribeConfigsResponse>(
+                RequestTarget.Any,
+                request,
+                response => AdminCalls.FindTransientError(response.Results.Select(each => each.ErrorCode)),
+                _calls.Begin(cancel)
+            )
+            .ConfigureAwait(false);
+        return reply.Results.ToDictionary(
+            each => each.ResourceName,
+            each =>
+            {
+                var resource = new ConfigResource(kind, each.ResourceName);
+                return ItemResult.Create(resource, each.ErrorCode, each.ErrorMessage, ToEntries(resource, each)).Result;
+            }
+        );
     }
 
     /// <summary>
@@ -70,9 +100,17 @@ public sealed class ConfigAdmin
 
     /// <summary>Changes the given keys, or only lets the controller validate the change.</summary>
     internal Task SetAsync(
-        ConfigResource resource, IReadOnlyDictionary<string, string?> values, bool validateOnly, CancellationToken cancel) => AlterAsync(
-        resource, values.Select(pair => (pair.Key, pair.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, pair.Value)),
-        validateOnly, cancel);
+        ConfigResource resource,
+        IReadOnlyDictionary<string, string?> values,
+        bool validateOnly,
+        CancellationToken cancel
+    ) =>
+        AlterAsync(
+            resource,
+            values.Select(pair => (pair.Key, pair.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, pair.Value)),
+            validateOnly,
+            cancel
+        );
 
     /// <summary>Applies one operation to each of the given keys.</summary>
     /// <param name="resource">The resource.</param>
@@ -81,8 +119,12 @@ public sealed class ConfigAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <param name="isDown">True for a broker that is down, whose change another broker forwards. Apache Kafka rejects that.</param>
     internal async Task AlterAsync(
-        ConfigResource resource, IEnumerable<(string Key, ConfigOperation Operation, string? Value)> changes, bool validateOnly,
-        CancellationToken cancel, bool isDown = false)
+        ConfigResource resource,
+        IEnumerable<(string Key, ConfigOperation Operation, string? Value)> changes,
+        bool validateOnly,
+        CancellationToken cancel,
+        bool isDown = false
+    )
     {
         var request = new IncrementalAlterConfigsRequest
         {
@@ -91,18 +133,28 @@ public sealed class ConfigAdmin
             [
                 new()
                 {
-                    ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
-                    Configs = [.. changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
-                    {
-                        Name = change.Key, Value = change.Value, ConfigOperation = (sbyte)change.Operation,
-                    })],
+                    ResourceType = (sbyte)resource.Kind,
+                    ResourceName = resource.Name,
+                    Configs =
+                    [
+                        .. changes.Select(change => new IncrementalAlterConfigsRequest.AlterableConfig
+                        {
+                            Name = change.Key,
+                            Value = change.Value,
+                            ConfigOperation = (sbyte)change.Operation,
+                        }),
+                    ],
                 },
             ],
         };
-        await _calls.SendAsync<IncrementalAlterConfigsResponse>(
-            isDown ? RequestTarget.AnyWithoutHedging : GetTarget(resource, RequestTarget.AnyWithoutHedging), request, $"{resource}",
-            response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage),
-            _calls.Begin(cancel))
+        await _calls
+            .SendAsync<IncrementalAlterConfigsResponse>(
+                isDown ? RequestTarget.AnyWithoutHedging : GetTarget(resource, RequestTarget.AnyWithoutHedging),
+                request,
+                $"{resource}",
+                response => (AdminCalls.GetSingle(response.Responses).ErrorCode, AdminCalls.GetSingle(response.Responses).ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 
@@ -111,25 +163,40 @@ public sealed class ConfigAdmin
     /// describe.
     /// </summary>
     internal async Task<Dictionary<(string Topic, string Key), string>> GetTopicValuesAsync(
-        IEnumerable<string> topics, string[] keys, CancellationToken cancel, int? broker = null) =>
-        (await ReadTopicValuesAsync(topics, keys, broker, cancel).ConfigureAwait(false)).Values;
+        IEnumerable<string> topics,
+        string[] keys,
+        CancellationToken cancel,
+        int? broker = null
+    ) => (await ReadTopicValuesAsync(topics, keys, broker, cancel).ConfigureAwait(false)).Values;
 
     /// <summary>Like <see cref="GetTopicValuesAsync"/>, but also returns the topics whose configuration is denied.</summary>
     internal async Task<(Dictionary<(string Topic, string Key), string> Values, List<string> Denied)> ReadTopicValuesAsync(
-        IEnumerable<string> topics, string[] keys, int? broker, CancellationToken cancel)
+        IEnumerable<string> topics,
+        string[] keys,
+        int? broker,
+        CancellationToken cancel
+    )
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [.. topics.Distinct().Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic, ConfigurationKeys = [.. keys],
-            })],
+            Resources =
+            [
+                .. topics
+                    .Distinct()
+                    .Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+                    {
+                        ResourceType = (sbyte)ConfigKind.Topic,
+                        ResourceName = topic,
+                        ConfigurationKeys = [.. keys],
+                    }),
+            ],
         };
         var target = broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any;
-        var reply = await _calls.SendAsync<DescribeConfigsResponse>(target, request, _ => ErrorCode.None, _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<DescribeConfigsResponse>(target, request, _ => ErrorCode.None, _calls.Begin(cancel))
             .ConfigureAwait(false);
-        var values = reply.Results
-            .SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
+        var values = reply
+            .Results.SelectMany(topic => topic.Configs ?? [], (topic, config) => (topic.ResourceName, config.Name, config.Value))
             .ToDictionary(each => (each.ResourceName, each.Name), each => each.Value ?? "");
         var denied = reply.Results.Where(topic => topic.ErrorCode == ErrorCode.TopicAuthorizationFailed);
         return (values, [.. denied.Select(topic => topic.ResourceName)]);
@@ -141,9 +208,14 @@ public sealed class ConfigAdmin
     /// </summary>
     public async Task<IReadOnlyList<string>> ListAsync(ConfigKind kind, CancellationToken cancel = default)
     {
-        var reply = await _calls.SendAsync<ListConfigResourcesResponse>(
-            RequestTarget.Any, new ListConfigResourcesRequest { ResourceTypes = [(sbyte)kind] }, $"{kind}",
-            response => (response.ErrorCode, null), _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<ListConfigResourcesResponse>(
+                RequestTarget.Any,
+                new ListConfigResourcesRequest { ResourceTypes = [(sbyte)kind] },
+                $"{kind}",
+                response => (response.ErrorCode, null),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
         return [.. (reply.ConfigResources ?? []).Select(resource => resource.ResourceName).Order(StringComparer.Ordinal)];
     }
@@ -154,7 +226,8 @@ public sealed class ConfigAdmin
     private static RequestTarget GetTarget(ConfigResource resource, RequestTarget fallback) =>
         resource.Kind is ConfigKind.Broker or ConfigKind.BrokerLogger
         && int.TryParse(resource.Name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? new RequestTarget.Node(id) : fallback;
+            ? new RequestTarget.Node(id)
+            : fallback;
 
     private static IReadOnlyList<ConfigEntry> ToEntries(ConfigResource resource, DescribeConfigsResponse.DescribeConfigsResult result) =>
         [.. (result.Configs ?? []).Select(config => ToEntry(resource, config)).OrderBy(config => config.Name, StringComparer.Ordinal)];
@@ -169,13 +242,16 @@ public sealed class ConfigAdmin
             { Kind: ConfigKind.Broker, Name: "" } => ConfigSource.AllBrokers,
             _ => ConfigSource.Broker,
         };
-        var inherited = source == overrideSource
-            ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != overrideSource)?.Value
-            : config.Value;
+        var inherited =
+            source == overrideSource
+                ? config.Synonyms?.FirstOrDefault(synonym => (ConfigSource)synonym.Source != overrideSource)?.Value
+                : config.Value;
         return new ConfigEntry(config.Name, config.Value, source, inherited, config.IsSensitive, config.ReadOnly)
         {
-            Synonyms = [.. (config.Synonyms ?? []).Select(
-                synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source))],
+            Synonyms =
+            [
+                .. (config.Synonyms ?? []).Select(synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source)),
+            ],
         };
     }
 }

@@ -104,7 +104,11 @@ public sealed record ConfigEntry(string Name, string? Value, ConfigSource Source
 
     /// <summary>The former name of <see cref="IsSensitive"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsSecret { get => IsSensitive; init => IsSensitive = value; }
+    public bool IsSecret
+    {
+        get => IsSensitive;
+        init => IsSensitive = value;
+    }
 }
 
 /// <summary>The value of a key at one level of the configuration.</summary>

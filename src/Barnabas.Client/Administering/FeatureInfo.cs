@@ -17,11 +17,19 @@ public sealed record FeatureInfo(string Name, int Level, int LevelMin, int Level
 
     /// <summary>The former name of <see cref="MinLevel"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int LevelMin { get => MinLevel; init => MinLevel = value; }
+    public int LevelMin
+    {
+        get => MinLevel;
+        init => MinLevel = value;
+    }
 
     /// <summary>The former name of <see cref="MaxLevel"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int LevelMax { get => MaxLevel; init => MaxLevel = value; }
+    public int LevelMax
+    {
+        get => MaxLevel;
+        init => MaxLevel = value;
+    }
 }
 
 /// <summary>The permitted direction of a feature level change. The values are those of the Kafka protocol.</summary>

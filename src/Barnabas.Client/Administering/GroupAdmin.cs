@@ -34,18 +34,28 @@ public sealed class GroupAdmin
     /// <summary>Returns the broker that coordinates a group.</summary>
     public async Task<BrokerInfo> FindCoordinatorAsync(string group, CancellationToken cancel = default)
     {
-        var reply = await _calls.SendAsync<FindCoordinatorResponse>(
-            RequestTarget.Any, version => FindCoordinatorMessages.CreateRequest(GetCoordinatorTarget(group), version), group,
-            response => (FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
-                FindCoordinatorMessages.GetCoordinator(response).ErrorMessage),
-            _calls.Begin(cancel)).ConfigureAwait(false);
+        var reply = await _calls
+            .SendAsync<FindCoordinatorResponse>(
+                RequestTarget.Any,
+                version => FindCoordinatorMessages.CreateRequest(GetCoordinatorTarget(group), version),
+                group,
+                response =>
+                    (
+                        FindCoordinatorMessages.GetCoordinator(response).ErrorCode,
+                        FindCoordinatorMessages.GetCoordinator(response).ErrorMessage
+                    ),
+                _calls.Begin(cancel)
+            )
+            .ConfigureAwait(false);
         var found = FindCoordinatorMessages.GetCoordinator(reply);
         return new BrokerInfo(found.NodeId, found.Host, found.Port, null, IsFenced: false);
     }
 
     /// <summary>Returns the committed offsets of a group, or the start offsets of a share group.</summary>
     public async Task<IReadOnlyDictionary<TopicPartition, GroupOffset>> GetOffsetsAsync(
-        string group, CancellationToken cancellationToken = default)
+        string group,
+        CancellationToken cancellationToken = default
+    )
     {
         var deadline = _calls.Begin(cancellationToken);
         var committed = (await CreateReader(deadline).ReadCommittedAsync([group]).ConfigureAwait(false))[group].GetValue();
@@ -69,29 +79,52 @@ public sealed class GroupAdmin
     /// </summary>
     /// <exception cref="AdminException">Some offsets were not changed.</exception>
     public async Task SetOffsetsAsync(
-        string group, IReadOnlyDictionary<TopicPartition, GroupOffset> offsets, CancellationToken cancel = default)
+        string group,
+        IReadOnlyDictionary<TopicPartition, GroupOffset> offsets,
+        CancellationToken cancel = default
+    )
     {
         var request = new OffsetCommitRequest
         {
-            GroupId = group, GenerationIdOrMemberEpoch = -1, MemberId = "",
-            Topics = [.. offsets.GroupBy(each => each.Key.Topic).Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
-                {
-                    PartitionIndex = each.Key.Partition, CommittedOffset = each.Value.Offset, CommittedMetadata = each.Value.Metadata,
-                })],
-            })],
+            GroupId = group,
+            GenerationIdOrMemberEpoch = -1,
+            MemberId = "",
+            Topics =
+            [
+                .. offsets
+                    .GroupBy(each => each.Key.Topic)
+                    .Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
+                    {
+                        Name = topic.Key,
+                        Partitions =
+                        [
+                            .. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
+                            {
+                                PartitionIndex = each.Key.Partition,
+                                CommittedOffset = each.Value.Offset,
+                                CommittedMetadata = each.Value.Metadata,
+                            }),
+                        ],
+                    }),
+            ],
         };
         var deadline = _calls.Begin(cancel);
-        var reply = await _calls.SendAsync<OffsetCommitResponse>(
-            GetCoordinatorTarget(group), request,
-            response => AdminCalls.GetSharedError(response.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
-            deadline, LastVersionWithTopicNames).ConfigureAwait(false);
-        if (reply.Topics.SelectMany(topic => topic.Partitions).Any(each => each.ErrorCode == ErrorCode.GroupIdNotFound)
-            && await IsShareGroupAsync(group, deadline).ConfigureAwait(false))
+        var reply = await _calls
+            .SendAsync<OffsetCommitResponse>(
+                GetCoordinatorTarget(group),
+                request,
+                response => AdminCalls.GetSharedError(response.Topics.SelectMany(topic => topic.Partitions).Select(each => each.ErrorCode)),
+                deadline,
+                LastVersionWithTopicNames
+            )
+            .ConfigureAwait(false);
+        if (
+            reply.Topics.SelectMany(topic => topic.Partitions).Any(each => each.ErrorCode == ErrorCode.GroupIdNotFound)
+            && await IsShareGroupAsync(group, deadline).ConfigureAwait(false)
+        )
         {
-            await _shares.SetOffsetsAsync(group, offsets.ToDictionary(each => each.Key, each => each.Value.Offset), deadline)
+            await _shares
+                .SetOffsetsAsync(group, offsets.ToDictionary(each => each.Key, each => each.Value.Offset), deadline)
                 .ConfigureAwait(false);
             return;
         }
@@ -115,16 +148,27 @@ public sealed class GroupAdmin
         var request = new OffsetDeleteRequest
         {
             GroupId = group,
-            Topics = [.. partitions.GroupBy(partition => partition.Topic).Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
-            {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(
-                    partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = partition.Partition })],
-            })],
+            Topics =
+            [
+                .. partitions
+                    .GroupBy(partition => partition.Topic)
+                    .Select(topic => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+                    {
+                        Name = topic.Key,
+                        Partitions =
+                        [
+                            .. topic.Select(partition => new OffsetDeleteRequest.OffsetDeleteRequestPartition
+                            {
+                                PartitionIndex = partition.Partition,
+                            }),
+                        ],
+                    }),
+            ],
         };
         var deadline = _calls.Begin(cancel);
-        var reply = await _calls.SendAsync<OffsetDeleteResponse>(
-            GetCoordinatorTarget(group), request, response => response.ErrorCode, deadline).ConfigureAwait(false);
+        var reply = await _calls
+            .SendAsync<OffsetDeleteResponse>(GetCoordinatorTarget(group), request, response => response.ErrorCode, deadline)
+            .ConfigureAwait(false);
         if (reply.ErrorCode == ErrorCode.GroupIdNotFound && await IsShareGroupAsync(group, deadline).ConfigureAwait(false))
         {
             await DeleteShareOffsetsAsync(group, partitions, deadline).ConfigureAwait(false);
@@ -150,8 +194,11 @@ public sealed class GroupAdmin
     public async Task DeleteAsync(IReadOnlyCollection<string> groups, CancellationToken cancel = default)
     {
         var request = new BatchedRequest<string, DeleteGroupsResponse, bool>(
-            _calls, _calls.Begin(cancel), (ids, _) => new DeleteGroupsRequest { GroupsNames = [.. ids] },
-            (response, _) => response.Results.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, true)));
+            _calls,
+            _calls.Begin(cancel),
+            (ids, _) => new DeleteGroupsRequest { GroupsNames = [.. ids] },
+            (response, _) => response.Results.Select(each => ItemResult.Create(each.GroupId, each.ErrorCode, each.ErrorMessage, true))
+        );
         (await request.SendAsync(groups, BatchRouting.ToCoordinators(_calls)).ConfigureAwait(false)).GetValues();
     }
 
@@ -164,14 +211,24 @@ public sealed class GroupAdmin
         var request = new LeaveGroupRequest
         {
             GroupId = group,
-            Members = [.. members.Select(member => new LeaveGroupRequest.MemberIdentity
-            {
-                MemberId = member.InstanceId is null ? member.Id : "", GroupInstanceId = member.InstanceId,
-                Reason = "removed by an operator",
-            })],
+            Members =
+            [
+                .. members.Select(member => new LeaveGroupRequest.MemberIdentity
+                {
+                    MemberId = member.InstanceId is null ? member.Id : "",
+                    GroupInstanceId = member.InstanceId,
+                    Reason = "removed by an operator",
+                }),
+            ],
         };
-        var reply = await _calls.SendAsync<LeaveGroupResponse>(
-            GetCoordinatorTarget(group), request, group, response => (response.ErrorCode, null), _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<LeaveGroupResponse>(
+                GetCoordinatorTarget(group),
+                request,
+                group,
+                response => (response.ErrorCode, null),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var member in reply.Members ?? [])
@@ -184,8 +241,9 @@ public sealed class GroupAdmin
 
     /// <summary>Describes groups, with the same few requests per coordinator for any number of them.</summary>
     internal Task<Dictionary<string, ItemResult<GroupInfo>>> TryDescribeAsync(
-        IReadOnlyCollection<string> groups, CancellationToken cancel) =>
-        GroupDescriptions.DescribeAsync(_calls, groups, _calls.Begin(cancel));
+        IReadOnlyCollection<string> groups,
+        CancellationToken cancel
+    ) => GroupDescriptions.DescribeAsync(_calls, groups, _calls.Begin(cancel));
 
     /// <summary>Returns a reader of the offsets and the lag of many groups.</summary>
     internal GroupOffsetReader CreateReader(CancellationToken cancel) => CreateReader(_calls.Begin(cancel));
@@ -193,15 +251,26 @@ public sealed class GroupAdmin
     /// <summary>Lists the groups that one broker coordinates.</summary>
     internal async Task<IReadOnlyList<GroupSummary>> ListAsync(int broker, Deadline deadline)
     {
-        var reply = await _calls.SendAsync<ListGroupsResponse>(
-            new RequestTarget.Node(broker), new ListGroupsRequest(), $"broker {broker}", response => (response.ErrorCode, null), deadline)
+        var reply = await _calls
+            .SendAsync<ListGroupsResponse>(
+                new RequestTarget.Node(broker),
+                new ListGroupsRequest(),
+                $"broker {broker}",
+                response => (response.ErrorCode, null),
+                deadline
+            )
             .ConfigureAwait(false);
-        return [.. (reply.Groups ?? []).Select(group => new GroupSummary(
-            group.GroupId, group.GroupType is "" ? GroupKind.Classic : StateNames.Parse<GroupKind>(group.GroupType),
-            StateNames.Parse<GroupState>(group.GroupState))
-        {
-            ProtocolType = group.ProtocolType,
-        })];
+        return
+        [
+            .. (reply.Groups ?? []).Select(group => new GroupSummary(
+                group.GroupId,
+                group.GroupType is "" ? GroupKind.Classic : StateNames.Parse<GroupKind>(group.GroupType),
+                StateNames.Parse<GroupState>(group.GroupState)
+            )
+            {
+                ProtocolType = group.ProtocolType,
+            }),
+        ];
     }
 
     private static RequestTarget.Coordinator GetCoordinatorTarget(string group) => new(CoordinatorKind.Group, group);
@@ -217,7 +286,10 @@ public sealed class GroupAdmin
         foreach (var omitted in known.Where(partition => topics.Contains(partition.Topic)).Except(partitions))
         {
             AdminFailureCollector.ThrowIf(
-                group, ErrorCode.InvalidRequest, $"A share group's offsets are deleted by topic, and the request omits {omitted}");
+                group,
+                ErrorCode.InvalidRequest,
+                $"A share group's offsets are deleted by topic, and the request omits {omitted}"
+            );
         }
 
         await _shares.DeleteOffsetsAsync(group, topics, deadline).ConfigureAwait(false);
@@ -230,6 +302,5 @@ public sealed class GroupAdmin
 
     /// <summary>The former name of <see cref="GetLagAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IReadOnlyList<GroupLag>> FindLagAsync(string group, CancellationToken cancel = default) =>
-        GetLagAsync(group, cancel);
+    public Task<IReadOnlyList<GroupLag>> FindLagAsync(string group, CancellationToken cancel = default) => GetLagAsync(group, cancel);
 }

@@ -118,9 +118,10 @@ public sealed record GroupLag(TopicPartition Partition, long? Committed, long? E
     /// The number of offsets from <see cref="Committed"/> to <see cref="End"/>, excluding offsets before the log start offset. Null if
     /// either property is null. In a share group, accepted and archived offsets are excluded too.
     /// </summary>
-    public long? Lag => (End, Committed) is ({ } end, { } committed)
-        ? Math.Min(Math.Max(end - Math.Max(committed, Start), 0), ShareLag ?? long.MaxValue)
-        : null;
+    public long? Lag =>
+        (End, Committed) is ({ } end, { } committed)
+            ? Math.Min(Math.Max(end - Math.Max(committed, Start), 0), ShareLag ?? long.MaxValue)
+            : null;
 
     /// <summary>The members that are assigned the partition. Only a share group can have more than one.</summary>
     public IReadOnlyList<GroupMemberInfo> Members => ShareMembers ?? (Member is null ? [] : [Member]);

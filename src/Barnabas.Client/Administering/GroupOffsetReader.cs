@@ -9,11 +9,13 @@ namespace Barnabas.Client.Administering;
 internal sealed class GroupOffsetReader(AdminCalls calls, ShareGroupAdmin shares, Deadline deadline)
 {
     /// <summary>The last version of OffsetFetch that identifies topics by name, and the first that takes a list of groups.</summary>
-    private const short LastVersionWithTopicNames = 9, FirstVersionWithGroupList = 8;
+    private const short LastVersionWithTopicNames = 9,
+        FirstVersionWithGroupList = 8;
 
     /// <summary>Returns the start offsets of a share group as committed offsets.</summary>
     public static Dictionary<TopicPartition, GroupOffset> ToGroupOffsets(IReadOnlyDictionary<TopicPartition, ShareGroupOffset> offsets) =>
-        offsets.Where(each => each.Value.StartOffset is not null)
+        offsets
+            .Where(each => each.Value.StartOffset is not null)
             .ToDictionary(each => each.Key, each => new GroupOffset(each.Value.StartOffset!.Value));
 
     /// <summary>Returns the committed offsets of groups.</summary>
@@ -32,64 +34,119 @@ internal sealed class GroupOffsetReader(AdminCalls calls, ShareGroupAdmin shares
         var shared = await shares.TryGetOffsetsAsync(ids[true], deadline).ConfigureAwait(false);
         BarnabasException? FindFailure(GroupInfo group) =>
             group.Kind == GroupKind.Share ? shared[group.Id].Failure : committed[group.Id].Failure;
-        var partitions = groups.Where(group => FindFailure(group) is null).ToDictionary(group => group.Id, group =>
-            (group.Kind == GroupKind.Share ? shared[group.Id].Value!.Keys : committed[group.Id].Value!.Keys)
-                .Union(group.Members.SelectMany(member => member.Partitions)).Order().ToList());
+        var partitions = groups
+            .Where(group => FindFailure(group) is null)
+            .ToDictionary(
+                group => group.Id,
+                group =>
+                    (group.Kind == GroupKind.Share ? shared[group.Id].Value!.Keys : committed[group.Id].Value!.Keys)
+                        .Union(group.Members.SelectMany(member => member.Partitions))
+                        .Order()
+                        .ToList()
+            );
         var leaders = await calls.TryFindLeadersAsync([.. partitions.Values.SelectMany(each => each)], deadline).ConfigureAwait(false);
         Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> FindAsync(IEnumerable<string> of, long time, bool readsCommitted) =>
             calls.FindOffsetsAsync(
-                of.SelectMany(id => partitions.GetValueOrDefault(id, [])).Where(each => leaders[each].Value >= 0).Distinct()
+                of.SelectMany(id => partitions.GetValueOrDefault(id, []))
+                    .Where(each => leaders[each].Value >= 0)
+                    .Distinct()
                     .ToDictionary(each => each, _ => time),
-                deadline, readsCommitted);
+                deadline,
+                readsCommitted
+            );
         var found = await Task.WhenAll(
-            FindAsync(partitions.Keys, OffsetLookup.Earliest, readsCommitted: false),
-            FindAsync(ids[false], OffsetLookup.Latest, readsCommitted: true),
-            FindAsync(ids[true], OffsetLookup.Latest, readsCommitted: false)).ConfigureAwait(false);
+                FindAsync(partitions.Keys, OffsetLookup.Earliest, readsCommitted: false),
+                FindAsync(ids[false], OffsetLookup.Latest, readsCommitted: true),
+                FindAsync(ids[true], OffsetLookup.Latest, readsCommitted: false)
+            )
+            .ConfigureAwait(false);
         return groups.ToDictionary(
             group => group.Id,
-            group => new ItemResult<IReadOnlyList<GroupLag>>(FindFailure(group) is null ? GetLags(group) : null, FindFailure(group)));
+            group => new ItemResult<IReadOnlyList<GroupLag>>(FindFailure(group) is null ? GetLags(group) : null, FindFailure(group))
+        );
 
         List<GroupLag> GetLags(GroupInfo group)
         {
             var progress = shared.GetValueOrDefault(group.Id).Value;
             var offsets = progress is null ? committed[group.Id].Value! : ToGroupOffsets(progress);
             var (starts, ends) = (found[0], found[progress is null ? 1 : 2]);
-            var owners = group.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
+            var owners = group
+                .Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
                 .ToLookup(each => each.partition, each => each.member);
-            return partitions[group.Id].ConvertAll(partition => new GroupLag(
-                partition, offsets.GetValueOrDefault(partition)?.Offset, ends.TryGetValue(partition, out var end) ? end.Offset : null,
-                owners[partition].FirstOrDefault())
-            {
-                Start = starts.GetValueOrDefault(partition).Offset, ShareLag = progress?.GetValueOrDefault(partition)?.Lag,
-                ShareMembers = progress is null ? null : [.. owners[partition]],
-            });
+            return partitions[group.Id]
+                .ConvertAll(partition => new GroupLag(
+                    partition,
+                    offsets.GetValueOrDefault(partition)?.Offset,
+                    ends.TryGetValue(partition, out var end) ? end.Offset : null,
+                    owners[partition].FirstOrDefault()
+                )
+                {
+                    Start = starts.GetValueOrDefault(partition).Offset,
+                    ShareLag = progress?.GetValueOrDefault(partition)?.Lag,
+                    ShareMembers = progress is null ? null : [.. owners[partition]],
+                });
         }
     }
 
-    private static OffsetFetchRequest CreateRequest(string[] groups, short version) => version < FirstVersionWithGroupList
-        ? new() { GroupId = groups[0], Topics = null }
-        : new()
-        {
-            Groups = [.. groups.Select(
-                id => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = id, MemberEpoch = -1, Topics = null })],
-        };
+    private static OffsetFetchRequest CreateRequest(string[] groups, short version) =>
+        version < FirstVersionWithGroupList
+            ? new() { GroupId = groups[0], Topics = null }
+            : new()
+            {
+                Groups =
+                [
+                    .. groups.Select(id => new OffsetFetchRequest.OffsetFetchRequestGroup
+                    {
+                        GroupId = id,
+                        MemberEpoch = -1,
+                        Topics = null,
+                    }),
+                ],
+            };
 
     private static IEnumerable<(string, ItemResult<Offsets>)> Read(OffsetFetchResponse response, string[] groups)
     {
         if (response.Groups.Count == 0)
         {
-            return [Read(groups[0], response.ErrorCode, response.Topics.SelectMany(topic => topic.Partitions, (topic, each) =>
-                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)))];
+            return
+            [
+                Read(
+                    groups[0],
+                    response.ErrorCode,
+                    response.Topics.SelectMany(
+                        topic => topic.Partitions,
+                        (topic, each) =>
+                            (
+                                topic.Name,
+                                each.PartitionIndex,
+                                each.ErrorCode,
+                                each.CommittedOffset,
+                                each.CommittedLeaderEpoch,
+                                each.Metadata
+                            )
+                    )
+                ),
+            ];
         }
 
-        return response.Groups.Select(group => Read(group.GroupId, group.ErrorCode, group.Topics.SelectMany(
-            topic => topic.Partitions,
-            (topic, each) =>
-                (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata))));
+        return response.Groups.Select(group =>
+            Read(
+                group.GroupId,
+                group.ErrorCode,
+                group.Topics.SelectMany(
+                    topic => topic.Partitions,
+                    (topic, each) =>
+                        (topic.Name, each.PartitionIndex, each.ErrorCode, each.CommittedOffset, each.CommittedLeaderEpoch, each.Metadata)
+                )
+            )
+        );
     }
 
     private static (string, ItemResult<Offsets>) Read(
-        string group, ErrorCode groupError, IEnumerable<(string, int, ErrorCode, long, int, string?)> partitions)
+        string group,
+        ErrorCode groupError,
+        IEnumerable<(string, int, ErrorCode, long, int, string?)> partitions
+    )
     {
         var failures = new AdminFailureCollector();
         failures.Check(group, groupError);

@@ -9,7 +9,8 @@ internal static class InternalTopicGuard
     /// <summary>The option of the commands that skips the checks.</summary>
     public const string Override = "--allow-internal";
 
-    private const string PolicyKey = "cleanup.policy", RetentionBytesKey = "retention.bytes";
+    private const string PolicyKey = "cleanup.policy",
+        RetentionBytesKey = "retention.bytes";
 
     /// <summary>Rejects adding partitions. A coordinator finds its state by a hash over the partition count.</summary>
     /// <exception cref="ArgumentException">The topic is internal.</exception>
@@ -39,8 +40,10 @@ internal static class InternalTopicGuard
     /// <inheritdoc cref="CheckNewPartitions" path="/exception"/>
     public static async Task CheckCreationAsync(Admin admin, NewTopic topic, CancellationToken cancellationToken)
     {
-        if (FindConsequence(topic.Name) is not null
-            && !(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Any(existing => existing.Name == topic.Name))
+        if (
+            FindConsequence(topic.Name) is not null
+            && !(await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).Any(existing => existing.Name == topic.Name)
+        )
         {
             CheckCreation(topic);
         }
@@ -60,21 +63,23 @@ internal static class InternalTopicGuard
     }
 
     /// <summary>Returns the values that keep the state in a topic. There are none unless the topic is internal.</summary>
-    public static (string Key, string Value)[] GetSafeSettings(string topic) => topic switch
-    {
-        // The share coordinator trims its own log, so that topic has neither compaction nor retention.
-        "__share_group_state" => [(PolicyKey, "delete"), ("retention.ms", "-1"), (RetentionBytesKey, "-1")],
-        _ => FindConsequence(topic) is null ? [] : [(PolicyKey, "compact")],
-    };
+    public static (string Key, string Value)[] GetSafeSettings(string topic) =>
+        topic switch
+        {
+            // The share coordinator trims its own log, so that topic has neither compaction nor retention.
+            "__share_group_state" => [(PolicyKey, "delete"), ("retention.ms", "-1"), (RetentionBytesKey, "-1")],
+            _ => FindConsequence(topic) is null ? [] : [(PolicyKey, "compact")],
+        };
 
     /// <summary>Describes what follows from losing the records of a topic, or returns null unless the topic is internal.</summary>
-    public static string? FindConsequence(string topic) => topic switch
-    {
-        "__consumer_offsets" => "groups lose their committed offsets, and consume records again or skip them",
-        "__transaction_state" => "coordinators lose transactions, which then stay open and block read_committed consumers",
-        "__share_group_state" => "share groups lose their acknowledgements, and deliver records again or skip them",
-        _ => null,
-    };
+    public static string? FindConsequence(string topic) =>
+        topic switch
+        {
+            "__consumer_offsets" => "groups lose their committed offsets, and consume records again or skip them",
+            "__transaction_state" => "coordinators lose transactions, which then stay open and block read_committed consumers",
+            "__share_group_state" => "share groups lose their acknowledgements, and deliver records again or skip them",
+            _ => null,
+        };
 
     private static void Check(string topic, string change, string advice = $"If you accept that, use the barnabas command with {Override}")
     {

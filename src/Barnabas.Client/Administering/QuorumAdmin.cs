@@ -23,19 +23,36 @@ public sealed class QuorumAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The quorum rejects the change.</exception>
     public async Task AddVoterAsync(
-        int id, Uuid directoryId, IReadOnlyCollection<ControllerEndpoint> endpoints, CancellationToken cancel = default)
+        int id,
+        Uuid directoryId,
+        IReadOnlyCollection<ControllerEndpoint> endpoints,
+        CancellationToken cancel = default
+    )
     {
         var request = new AddRaftVoterRequest
         {
-            ClusterId = null, TimeoutMs = _calls.BrokerTimeoutMs, VoterId = id, VoterDirectoryId = directoryId,
-            Listeners = [.. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
-            {
-                Name = endpoint.Listener, Host = endpoint.Host, Port = (ushort)endpoint.Port,
-            })],
+            ClusterId = null,
+            TimeoutMs = _calls.BrokerTimeoutMs,
+            VoterId = id,
+            VoterDirectoryId = directoryId,
+            Listeners =
+            [
+                .. endpoints.Select(endpoint => new AddRaftVoterRequest.Listener
+                {
+                    Name = endpoint.Listener,
+                    Host = endpoint.Host,
+                    Port = (ushort)endpoint.Port,
+                }),
+            ],
         };
-        var reply = await _calls.SendAsync<AddRaftVoterResponse>(
-            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<AddRaftVoterResponse>(
+                RequestTarget.AnyWithoutHedging,
+                request,
+                $"controller {id}",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 
@@ -46,10 +63,20 @@ public sealed class QuorumAdmin
     /// <exception cref="AdminException">The quorum rejects the change.</exception>
     public async Task RemoveVoterAsync(int id, Uuid directoryId, CancellationToken cancel = default)
     {
-        var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = id, VoterDirectoryId = directoryId };
-        var reply = await _calls.SendAsync<RemoveRaftVoterResponse>(
-            RequestTarget.AnyWithoutHedging, request, $"controller {id}", response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel))
+        var request = new RemoveRaftVoterRequest
+        {
+            ClusterId = null,
+            VoterId = id,
+            VoterDirectoryId = directoryId,
+        };
+        var reply = await _calls
+            .SendAsync<RemoveRaftVoterResponse>(
+                RequestTarget.AnyWithoutHedging,
+                request,
+                $"controller {id}",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 
@@ -57,9 +84,14 @@ public sealed class QuorumAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task UnregisterControllerAsync(int id, CancellationToken cancel = default)
     {
-        var reply = await _calls.SendAsync<UnregisterControllerResponse>(
-            RequestTarget.AnyWithoutHedging, new UnregisterControllerRequest { ControllerId = id }, $"controller {id}",
-            response => (response.ErrorCode, response.ErrorMessage), _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<UnregisterControllerResponse>(
+                RequestTarget.AnyWithoutHedging,
+                new UnregisterControllerRequest { ControllerId = id },
+                $"controller {id}",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 
@@ -82,15 +114,25 @@ public sealed class QuorumAdmin
     {
         var quorum = QuorumRequests.GetPartition(response);
         return new QuorumInfo(
-            quorum.LeaderId < 0 ? null : quorum.LeaderId, quorum.LeaderEpoch, quorum.HighWatermark,
-            [.. quorum.CurrentVoters.Select(ToNode)], [.. quorum.Observers.Select(ToNode)])
+            quorum.LeaderId < 0 ? null : quorum.LeaderId,
+            quorum.LeaderEpoch,
+            quorum.HighWatermark,
+            [.. quorum.CurrentVoters.Select(ToNode)],
+            [.. quorum.Observers.Select(ToNode)]
+        )
         {
-            Endpoints = (response.Nodes ?? []).SelectMany(node => node.Listeners, (node, listener) => (node.NodeId, listener))
+            Endpoints = (response.Nodes ?? [])
+                .SelectMany(node => node.Listeners, (node, listener) => (node.NodeId, listener))
                 .ToLookup(each => each.NodeId, each => new ControllerEndpoint(each.listener.Name, each.listener.Host, each.listener.Port)),
         };
     }
 
-    private static QuorumNode ToNode(DescribeQuorumResponse.ReplicaState node) => new(
-        node.ReplicaId, node.ReplicaDirectoryId, node.LogEndOffset, ResponseTimestamps.FromMs(node.LastFetchTimestamp),
-        ResponseTimestamps.FromMs(node.LastCaughtUpTimestamp));
+    private static QuorumNode ToNode(DescribeQuorumResponse.ReplicaState node) =>
+        new(
+            node.ReplicaId,
+            node.ReplicaDirectoryId,
+            node.LogEndOffset,
+            ResponseTimestamps.FromMs(node.LastFetchTimestamp),
+            ResponseTimestamps.FromMs(node.LastCaughtUpTimestamp)
+        );
 }

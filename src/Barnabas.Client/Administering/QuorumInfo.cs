@@ -9,7 +9,12 @@ namespace Barnabas.Client.Administering;
 /// <param name="Voters">The controllers that vote.</param>
 /// <param name="Observers">The brokers, and the controllers that do not vote.</param>
 public sealed record QuorumInfo(
-    int? Leader, int LeaderEpoch, long HighWatermark, IReadOnlyList<QuorumNode> Voters, IReadOnlyList<QuorumNode> Observers)
+    int? Leader,
+    int LeaderEpoch,
+    long HighWatermark,
+    IReadOnlyList<QuorumNode> Voters,
+    IReadOnlyList<QuorumNode> Observers
+)
 {
     // A running node fetches the metadata log twice a second.
     private static readonly TimeSpan MaxFetchAge = TimeSpan.FromSeconds(3);

@@ -14,13 +14,17 @@ internal static class QuorumRequests
     {
         try
         {
-            return await calls.SendAsync<DescribeQuorumResponse>(RequestTarget.Any, CreateRequest(), "quorum", GetError, deadline)
+            return await calls
+                .SendAsync<DescribeQuorumResponse>(RequestTarget.Any, CreateRequest(), "quorum", GetError, deadline)
                 .ConfigureAwait(false);
         }
         catch (BarnabasException error) when (error.Error == ErrorCode.NotLeaderOrFollower)
         {
             throw new BarnabasException(
-                error.Error, $"there is no active controller: start the controllers that are down ({error.Message})", error);
+                error.Error,
+                $"there is no active controller: start the controllers that are down ({error.Message})",
+                error
+            );
         }
     }
 

@@ -6,7 +6,9 @@ namespace Barnabas.Client.Administering;
 /// <summary>Manages client quotas. Immutable.</summary>
 public sealed class QuotaAdmin
 {
-    private const string User = "user", ClientId = "client-id", Ip = "ip";
+    private const string User = "user",
+        ClientId = "client-id",
+        Ip = "ip";
     private readonly AdminCalls _calls;
 
     internal QuotaAdmin(AdminCalls calls) => _calls = calls;
@@ -14,13 +16,22 @@ public sealed class QuotaAdmin
     /// <summary>Lists all configured quotas.</summary>
     public async Task<IReadOnlyList<ClientQuota>> ListAsync(CancellationToken cancel = default)
     {
-        var reply = await _calls.SendAsync<DescribeClientQuotasResponse>(
-            RequestTarget.Any, new DescribeClientQuotasRequest(), "quotas", response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancel))
+        var reply = await _calls
+            .SendAsync<DescribeClientQuotasResponse>(
+                RequestTarget.Any,
+                new DescribeClientQuotasRequest(),
+                "quotas",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
-        return [.. (reply.Entries ?? []).Select(entry => new ClientQuota(
-            new QuotaEntity(GetEntityName(entry, User), GetEntityName(entry, ClientId), GetEntityName(entry, Ip)),
-            entry.Values.ToDictionary(value => value.Key, value => value.Value)))];
+        return
+        [
+            .. (reply.Entries ?? []).Select(entry => new ClientQuota(
+                new QuotaEntity(GetEntityName(entry, User), GetEntityName(entry, ClientId), GetEntityName(entry, Ip)),
+                entry.Values.ToDictionary(value => value.Key, value => value.Value)
+            )),
+        ];
     }
 
     /// <summary>Changes the given quotas of an entity, and leaves its other quotas unchanged.</summary>
@@ -37,23 +48,36 @@ public sealed class QuotaAdmin
             [
                 new()
                 {
-                    Entity = [.. new[] { (User, entity.User), (ClientId, entity.ClientId), (Ip, entity.Ip) }
-                        .Where(part => part.Item2 is not null)
-                        .Select(part => new AlterClientQuotasRequest.EntityData
+                    Entity =
+                    [
+                        .. new[] { (User, entity.User), (ClientId, entity.ClientId), (Ip, entity.Ip) }
+                            .Where(part => part.Item2 is not null)
+                            .Select(part => new AlterClientQuotasRequest.EntityData
+                            {
+                                EntityType = part.Item1,
+                                EntityName = part.Item2!.Length == 0 ? null : part.Item2,
+                            }),
+                    ],
+                    Ops =
+                    [
+                        .. values.Select(pair => new AlterClientQuotasRequest.OpData
                         {
-                            EntityType = part.Item1, EntityName = part.Item2!.Length == 0 ? null : part.Item2,
-                        })],
-                    Ops = [.. values.Select(pair => new AlterClientQuotasRequest.OpData
-                    {
-                        Key = pair.Key, Value = pair.Value ?? 0, Remove = pair.Value is null,
-                    })],
+                            Key = pair.Key,
+                            Value = pair.Value ?? 0,
+                            Remove = pair.Value is null,
+                        }),
+                    ],
                 },
             ],
         };
-        await _calls.SendAsync<AlterClientQuotasResponse>(
-            RequestTarget.AnyWithoutHedging, request, $"{entity}",
-            response => (AdminCalls.GetSingle(response.Entries).ErrorCode, AdminCalls.GetSingle(response.Entries).ErrorMessage),
-            _calls.Begin(cancel))
+        await _calls
+            .SendAsync<AlterClientQuotasResponse>(
+                RequestTarget.AnyWithoutHedging,
+                request,
+                $"{entity}",
+                response => (AdminCalls.GetSingle(response.Entries).ErrorCode, AdminCalls.GetSingle(response.Entries).ErrorMessage),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
     }
 

@@ -14,7 +14,9 @@ public readonly record struct QuotaEntity(string? User = null, string? ClientId 
         string.Join(", ", new[] { Part("user", User), Part("client", ClientId), Part("ip", Ip) }.Where(part => part.Length > 0));
 
     private static string Part(string type, string? name) =>
-        name is null ? "" : name.Length == 0 ? $"every other {type}" : $"{type} {name}";
+        name is null ? ""
+        : name.Length == 0 ? $"every other {type}"
+        : $"{type} {name}";
 }
 
 /// <summary>The quotas of one entity.</summary>

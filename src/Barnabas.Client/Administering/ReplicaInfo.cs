@@ -8,7 +8,11 @@ namespace Barnabas.Client.Administering;
 /// <param name="Adding">The replicas that are being added.</param>
 /// <param name="Removing">The replicas that are removed on completion.</param>
 public sealed record Reassignment(
-    TopicPartition Partition, IReadOnlyList<int> Replicas, IReadOnlyList<int> Adding, IReadOnlyList<int> Removing);
+    TopicPartition Partition,
+    IReadOnlyList<int> Replicas,
+    IReadOnlyList<int> Adding,
+    IReadOnlyList<int> Removing
+);
 
 /// <summary>A log directory of a broker.</summary>
 /// <param name="Broker">The broker ID.</param>
@@ -18,7 +22,13 @@ public sealed record Reassignment(
 /// <param name="IsFailed">Whether the directory is offline, in which case no replicas are listed.</param>
 /// <param name="Replicas">The replicas in the directory.</param>
 public sealed record LogDirInfo(
-    int Broker, string Path, long? TotalBytes, long? UsableBytes, bool IsFailed, IReadOnlyList<ReplicaInfo> Replicas)
+    int Broker,
+    string Path,
+    long? TotalBytes,
+    long? UsableBytes,
+    bool IsFailed,
+    IReadOnlyList<ReplicaInfo> Replicas
+)
 {
     /// <summary>Whether <c>cordoned.log.dirs</c> excludes the directory from receiving replicas.</summary>
     internal bool IsCordoned { get; init; }
@@ -36,7 +46,11 @@ public sealed record ReplicaInfo(TopicPartition Partition, long SizeBytes, long 
 
     /// <summary>The former name of <see cref="IsFuture"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsArriving { get => IsFuture; init => IsFuture = value; }
+    public bool IsArriving
+    {
+        get => IsFuture;
+        init => IsFuture = value;
+    }
 }
 
 /// <summary>

@@ -27,7 +27,8 @@ public sealed class ScheduleAdmin
         string[] names = topic.CheckTopic is null ? [topic.Name, topic.Target] : [topic.Name, topic.Target, topic.CheckTopic];
         return names.Any(string.IsNullOrWhiteSpace) || names.Distinct().Count() < names.Length
             ? throw new ArgumentException(
-                $"the schedule topic, its target and its check topic need different, non-empty names, not '{string.Join("', '", names)}'")
+                $"the schedule topic, its target and its check topic need different, non-empty names, not '{string.Join("', '", names)}'"
+            )
             : new ScheduleCreation(_calls, topic, cancellationToken).RunAsync();
     }
 
@@ -35,10 +36,16 @@ public sealed class ScheduleAdmin
     public async Task<IReadOnlyList<ScheduleTopic>> ListAsync(CancellationToken cancellationToken = default)
     {
         var topics = await new TopicAdmin(_calls).ListAsync(cancellationToken).ConfigureAwait(false);
-        var configs = await ScheduleTopicConfig.FindAsync(_calls, [.. topics.Select(topic => topic.Name)], _calls.Begin(cancellationToken))
+        var configs = await ScheduleTopicConfig
+            .FindAsync(_calls, [.. topics.Select(topic => topic.Name)], _calls.Begin(cancellationToken))
             .ConfigureAwait(false);
-        return [.. configs.Select(config => config.ToScheduleTopic()).OfType<ScheduleTopic>()
-            .OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+        return
+        [
+            .. configs
+                .Select(config => config.ToScheduleTopic())
+                .OfType<ScheduleTopic>()
+                .OrderBy(topic => topic.Name, StringComparer.Ordinal),
+        ];
     }
 
     /// <summary>Describes a schedule topic, including the settings that have their default value.</summary>
@@ -59,7 +66,10 @@ public sealed class ScheduleAdmin
     /// produced, released or dropped meanwhile may be omitted. <see cref="AdminOptions.CallTimeout"/> applies to each request.</remarks>
     /// <exception cref="BarnabasException">The topic does not exist or is an ordinary topic, or a partition cannot be read.</exception>
     public async IAsyncEnumerable<ScheduledRecord> ListRecordsAsync(
-        string topic, ScheduledRecordFilter? filter = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        string topic,
+        ScheduledRecordFilter? filter = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         var info = await new TopicAdmin(_calls).DescribeAsync(topic, cancellationToken).ConfigureAwait(false);
         var config = await FindConfigAsync(topic, cancellationToken).ConfigureAwait(false);
@@ -68,8 +78,7 @@ public sealed class ScheduleAdmin
             AdminFailureCollector.ThrowIf(topic, config.Error);
         }
 
-        var listing = config.IsOrdinary ? throw config.CreateNotScheduleError()
-            : new ScheduleListing(_calls, info, config);
+        var listing = config.IsOrdinary ? throw config.CreateNotScheduleError() : new ScheduleListing(_calls, info, config);
         await foreach (var record in listing.ReadAsync(filter ?? new(), cancellationToken).ConfigureAwait(false))
         {
             yield return record;
@@ -84,9 +93,14 @@ public sealed class ScheduleAdmin
         var target = await topics.DescribeAsync(topic.Target, cancellationToken).ConfigureAwait(false);
         var scheduleConfig = await FindConfigAsync(topic.Name, cancellationToken).ConfigureAwait(false);
         var targetConfig = await FindConfigAsync(topic.Target, cancellationToken).ConfigureAwait(false);
-        return [.. TargetComparison.CompareDurability(schedule, scheduleConfig, target, targetConfig)
-            .Append(TargetComparison.ExplainUnreadable(topic.Name, targetConfig))
-            .Prepend(TargetComparison.ComparePartitions(schedule, target)).OfType<string>()];
+        return
+        [
+            .. TargetComparison
+                .CompareDurability(schedule, scheduleConfig, target, targetConfig)
+                .Append(TargetComparison.ExplainUnreadable(topic.Name, targetConfig))
+                .Prepend(TargetComparison.ComparePartitions(schedule, target))
+                .OfType<string>(),
+        ];
     }
 
     /// <summary>Reads the configuration of a topic. An error for the topic is returned, not thrown.</summary>

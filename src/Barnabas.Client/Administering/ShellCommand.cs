@@ -23,14 +23,19 @@ internal sealed record ShellCommand(string Name, params string[] Arguments)
     {
         IEnumerable<string> options =
         [
-            .. Options.SelectMany(IEnumerable<string> (option) => option.Value is null ? [option.Name]
-                : option.Value.StartsWith('-') ? [$"{option.Name}={option.Value}"] : [option.Name, option.Value]),
+            .. Options.SelectMany(
+                IEnumerable<string> (option) =>
+                    option.Value is null ? [option.Name]
+                    : option.Value.StartsWith('-') ? [$"{option.Name}={option.Value}"]
+                    : [option.Name, option.Value]
+            ),
             .. connection,
         ];
 
         // Anyone who can create a group chooses its name, which must not become an option.
         IEnumerable<string> words = Arguments.Any(argument => argument.StartsWith('-'))
-            ? [.. options, "--", .. Arguments] : [.. Arguments, .. options];
+            ? [.. options, "--", .. Arguments]
+            : [.. Arguments, .. options];
         return string.Join(' ', words.Select(Quote).Prepend($"barnabas {Name}"));
     }
 
@@ -44,9 +49,17 @@ internal sealed record ShellCommand(string Name, params string[] Arguments)
         : $"$'{string.Concat(word.EnumerateRunes().Select(Escape))}'";
 
     /// <summary>Returns false for the control and bidirectional characters with which text could hide or reorder itself.</summary>
-    public static bool IsPrintable(Rune rune) => Rune.GetUnicodeCategory(rune)
-        is not (UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator or UnicodeCategory.ParagraphSeparator);
+    public static bool IsPrintable(Rune rune) =>
+        Rune.GetUnicodeCategory(rune)
+            is not (
+                UnicodeCategory.Control
+                or UnicodeCategory.Format
+                or UnicodeCategory.LineSeparator
+                or UnicodeCategory.ParagraphSeparator
+            );
 
-    private static string Escape(Rune rune) => IsPrintable(rune) && rune.Value is not ('\'' or '\\') ? $"{rune}"
-        : string.Concat(Encoding.UTF8.GetBytes($"{rune}").Select(each => $"\\x{each:x2}"));
+    private static string Escape(Rune rune) =>
+        IsPrintable(rune) && rune.Value is not ('\'' or '\\')
+            ? $"{rune}"
+            : string.Concat(Encoding.UTF8.GetBytes($"{rune}").Select(each => $"\\x{each:x2}"));
 }

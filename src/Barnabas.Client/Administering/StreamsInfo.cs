@@ -12,8 +12,12 @@ public sealed record StreamsTopology(int Epoch, IReadOnlyList<StreamsSubtopology
 /// <param name="RepartitionSinkTopics">The repartition topics that the subtopology writes.</param>
 /// <param name="ChangelogTopics">The changelog topics of the subtopology's state stores.</param>
 public sealed record StreamsSubtopology(
-    string Id, IReadOnlyList<string> SourceTopics, IReadOnlyList<string> RepartitionSourceTopics,
-    IReadOnlyList<string> RepartitionSinkTopics, IReadOnlyList<string> ChangelogTopics);
+    string Id,
+    IReadOnlyList<string> SourceTopics,
+    IReadOnlyList<string> RepartitionSourceTopics,
+    IReadOnlyList<string> RepartitionSinkTopics,
+    IReadOnlyList<string> ChangelogTopics
+);
 
 /// <summary>A task of a streams group.</summary>
 /// <param name="Subtopology">The subtopology ID.</param>
@@ -31,5 +35,9 @@ public readonly record struct StreamsTask(string Subtopology, int Partition)
 /// <param name="StandbyTasks">The tasks whose state the member replicates.</param>
 /// <param name="WarmupTasks">The tasks whose state the member restores before it takes them over.</param>
 public sealed record StreamsMemberInfo(
-    string ProcessId, string? Endpoint, IReadOnlyList<StreamsTask> ActiveTasks, IReadOnlyList<StreamsTask> StandbyTasks,
-    IReadOnlyList<StreamsTask> WarmupTasks);
+    string ProcessId,
+    string? Endpoint,
+    IReadOnlyList<StreamsTask> ActiveTasks,
+    IReadOnlyList<StreamsTask> StandbyTasks,
+    IReadOnlyList<StreamsTask> WarmupTasks
+);

@@ -20,29 +20,49 @@ public sealed class TokenAdmin
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     /// <exception cref="ArgumentException">A principal does not have the form <c>Type:name</c>.</exception>
     public async Task<TokenInfo> CreateAsync(
-        string? owner = null, IReadOnlyCollection<string>? renewers = null, TimeSpan? lifetime = null, CancellationToken cancel = default)
+        string? owner = null,
+        IReadOnlyCollection<string>? renewers = null,
+        TimeSpan? lifetime = null,
+        CancellationToken cancel = default
+    )
     {
         (string Type, string Name)? ownerPrincipal = owner is null ? null : Split(owner);
         (string Type, string Name)[] renewerPrincipals = [.. (renewers ?? []).Select(Split)];
-        CreateDelegationTokenRequest CreateRequest(short version) => new()
-        {
-            OwnerPrincipalType = ownerPrincipal?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
-            OwnerPrincipalName = ownerPrincipal?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
-            MaxLifetimeMs = ToMilliseconds(lifetime),
-            Renewers = [.. renewerPrincipals.Select(renewer => new CreateDelegationTokenRequest.CreatableRenewers
+        CreateDelegationTokenRequest CreateRequest(short version) =>
+            new()
             {
-                PrincipalType = renewer.Type, PrincipalName = renewer.Name,
-            })],
-        };
-        var created = await _calls.SendAsync<CreateDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, CreateRequest, "the token", response => (response.ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false);
+                OwnerPrincipalType = ownerPrincipal?.Type ?? (version >= FirstVersionWithOwner ? null : ""),
+                OwnerPrincipalName = ownerPrincipal?.Name ?? (version >= FirstVersionWithOwner ? null : ""),
+                MaxLifetimeMs = ToMilliseconds(lifetime),
+                Renewers =
+                [
+                    .. renewerPrincipals.Select(renewer => new CreateDelegationTokenRequest.CreatableRenewers
+                    {
+                        PrincipalType = renewer.Type,
+                        PrincipalName = renewer.Name,
+                    }),
+                ],
+            };
+        var created = await _calls
+            .SendAsync<CreateDelegationTokenResponse>(
+                RequestTarget.AnyWithoutHedging,
+                CreateRequest,
+                "the token",
+                response => (response.ErrorCode, null),
+                _calls.Begin(cancel)
+            )
+            .ConfigureAwait(false);
         return new TokenInfo(
-            created.TokenId, created.Hmac, $"{created.PrincipalType}:{created.PrincipalName}",
+            created.TokenId,
+            created.Hmac,
+            $"{created.PrincipalType}:{created.PrincipalName}",
             GetRequester(created.TokenRequesterPrincipalType, created.TokenRequesterPrincipalName)
                 ?? $"{created.PrincipalType}:{created.PrincipalName}",
-            [.. renewerPrincipals.Select(renewer => $"{renewer.Type}:{renewer.Name}")], ToTimestamp(created.IssueTimestampMs),
-            ToTimestamp(created.ExpiryTimestampMs), ToTimestamp(created.MaxTimestampMs));
+            [.. renewerPrincipals.Select(renewer => $"{renewer.Type}:{renewer.Name}")],
+            ToTimestamp(created.IssueTimestampMs),
+            ToTimestamp(created.ExpiryTimestampMs),
+            ToTimestamp(created.MaxTimestampMs)
+        );
     }
 
     /// <summary>Lists the tokens that the calling principal may describe.</summary>
@@ -54,18 +74,38 @@ public sealed class TokenAdmin
     {
         var request = new DescribeDelegationTokenRequest
         {
-            Owners = owners?.Select(Split)
-                .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner { PrincipalType = owner.Type,
-                    PrincipalName = owner.Name }).ToList(),
+            Owners = owners
+                ?.Select(Split)
+                .Select(owner => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner
+                {
+                    PrincipalType = owner.Type,
+                    PrincipalName = owner.Name,
+                })
+                .ToList(),
         };
-        var reply = await _calls.SendAsync<DescribeDelegationTokenResponse>(
-            RequestTarget.Any, request, "tokens", response => (response.ErrorCode, null), _calls.Begin(cancel)).ConfigureAwait(false);
-        return [.. reply.Tokens.Select(token => new TokenInfo(
-            token.TokenId, token.Hmac, $"{token.PrincipalType}:{token.PrincipalName}",
-            GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
-                ?? $"{token.PrincipalType}:{token.PrincipalName}",
-            [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")],
-            ToTimestamp(token.IssueTimestamp), ToTimestamp(token.ExpiryTimestamp), ToTimestamp(token.MaxTimestamp)))];
+        var reply = await _calls
+            .SendAsync<DescribeDelegationTokenResponse>(
+                RequestTarget.Any,
+                request,
+                "tokens",
+                response => (response.ErrorCode, null),
+                _calls.Begin(cancel)
+            )
+            .ConfigureAwait(false);
+        return
+        [
+            .. reply.Tokens.Select(token => new TokenInfo(
+                token.TokenId,
+                token.Hmac,
+                $"{token.PrincipalType}:{token.PrincipalName}",
+                GetRequester(token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
+                    ?? $"{token.PrincipalType}:{token.PrincipalName}",
+                [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")],
+                ToTimestamp(token.IssueTimestamp),
+                ToTimestamp(token.ExpiryTimestamp),
+                ToTimestamp(token.MaxTimestamp)
+            )),
+        ];
     }
 
     /// <summary>Renews a token, and returns its new expiry time.</summary>
@@ -74,10 +114,19 @@ public sealed class TokenAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> RenewAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
-        ToTimestamp((await _calls.SendAsync<RenewDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = ToMilliseconds(period) },
-            "the token", response => (response.ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
+        ToTimestamp(
+            (
+                await _calls
+                    .SendAsync<RenewDelegationTokenResponse>(
+                        RequestTarget.AnyWithoutHedging,
+                        new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = ToMilliseconds(period) },
+                        "the token",
+                        response => (response.ErrorCode, null),
+                        _calls.Begin(cancel)
+                    )
+                    .ConfigureAwait(false)
+            ).ExpiryTimestampMs
+        );
 
     /// <summary>Changes the expiry time of a token, and returns it.</summary>
     /// <param name="key">The token's <see cref="TokenInfo.Hmac"/>.</param>
@@ -85,16 +134,25 @@ public sealed class TokenAdmin
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="AdminException">The cluster rejects the request.</exception>
     public async Task<DateTimeOffset> ExpireAsync(byte[] key, TimeSpan? period = null, CancellationToken cancel = default) =>
-        ToTimestamp((await _calls.SendAsync<ExpireDelegationTokenResponse>(
-            RequestTarget.AnyWithoutHedging, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = ToMilliseconds(period) },
-            "the token", response => (response.ErrorCode, null),
-            _calls.Begin(cancel)).ConfigureAwait(false)).ExpiryTimestampMs);
+        ToTimestamp(
+            (
+                await _calls
+                    .SendAsync<ExpireDelegationTokenResponse>(
+                        RequestTarget.AnyWithoutHedging,
+                        new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = ToMilliseconds(period) },
+                        "the token",
+                        response => (response.ErrorCode, null),
+                        _calls.Begin(cancel)
+                    )
+                    .ConfigureAwait(false)
+            ).ExpiryTimestampMs
+        );
 
     /// <summary>Splits a principal such as <c>User:alice</c> into its type and name.</summary>
     internal static (string Type, string Name) Split(string principal) =>
         principal.IndexOf(':') is > 0 and var colon && colon + 1 < principal.Length
-        ? (principal[..colon], principal[(colon + 1)..])
-        : throw new ArgumentException($"The principal '{principal}' is not TYPE:NAME. Write it like User:alice.");
+            ? (principal[..colon], principal[(colon + 1)..])
+            : throw new ArgumentException($"The principal '{principal}' is not TYPE:NAME. Write it like User:alice.");
 
     /// <summary>
     /// Returns the principal that requested a token, or null if the response has none. Before Kafka 3.3, the requester is always the owner.

@@ -12,13 +12,24 @@ namespace Barnabas.Client.Administering;
 /// <param name="Expires">The expiry time, unless the token is renewed.</param>
 /// <param name="ExpiresAtLatest">The time beyond which the token cannot be renewed.</param>
 public sealed record TokenInfo(
-    string Id, byte[] Key, string Owner, string Requester, IReadOnlyList<string> Renewers, DateTimeOffset Issued, DateTimeOffset Expires,
-    DateTimeOffset ExpiresAtLatest)
+    string Id,
+    byte[] Key,
+    string Owner,
+    string Requester,
+    IReadOnlyList<string> Renewers,
+    DateTimeOffset Issued,
+    DateTimeOffset Expires,
+    DateTimeOffset ExpiresAtLatest
+)
 {
     /// <summary>The HMAC of the token. Its Base64 form is the SCRAM password.</summary>
     public byte[] Hmac { get; init; } = Key;
 
     /// <summary>The former name of <see cref="Hmac"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public byte[] Key { get => Hmac; init => Hmac = value; }
+    public byte[] Key
+    {
+        get => Hmac;
+        init => Hmac = value;
+    }
 }

@@ -31,13 +31,19 @@ public sealed class TopicAdmin
     {
         var deadline = _calls.Begin(cancel);
         var request = new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [.. topics.Select(ToRequest)] };
-        var (reply, wasRetried) = await _calls.SendChangeAsync<CreateTopicsResponse>(
-            request, response => AdminCalls.GetSharedError((response.Topics ?? []).Select(topic => topic.ErrorCode)),
-            deadline).ConfigureAwait(false);
+        var (reply, wasRetried) = await _calls
+            .SendChangeAsync<CreateTopicsResponse>(
+                request,
+                response => AdminCalls.GetSharedError((response.Topics ?? []).Select(topic => topic.ErrorCode)),
+                deadline
+            )
+            .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         var created = (reply.Topics ?? [])
-            .Where(topic => (wasRetried && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
-                || failures.Check(topic.Name, topic.ErrorCode, topic.ErrorMessage))
+            .Where(topic =>
+                (wasRetried && topic.ErrorCode == ErrorCode.TopicAlreadyExists)
+                || failures.Check(topic.Name, topic.ErrorCode, topic.ErrorMessage)
+            )
             .ToDictionary(topic => topic.Name, topic => Math.Max(topic.NumPartitions, 1));
         await WaitForLeadersAsync(created, deadline).ConfigureAwait(false);
         failures.ThrowIfAny();
@@ -56,9 +62,12 @@ public sealed class TopicAdmin
             TimeoutMs = _calls.BrokerTimeoutMs,
             Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
         };
-        var (reply, wasRetried) = await _calls.SendChangeAsync<DeleteTopicsResponse>(
-            request, response => AdminCalls.GetSharedError((response.Responses ?? []).Select(topic => topic.ErrorCode)),
-            _calls.Begin(cancel))
+        var (reply, wasRetried) = await _calls
+            .SendChangeAsync<DeleteTopicsResponse>(
+                request,
+                response => AdminCalls.GetSharedError((response.Responses ?? []).Select(topic => topic.ErrorCode)),
+                _calls.Begin(cancel)
+            )
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
         foreach (var topic in (reply.Responses ?? []).Where(topic => !wasRetried || topic.ErrorCode != ErrorCode.UnknownTopicOrPartition))
@@ -80,11 +89,24 @@ public sealed class TopicAdmin
         var request = new CreatePartitionsRequest
         {
             TimeoutMs = _calls.BrokerTimeoutMs,
-            Topics = [new CreatePartitionsRequest.CreatePartitionsTopic { Name = topic, Count = count, Assignments = null }],
+            Topics =
+            [
+                new CreatePartitionsRequest.CreatePartitionsTopic
+                {
+                    Name = topic,
+                    Count = count,
+                    Assignments = null,
+                },
+            ],
         };
-        await _calls.SendAsync<CreatePartitionsResponse>(
-            RequestTarget.AnyWithoutHedging, request, topic,
-            response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage), deadline)
+        await _calls
+            .SendAsync<CreatePartitionsResponse>(
+                RequestTarget.AnyWithoutHedging,
+                request,
+                topic,
+                response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+                deadline
+            )
             .ConfigureAwait(false);
         await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);
     }
@@ -95,7 +117,9 @@ public sealed class TopicAdmin
     /// </summary>
     /// <exception cref="AdminException">The deletion failed for some partitions.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> DeleteRecordsAsync(
-        IReadOnlyDictionary<TopicPartition, long> before, CancellationToken cancel = default)
+        IReadOnlyDictionary<TopicPartition, long> before,
+        CancellationToken cancel = default
+    )
     {
         var deadline = _calls.Begin(cancel);
         await _calls.FindLeadersAsync([.. before.Keys], deadline).ConfigureAwait(false);
@@ -105,14 +129,16 @@ public sealed class TopicAdmin
     /// <summary>Returns the log start offset of each partition.</summary>
     /// <exception cref="AdminException">Some partitions do not exist.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetBeginningOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
-        ListOffsetsAsync(partitions, OffsetLookup.Earliest, cancellationToken);
+        IReadOnlyCollection<TopicPartition> partitions,
+        CancellationToken cancellationToken = default
+    ) => ListOffsetsAsync(partitions, OffsetLookup.Earliest, cancellationToken);
 
     /// <summary>Returns the high watermark of each partition: the offset after the last record that all in-sync replicas have.</summary>
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellationToken = default) =>
-        ListOffsetsAsync(partitions, OffsetLookup.Latest, cancellationToken);
+        IReadOnlyCollection<TopicPartition> partitions,
+        CancellationToken cancellationToken = default
+    ) => ListOffsetsAsync(partitions, OffsetLookup.Latest, cancellationToken);
 
     /// <summary>
     /// Returns, for each partition, the first offset whose timestamp is at or after <paramref name="time"/>. Partitions without such a
@@ -120,28 +146,51 @@ public sealed class TopicAdmin
     /// </summary>
     /// <inheritdoc cref="GetBeginningOffsetsAsync"/>
     public async Task<IReadOnlyDictionary<TopicPartition, long>> GetOffsetsForTimeAsync(
-        IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancellationToken = default) =>
+        IReadOnlyCollection<TopicPartition> partitions,
+        DateTimeOffset time,
+        CancellationToken cancellationToken = default
+    ) =>
         (await ListOffsetsAsync(partitions, Math.Max(time.ToUnixTimeMilliseconds(), 0), cancellationToken).ConfigureAwait(false))
-            .Where(found => found.Value >= 0).ToDictionary();
+            .Where(found => found.Value >= 0)
+            .ToDictionary();
 
     /// <summary>Deletes records of existing partitions with one request per leader, and returns the result for each partition.</summary>
     internal Task<Dictionary<TopicPartition, ItemResult<long>>> TryDeleteRecordsAsync(
-        IReadOnlyDictionary<TopicPartition, long> before, Deadline deadline) =>
+        IReadOnlyDictionary<TopicPartition, long> before,
+        Deadline deadline
+    ) =>
         new BatchedRequest<TopicPartition, DeleteRecordsResponse, long>(
-            _calls, deadline,
-            (partitions, _) => new DeleteRecordsRequest
-            {
-                TimeoutMs = _calls.BrokerTimeoutMs,
-                Topics = [.. partitions.GroupBy(each => each.Topic).Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
+            _calls,
+            deadline,
+            (partitions, _) =>
+                new DeleteRecordsRequest
                 {
-                    Name = topic.Key,
-                    Partitions = [.. topic.Select(each =>
-                        new DeleteRecordsRequest.DeleteRecordsPartition { PartitionIndex = each.Partition, Offset = before[each] })],
-                })],
-            },
-            (response, _) => response.Topics.SelectMany(topic => topic.Partitions, (topic, each) =>
-                ItemResult.Create(new TopicPartition(topic.Name, each.PartitionIndex), each.ErrorCode, null, each.LowWatermark)))
-            .SendAsync(before.Keys, BatchRouting.ToLeaders(_calls));
+                    TimeoutMs = _calls.BrokerTimeoutMs,
+                    Topics =
+                    [
+                        .. partitions
+                            .GroupBy(each => each.Topic)
+                            .Select(topic => new DeleteRecordsRequest.DeleteRecordsTopic
+                            {
+                                Name = topic.Key,
+                                Partitions =
+                                [
+                                    .. topic.Select(each => new DeleteRecordsRequest.DeleteRecordsPartition
+                                    {
+                                        PartitionIndex = each.Partition,
+                                        Offset = before[each],
+                                    }),
+                                ],
+                            }),
+                    ],
+                },
+            (response, _) =>
+                response.Topics.SelectMany(
+                    topic => topic.Partitions,
+                    (topic, each) =>
+                        ItemResult.Create(new TopicPartition(topic.Name, each.PartitionIndex), each.ErrorCode, null, each.LowWatermark)
+                )
+        ).SendAsync(before.Keys, BatchRouting.ToLeaders(_calls));
 
     /// <summary>Describes several topics with one request.</summary>
     internal async Task<Dictionary<string, ItemResult<TopicInfo>>> TryDescribeAsync(string[] topics, CancellationToken cancellationToken)
@@ -152,29 +201,60 @@ public sealed class TopicAdmin
 
     /// <summary>Lets the controller validate a topic without creating it. An existing topic passes.</summary>
     /// <exception cref="AdminException">The topic cannot be created.</exception>
-    internal Task ValidateAsync(NewTopic topic, CancellationToken cancellationToken) => _calls.SendAsync<CreateTopicsResponse>(
-        RequestTarget.Any, new CreateTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = [ToRequest(topic)], ValidateOnly = true },
-        topic.Name,
-        response => AdminCalls.GetSingle(response.Topics) is { ErrorCode: not ErrorCode.TopicAlreadyExists } result
-            ? (result.ErrorCode, result.ErrorMessage) : (ErrorCode.None, null),
-        _calls.Begin(cancellationToken));
+    internal Task ValidateAsync(NewTopic topic, CancellationToken cancellationToken) =>
+        _calls.SendAsync<CreateTopicsResponse>(
+            RequestTarget.Any,
+            new CreateTopicsRequest
+            {
+                TimeoutMs = _calls.BrokerTimeoutMs,
+                Topics = [ToRequest(topic)],
+                ValidateOnly = true,
+            },
+            topic.Name,
+            response =>
+                AdminCalls.GetSingle(response.Topics) is { ErrorCode: not ErrorCode.TopicAlreadyExists } result
+                    ? (result.ErrorCode, result.ErrorMessage)
+                    : (ErrorCode.None, null),
+            _calls.Begin(cancellationToken)
+        );
 
-    private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) => new()
-    {
-        Name = topic.Name,
-        NumPartitions = topic.ReplicaAssignment is null ? topic.Partitions ?? -1 : -1,
-        ReplicationFactor = topic.ReplicaAssignment is null ? (short)(topic.ReplicationFactor ?? -1) : (short)-1,
-        Assignments = [.. (topic.ReplicaAssignment ?? []).Select((brokers, index) =>
-            new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. brokers] })],
-        Configs = [.. topic.Configs.Select(
-            config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
-    };
+    private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic) =>
+        new()
+        {
+            Name = topic.Name,
+            NumPartitions = topic.ReplicaAssignment is null ? topic.Partitions ?? -1 : -1,
+            ReplicationFactor = topic.ReplicaAssignment is null ? (short)(topic.ReplicationFactor ?? -1) : (short)-1,
+            Assignments =
+            [
+                .. (topic.ReplicaAssignment ?? []).Select(
+                    (brokers, index) =>
+                        new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = index, BrokerIds = [.. brokers] }
+                ),
+            ],
+            Configs =
+            [
+                .. topic.Configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
+            ],
+        };
 
-    internal static TopicInfo ToInfo(MetadataResponse.MetadataResponseTopic topic) => new(
-        topic.Name!, topic.TopicId, topic.IsInternal,
-        [.. (topic.Partitions ?? []).OrderBy(partition => partition.PartitionIndex).Select(partition => new PartitionInfo(
-            partition.PartitionIndex, partition.LeaderId < 0 ? null : partition.LeaderId, partition.LeaderEpoch,
-            [.. partition.ReplicaNodes ?? []], [.. partition.IsrNodes ?? []], [.. partition.OfflineReplicas ?? []]))]);
+    internal static TopicInfo ToInfo(MetadataResponse.MetadataResponseTopic topic) =>
+        new(
+            topic.Name!,
+            topic.TopicId,
+            topic.IsInternal,
+            [
+                .. (topic.Partitions ?? [])
+                    .OrderBy(partition => partition.PartitionIndex)
+                    .Select(partition => new PartitionInfo(
+                        partition.PartitionIndex,
+                        partition.LeaderId < 0 ? null : partition.LeaderId,
+                        partition.LeaderEpoch,
+                        [.. partition.ReplicaNodes ?? []],
+                        [.. partition.IsrNodes ?? []],
+                        [.. partition.OfflineReplicas ?? []]
+                    )),
+            ]
+        );
 
     private Task<MetadataResponse> SendMetadataAsync(string[]? topics, CancellationToken cancellationToken)
     {
@@ -184,25 +264,38 @@ public sealed class TopicAdmin
             AllowAutoTopicCreation = false,
         };
         return _calls.SendAsync<MetadataResponse>(
-            RequestTarget.Any, request, response => response.ErrorCode, _calls.Begin(cancellationToken));
+            RequestTarget.Any,
+            request,
+            response => response.ErrorCode,
+            _calls.Begin(cancellationToken)
+        );
     }
 
     private async Task<IReadOnlyList<TopicInfo>> DescribeTopicsAsync(string[]? topics, CancellationToken cancellationToken)
     {
         var reply = await SendMetadataAsync(topics, cancellationToken).ConfigureAwait(false);
         var failures = new AdminFailureCollector();
-        TopicInfo[] found = [.. (reply.Topics ?? []).Where(topic => failures.Check(topic.Name!, topic.ErrorCode)).Select(ToInfo)
-            .OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+        TopicInfo[] found =
+        [
+            .. (reply.Topics ?? [])
+                .Where(topic => failures.Check(topic.Name!, topic.ErrorCode))
+                .Select(ToInfo)
+                .OrderBy(topic => topic.Name, StringComparer.Ordinal),
+        ];
         failures.ThrowIfAny();
         return found;
     }
 
     private async Task<IReadOnlyDictionary<TopicPartition, long>> ListOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, long time, CancellationToken cancellationToken)
+        IReadOnlyCollection<TopicPartition> partitions,
+        long time,
+        CancellationToken cancellationToken
+    )
     {
         var deadline = _calls.Begin(cancellationToken);
         await _calls.FindLeadersAsync(partitions, deadline).ConfigureAwait(false);
-        var found = await _calls.FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline)
+        var found = await _calls
+            .FindOffsetsAsync(partitions.Distinct().ToDictionary(partition => partition, _ => time), deadline)
             .ConfigureAwait(false);
         return found.ToDictionary(pair => pair.Key, pair => pair.Value.Offset);
     }
@@ -212,12 +305,15 @@ public sealed class TopicAdmin
     /// </summary>
     private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline deadline)
     {
-        const int initialBackoffMs = 5, maxBackoffMs = 200;
+        const int initialBackoffMs = 5,
+            maxBackoffMs = 200;
         for (var attempts = 1; counts.Count > 0; attempts++)
         {
             var view = await _calls.GetMetadataAsync([.. counts.Keys], deadline).ConfigureAwait(false);
-            if (counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value)
-                || deadline.RemainingMs <= 1)
+            if (
+                counts.All(topic => view.Topics[topic.Key].Partitions.Count(partition => partition.Leader >= 0) >= topic.Value)
+                || deadline.RemainingMs <= 1
+            )
             {
                 break;
             }
@@ -227,25 +323,30 @@ public sealed class TopicAdmin
         }
 
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));
-        await _calls.FindOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline)
+        await _calls
+            .FindOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetLookup.Latest), deadline)
             .ConfigureAwait(false);
     }
 
     /// <summary>The former name of <see cref="GetBeginningOffsetsAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IReadOnlyDictionary<TopicPartition, long>> FindStartsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
-        GetBeginningOffsetsAsync(partitions, cancel);
+        IReadOnlyCollection<TopicPartition> partitions,
+        CancellationToken cancel = default
+    ) => GetBeginningOffsetsAsync(partitions, cancel);
 
     /// <summary>The former name of <see cref="GetEndOffsetsAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IReadOnlyDictionary<TopicPartition, long>> FindEndsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancel = default) =>
-        GetEndOffsetsAsync(partitions, cancel);
+        IReadOnlyCollection<TopicPartition> partitions,
+        CancellationToken cancel = default
+    ) => GetEndOffsetsAsync(partitions, cancel);
 
     /// <summary>The former name of <see cref="GetOffsetsForTimeAsync"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
-        IReadOnlyCollection<TopicPartition> partitions, DateTimeOffset time, CancellationToken cancel = default) =>
-        GetOffsetsForTimeAsync(partitions, time, cancel);
+        IReadOnlyCollection<TopicPartition> partitions,
+        DateTimeOffset time,
+        CancellationToken cancel = default
+    ) => GetOffsetsForTimeAsync(partitions, time, cancel);
 }

@@ -15,11 +15,23 @@ public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyL
         [.. Partitions.Where(partition => partition.Leader is not null).Select(partition => new TopicPartition(Name, partition.Partition))];
 
     /// <summary>Returns the topic with the <see cref="PartitionInfo.Adding"/> replicas of its partitions.</summary>
-    internal TopicInfo WithReassignments(IReadOnlyDictionary<TopicPartition, Reassignment> running) => running.Count == 0 ? this : this with
-    {
-        Partitions = [.. Partitions.Select(each => running.TryGetValue(new(Name, each.Partition), out var move)
-            ? each with { Adding = [.. move.Adding.Intersect(each.Replicas)] } : each)],
-    };
+    internal TopicInfo WithReassignments(IReadOnlyDictionary<TopicPartition, Reassignment> running) =>
+        running.Count == 0
+            ? this
+            : this with
+            {
+                Partitions =
+                [
+                    .. Partitions.Select(each =>
+                        running.TryGetValue(new(Name, each.Partition), out var move)
+                            ? each with
+                            {
+                                Adding = [.. move.Adding.Intersect(each.Replicas)],
+                            }
+                            : each
+                    ),
+                ],
+            };
 }
 
 /// <summary>A description of a partition.</summary>
@@ -30,7 +42,13 @@ public sealed record TopicInfo(string Name, Uuid Id, bool IsInternal, IReadOnlyL
 /// <param name="InSync">The value of <see cref="Isr"/>.</param>
 /// <param name="Offline">The replicas whose broker or log directory is offline.</param>
 public sealed record PartitionInfo(
-    int Partition, int? Leader, int LeaderEpoch, IReadOnlyList<int> Replicas, IReadOnlyList<int> InSync, IReadOnlyList<int> Offline)
+    int Partition,
+    int? Leader,
+    int LeaderEpoch,
+    IReadOnlyList<int> Replicas,
+    IReadOnlyList<int> InSync,
+    IReadOnlyList<int> Offline
+)
 {
     /// <summary>The broker IDs of the in-sync replicas (ISR).</summary>
     public IReadOnlyList<int> Isr { get; init; } = InSync;
@@ -45,7 +63,11 @@ public sealed record PartitionInfo(
 
     /// <summary>The former name of <see cref="Isr"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<int> InSync { get => Isr; init => Isr = value; }
+    public IReadOnlyList<int> InSync
+    {
+        get => Isr;
+        init => Isr = value;
+    }
 }
 
 /// <summary>The specification of a topic to create.</summary>
@@ -68,9 +90,17 @@ public sealed record NewTopic(string Name, int? Partitions = null, int? Replicas
 
     /// <summary>The former name of <see cref="ReplicationFactor"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public int? Replicas { get => ReplicationFactor; init => ReplicationFactor = value; }
+    public int? Replicas
+    {
+        get => ReplicationFactor;
+        init => ReplicationFactor = value;
+    }
 
     /// <summary>The former name of <see cref="ReplicaAssignment"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<IReadOnlyList<int>>? Placement { get => ReplicaAssignment; init => ReplicaAssignment = value; }
+    public IReadOnlyList<IReadOnlyList<int>>? Placement
+    {
+        get => ReplicaAssignment;
+        init => ReplicaAssignment = value;
+    }
 }

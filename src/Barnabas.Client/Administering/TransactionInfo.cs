@@ -50,8 +50,14 @@ public sealed record TransactionSummary(string Id, long ProducerId, TransactionS
 /// <param name="Started">The start time, or null if no transaction is open.</param>
 /// <param name="Partitions">The partitions in the transaction.</param>
 public sealed record TransactionInfo(
-    string Id, TransactionState State, long ProducerId, int ProducerEpoch, TimeSpan Timeout, DateTimeOffset? Started,
-    IReadOnlyList<TopicPartition> Partitions);
+    string Id,
+    TransactionState State,
+    long ProducerId,
+    int ProducerEpoch,
+    TimeSpan Timeout,
+    DateTimeOffset? Started,
+    IReadOnlyList<TopicPartition> Partitions
+);
 
 /// <summary>The state of a producer in one partition.</summary>
 /// <param name="Partition">The partition.</param>
@@ -62,5 +68,11 @@ public sealed record TransactionInfo(
 /// <param name="CoordinatorEpoch">The epoch of the coordinator that wrote the last transaction marker, or -1.</param>
 /// <param name="TransactionStart">The first offset of the open transaction, or null if none is open.</param>
 public sealed record ProducerInfo(
-    TopicPartition Partition, long ProducerId, int ProducerEpoch, int LastSequence, DateTimeOffset? LastWritten, int CoordinatorEpoch,
-    long? TransactionStart);
+    TopicPartition Partition,
+    long ProducerId,
+    int ProducerEpoch,
+    int LastSequence,
+    DateTimeOffset? LastWritten,
+    int CoordinatorEpoch,
+    long? TransactionStart
+);

@@ -17,8 +17,12 @@ public sealed class UserAdmin
 
     /// <summary>Lists the users that have SCRAM credentials, sorted by name.</summary>
     public async Task<IReadOnlyList<UserInfo>> ListAsync(CancellationToken cancel = default) =>
-        [.. (await DescribeAsync(cancel).ConfigureAwait(false))
-        .Select(user => new UserInfo(user.Name, [.. user.Hashes.Select(hash => ToMechanism(hash.Hash))]))];
+        [
+            .. (await DescribeAsync(cancel).ConfigureAwait(false)).Select(user => new UserInfo(
+                user.Name,
+                [.. user.Hashes.Select(hash => ToMechanism(hash.Hash))]
+            )),
+        ];
 
     /// <summary>
     /// Creates or replaces a user's credentials for SCRAM-SHA-256 and SCRAM-SHA-512. The password is salted and hashed locally, and is
@@ -41,10 +45,18 @@ public sealed class UserAdmin
     {
         var deadline = _calls.Begin(cancel);
         var request = new DescribeUserScramCredentialsRequest { Users = [new() { Name = name }] };
-        var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
-            RequestTarget.Any, request, name, response => response.ErrorCode != ErrorCode.None ? (response.ErrorCode, response.ErrorMessage)
-                : (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            deadline).ConfigureAwait(false);
+        var reply = await _calls
+            .SendAsync<DescribeUserScramCredentialsResponse>(
+                RequestTarget.Any,
+                request,
+                name,
+                response =>
+                    response.ErrorCode != ErrorCode.None
+                        ? (response.ErrorCode, response.ErrorMessage)
+                        : (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
+                deadline
+            )
+            .ConfigureAwait(false);
         foreach (var hash in GetCredentials(AdminCalls.GetSingle(reply.Results)))
         {
             await ChangeAsync(name, [new ScramChange(hash.Hash, null, 0)], deadline).ConfigureAwait(false);
@@ -53,12 +65,18 @@ public sealed class UserAdmin
 
     /// <summary>Lists the users with their mechanisms and iteration counts, sorted by name.</summary>
     internal async Task<IReadOnlyList<(string Name, IReadOnlyList<(ScramHash Hash, int Iterations)> Hashes)>> DescribeAsync(
-        CancellationToken cancellationToken)
+        CancellationToken cancellationToken
+    )
     {
-        var reply = await _calls.SendAsync<DescribeUserScramCredentialsResponse>(
-            RequestTarget.Any, new DescribeUserScramCredentialsRequest { Users = null }, "users",
-            response => (response.ErrorCode, response.ErrorMessage),
-            _calls.Begin(cancellationToken)).ConfigureAwait(false);
+        var reply = await _calls
+            .SendAsync<DescribeUserScramCredentialsResponse>(
+                RequestTarget.Any,
+                new DescribeUserScramCredentialsRequest { Users = null },
+                "users",
+                response => (response.ErrorCode, response.ErrorMessage),
+                _calls.Begin(cancellationToken)
+            )
+            .ConfigureAwait(false);
         return [.. reply.Results.Select(user => (user.User, GetCredentials(user))).OrderBy(user => user.User, StringComparer.Ordinal)];
     }
 
@@ -73,15 +91,25 @@ public sealed class UserAdmin
     {
         var request = new AlterUserScramCredentialsRequest
         {
-            Deletions = [.. changes.Where(change => change.Password is null)
-                .Select(change =>
-                    new AlterUserScramCredentialsRequest.ScramCredentialDeletion { Name = name, Mechanism = change.Hash.Type })],
+            Deletions =
+            [
+                .. changes
+                    .Where(change => change.Password is null)
+                    .Select(change => new AlterUserScramCredentialsRequest.ScramCredentialDeletion
+                    {
+                        Name = name,
+                        Mechanism = change.Hash.Type,
+                    }),
+            ],
             Upsertions = [.. changes.Where(change => change.Password is not null).Select(change => CreateUpsertion(name, change))],
         };
         return _calls.SendAsync<AlterUserScramCredentialsResponse>(
-            RequestTarget.AnyWithoutHedging, request, name,
+            RequestTarget.AnyWithoutHedging,
+            request,
+            name,
             response => (AdminCalls.GetSingle(response.Results).ErrorCode, AdminCalls.GetSingle(response.Results).ErrorMessage),
-            deadline);
+            deadline
+        );
     }
 
     private static AlterUserScramCredentialsRequest.ScramCredentialUpsertion CreateUpsertion(string name, ScramChange change)
@@ -90,16 +118,23 @@ public sealed class UserAdmin
         var salt = RandomNumberGenerator.GetItems(ScramHash.SaltDigits, ScramHash.SaltBytes);
         return new()
         {
-            Name = name, Mechanism = change.Hash.Type, Iterations = change.Iterations, Salt = salt,
+            Name = name,
+            Mechanism = change.Hash.Type,
+            Iterations = change.Iterations,
+            Salt = salt,
             SaltedPassword = change.Hash.SaltPassword(change.Password!, salt, change.Iterations),
         };
     }
 
     // Mechanisms that this version does not recognize are omitted.
     private static IReadOnlyList<(ScramHash Hash, int Iterations)> GetCredentials(
-        DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user) =>
-        [.. user.CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null)
-            .Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations))];
+        DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult user
+    ) =>
+        [
+            .. user
+                .CredentialInfos.Where(info => ScramHash.Find(info.Mechanism) is not null)
+                .Select(info => (ScramHash.Find(info.Mechanism)!, info.Iterations)),
+        ];
 
     private static SaslMechanism ToMechanism(ScramHash hash) =>
         hash == ScramHash.Sha256 ? SaslMechanism.ScramSha256 : SaslMechanism.ScramSha512;

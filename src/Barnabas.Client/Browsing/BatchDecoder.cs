@@ -28,12 +28,16 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
 
     /// <inheritdoc cref="Read(FetchedBatches, OffsetRange, RecordVisitor)"/>
     public long Read(
-        ReadOnlySpan<byte> batches, AbortedTransaction[] aborted, OffsetRange range, RecordVisitor visit,
-        BatchIsolation isolation = default)
+        ReadOnlySpan<byte> batches,
+        AbortedTransaction[] aborted,
+        OffsetRange range,
+        RecordVisitor visit,
+        BatchIsolation isolation = default
+    )
     {
         _aborted.Begin(aborted);
         var position = range.Start;
-        for (var rest = batches; position < range.End && RecordBatchHeader.TryRead(rest, out var header);)
+        for (var rest = batches; position < range.End && RecordBatchHeader.TryRead(rest, out var header); )
         {
             var batch = rest[..(int)header.SizeBytes];
             rest = rest[batch.Length..];
@@ -47,8 +51,12 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
                 Bytes += batch.Length;
                 var isAborted = _aborted.IsAborted(header, batch);
                 var unresolved = isolation == BatchIsolation.Unstable && header.IsTransactional ? RecordJson.Unresolved : null;
-                if ((!isAborted || isolation == BatchIsolation.Stable) && !header.IsControl && header.NextOffset > position
-                    && ReadBatch(header, batch, range, visit, isAborted ? RecordJson.Aborted : unresolved) is { } stoppedAt)
+                if (
+                    (!isAborted || isolation == BatchIsolation.Stable)
+                    && !header.IsControl
+                    && header.NextOffset > position
+                    && ReadBatch(header, batch, range, visit, isAborted ? RecordJson.Aborted : unresolved) is { } stoppedAt
+                )
                 {
                     return stoppedAt;
                 }
@@ -69,7 +77,12 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
     /// <summary>Visits the records of one batch. Returns the offset after the record at which the visitor stopped, or null.</summary>
     /// <exception cref="MalformedException">The batch cannot be read.</exception>
     public long? ReadBatch(
-        in RecordBatchHeader header, ReadOnlySpan<byte> batch, OffsetRange range, RecordVisitor visit, string? transaction = null)
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> batch,
+        OffsetRange range,
+        RecordVisitor visit,
+        string? transaction = null
+    )
     {
         if (BatchStamp.ComputeCrc(batch) != header.Crc)
         {
@@ -81,21 +94,37 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
         {
             _decompressed.Reset();
             var error = RecordCompression.Decompress(header.Compression, records, _decompressed, MaxDecompressedBytes);
-            records = error == ErrorCode.None ? _decompressed.Written : throw new MalformedException(error == ErrorCode.MessageTooLarge
-                ? $"it exceeds {MaxDecompressedBytes >> 20} MiB when decompressed" : "its compression codec is unknown");
+            records =
+                error == ErrorCode.None
+                    ? _decompressed.Written
+                    : throw new MalformedException(
+                        error == ErrorCode.MessageTooLarge
+                            ? $"it exceeds {MaxDecompressedBytes >> 20} MiB when decompressed"
+                            : "its compression codec is unknown"
+                    );
             Bytes += records.Length + RecordBatchHeader.HeaderBytes - batch.Length;
         }
 
         var isAppendTime = header.TimestampType == TimestampType.LogAppendTime;
-        for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record);)
+        for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record); )
         {
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (offset >= range.Start && offset < range.End && !visit(new RecordView
-            {
-                Partition = range.Partition, Offset = offset, Key = record.Key, Value = record.Value, Headers = record.Headers,
-                TimestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
-                Transaction = transaction,
-            }))
+            if (
+                offset >= range.Start
+                && offset < range.End
+                && !visit(
+                    new RecordView
+                    {
+                        Partition = range.Partition,
+                        Offset = offset,
+                        Key = record.Key,
+                        Value = record.Value,
+                        Headers = record.Headers,
+                        TimestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
+                        Transaction = transaction,
+                    }
+                )
+            )
             {
                 return offset + 1;
             }

@@ -26,7 +26,8 @@ internal static class JsonEscapes
         }
 
         var buffer = ArrayPool<byte>.Shared.Rent(bytes.Length);
-        var isFound = buffer.AsSpan(0, Decode(bytes, buffer, keepsSyntax: false)).IndexOf(text) >= 0
+        var isFound =
+            buffer.AsSpan(0, Decode(bytes, buffer, keepsSyntax: false)).IndexOf(text) >= 0
             || buffer.AsSpan(0, Decode(bytes, buffer, keepsSyntax: true)).IndexOf(text) >= 0;
         ArrayPool<byte>.Shared.Return(buffer);
         return isFound;
@@ -85,7 +86,10 @@ internal static class JsonEscapes
         return ReadUnit(text[UnitLength..]) is { } low && Rune.TryCreate(unit, low, out var pair) ? (pair, 2 * UnitLength) : (null, 1);
     }
 
-    private static char? ReadUnit(ReadOnlySpan<byte> text) => text.Length >= UnitLength && text.StartsWith("\\u"u8)
+    private static char? ReadUnit(ReadOnlySpan<byte> text) =>
+        text.Length >= UnitLength
+        && text.StartsWith("\\u"u8)
         && ushort.TryParse(text[2..UnitLength], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var unit)
-        ? (char)unit : null;
+            ? (char)unit
+            : null;
 }

@@ -18,14 +18,16 @@ internal readonly record struct OffsetRange(int Partition, long Start, long End)
     /// <summary>Parses the result of <see cref="Format"/>.</summary>
     /// <exception cref="ArgumentException">The text is malformed.</exception>
     public static List<OffsetRange> Parse(string text) =>
-    [
-        .. text.Split('_', StringSplitOptions.RemoveEmptyEntries).Select(item =>
-            item.Split('.') is [var partition, var start, var end]
-            && int.TryParse(partition, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && long.TryParse(start, NumberStyles.None, CultureInfo.InvariantCulture, out var first)
-            && long.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var last)
-                ? new OffsetRange(number, first, last)
-                : throw new ArgumentException("The list of offsets is malformed. Start again without it."))
-            .DistinctBy(range => range.Partition),
-    ];
+        [
+            .. text.Split('_', StringSplitOptions.RemoveEmptyEntries)
+                .Select(item =>
+                    item.Split('.') is [var partition, var start, var end]
+                    && int.TryParse(partition, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+                    && long.TryParse(start, NumberStyles.None, CultureInfo.InvariantCulture, out var first)
+                    && long.TryParse(end, NumberStyles.None, CultureInfo.InvariantCulture, out var last)
+                        ? new OffsetRange(number, first, last)
+                        : throw new ArgumentException("The list of offsets is malformed. Start again without it.")
+                )
+                .DistinctBy(range => range.Partition),
+        ];
 }

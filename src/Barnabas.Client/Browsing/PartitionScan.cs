@@ -10,8 +10,10 @@ namespace Barnabas.Client.Browsing;
 internal sealed class PartitionScan
 {
     // A response stays within the largest pooled frame.
-    public const int MinFetchBytes = 32 << 10, MaxFetchBytes = (1 << 20) - 4096;
-    private const long TargetWindowBytes = 4 << 20, MaxWindowBytes = 16 << 20;
+    public const int MinFetchBytes = 32 << 10,
+        MaxFetchBytes = (1 << 20) - 4096;
+    private const long TargetWindowBytes = 4 << 20,
+        MaxWindowBytes = 16 << 20;
 
     private readonly ScanOptions _options;
     private readonly ScanReport _report;
@@ -25,7 +27,8 @@ internal sealed class PartitionScan
 
     private OffsetRange _unread;
     private Window? _window;
-    private long _windowLength, _frontierMs;
+    private long _windowLength,
+        _frontierMs;
     private double _bytesPerOffset;
 
     public PartitionScan(string topic, OffsetRange range, ScanOptions options, ScanReport report, (int Count, long Bytes) maxBuffered)
@@ -49,7 +52,8 @@ internal sealed class PartitionScan
     public long NextTimestampMs => HasMatch ? NextMatch.Value.Record.TimestampMs : _frontierMs;
 
     /// <summary>The offsets that were not read, or whose matches were not taken.</summary>
-    public OffsetRange Remaining => !HasMatch ? _unread
+    public OffsetRange Remaining =>
+        !HasMatch ? _unread
         : _options.IsNewestFirst ? _unread with { End = NextMatch.Value.Record.Offset + 1 }
         : _unread with { Start = NextMatch.Value.Record.Offset };
 
@@ -67,7 +71,8 @@ internal sealed class PartitionScan
         }
 
         var offset = _window?.Position ?? _unread.Start;
-        var wanted = _options.Filter is null ? Math.Min(_unread.End - offset, _window is null ? _maxBuffered.Count : long.MaxValue)
+        var wanted = _options.Filter is null
+            ? Math.Min(_unread.End - offset, _window is null ? _maxBuffered.Count : long.MaxValue)
             : _unread.End - offset;
         return (offset, (int)Math.Clamp((wanted * _bytesPerOffset * 1.1) + MinFetchBytes, MinFetchBytes, MaxFetchBytes));
     }
@@ -124,7 +129,8 @@ internal sealed class PartitionScan
         // Matches that did not fit into the buffer are read again with the next window.
         var end = window.HasOverflowed ? _matches.First!.Value.Record.Offset : window.Start;
         var length = _unread.End - end;
-        _windowLength = window.HasOverflowed ? Math.Max(length, 1)
+        _windowLength = window.HasOverflowed
+            ? Math.Max(length, 1)
             : (long)Math.Clamp((double)length * TargetWindowBytes / Math.Max(window.Bytes, 1), 1, Math.Min(length * 4.0, 1L << 60));
         _frontierMs = (window.HasOverflowed ? _matches.First!.Value.Record.TimestampMs : window.FirstTimestampMs) ?? _frontierMs;
         _report.Undecodable += window.HasOverflowed ? Math.Min(window.Undecodable, length - _matches.Count) : window.Undecodable;

@@ -9,5 +9,11 @@ namespace Barnabas.Client.Browsing;
 /// <param name="Value">The value; null differs from empty.</param>
 /// <param name="Headers">The headers, in order. Names may repeat.</param>
 internal readonly record struct PlainRecord(
-    string? Topic, int Partition, long Offset, long TimestampMs, byte[]? Key, byte[]? Value,
-    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers);
+    string? Topic,
+    int Partition,
+    long Offset,
+    long TimestampMs,
+    byte[]? Key,
+    byte[]? Value,
+    IReadOnlyList<KeyValuePair<string, byte[]?>> Headers
+);

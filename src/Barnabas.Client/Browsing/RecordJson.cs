@@ -13,7 +13,9 @@ internal static class RecordJson
     public const string Base64 = "Base64";
 
     /// <summary>The JSON property that marks aborted records and records of open transactions in a log dump, and its two values.</summary>
-    public const string Transaction = "transaction", Aborted = "aborted", Unresolved = "unresolved";
+    public const string Transaction = "transaction",
+        Aborted = "aborted",
+        Unresolved = "unresolved";
 
     /// <summary>The JSON property that has the type of a schedule topic's journal record in a log dump.</summary>
     public const string Journal = "journal";

@@ -11,7 +11,9 @@ namespace Barnabas.Client.Browsing;
 /// </summary>
 internal sealed class RecordScan : IDisposable
 {
-    private const int MaxConcurrentFetches = 8, MaxBufferedRecords = 4000, MaxExportedRecords = 100_000;
+    private const int MaxConcurrentFetches = 8,
+        MaxBufferedRecords = 4000,
+        MaxExportedRecords = 100_000;
     private const long MaxBufferedBytes = 16 << 20;
 
     private readonly TopicReader _reader;
@@ -26,8 +28,9 @@ internal sealed class RecordScan : IDisposable
     public RecordScan(TopicReader reader, IEnumerable<OffsetRange> ranges, ScanOptions options)
     {
         (_reader, _options) = (reader, options);
-        _decoder = new BatchDecoder((partition, offset, reason) =>
-            Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}"));
+        _decoder = new BatchDecoder(
+            (partition, offset, reason) => Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}")
+        );
         _ranges = [.. ranges.Where(range => range.Length > 0)];
         var count = Math.Max(_ranges.Count, 1);
 
@@ -35,9 +38,14 @@ internal sealed class RecordScan : IDisposable
         var maxRecords = options.MaxMatches == int.MaxValue ? MaxExportedRecords : MaxBufferedRecords;
         var maxBuffered = (Math.Clamp(maxRecords / count, 1, Math.Max(options.MaxMatches, 1)), MaxBufferedBytes / count);
         _partitions = [.. _ranges.Select(range => new PartitionScan(reader.Topic.Name, range, options, Report, maxBuffered))];
-        _likelyPartitions = options.Filter?.RequiredKey is not { } key ? []
-            : [.. new[] { KeyHash.Murmur2, KeyHash.Crc32 }.Select(
-                hash => KeyPartitioner.GetPartition(key, hash, reader.Topic.Partitions.Count))];
+        _likelyPartitions = options.Filter?.RequiredKey is not { } key
+            ? []
+            :
+            [
+                .. new[] { KeyHash.Murmur2, KeyHash.Crc32 }.Select(hash =>
+                    KeyPartitioner.GetPartition(key, hash, reader.Topic.Partitions.Count)
+                ),
+            ];
         _partitions.ForEach(Enqueue);
     }
 
@@ -47,10 +55,14 @@ internal sealed class RecordScan : IDisposable
     /// Whether the scan has reached a limit, or has nothing more that it can read. The limits on bytes and time apply only after it has
     /// covered an offset, so that a series of scans always ends.
     /// </summary>
-    public bool IsFinished => _queue.Count == 0 || Report.Matches >= _options.MaxMatches
-        || (!_queue.Peek().HasMatch
+    public bool IsFinished =>
+        _queue.Count == 0
+        || Report.Matches >= _options.MaxMatches
+        || (
+            !_queue.Peek().HasMatch
             && (Report.Bytes >= _options.MaxBytes || Stopwatch.GetElapsedTime(_startTimestamp) >= _options.MaxDuration)
-            && !Remaining.SequenceEqual(_ranges));
+            && !Remaining.SequenceEqual(_ranges)
+        );
 
     /// <summary>The offsets that are not covered. Another scan of them continues this one, without a gap or a repetition.</summary>
     public List<OffsetRange> Remaining => [.. _partitions.Select(partition => partition.Remaining).Where(range => range.Length > 0)];
@@ -61,8 +73,9 @@ internal sealed class RecordScan : IDisposable
     {
         cancellationToken.ThrowIfCancellationRequested();
         var waiting = TakeWaiting();
-        await (waiting.Count > MaxConcurrentFetches ? FetchTogetherAsync(waiting) : FetchAsync(waiting, cancellationToken))
-            .ConfigureAwait(false);
+        await (waiting.Count > MaxConcurrentFetches ? FetchTogetherAsync(waiting) : FetchAsync(waiting, cancellationToken)).ConfigureAwait(
+            false
+        );
         var matches = new List<FoundRecord>();
         for (; Report.Matches < _options.MaxMatches && _queue.TryPeek(out var next, out _) && next.HasMatch; Report.Matches++)
         {
@@ -121,21 +134,24 @@ internal sealed class RecordScan : IDisposable
     private async Task FetchTogetherAsync(List<PartitionScan> partitions)
     {
         var open = partitions.ToDictionary(each => each.Partition);
-        var positions = partitions.Select(each => (each.Partition, Plan: each.PlanFetch()))
+        var positions = partitions
+            .Select(each => (each.Partition, Plan: each.PlanFetch()))
             .Select(each => (each.Partition, each.Plan.Offset, each.Plan.MaxBytes));
-        await _reader.FetchManyAsync(positions, PartitionScan.MaxFetchBytes, (number, fetched) =>
-        {
-            // Batches that end before the offset are an error, which the partition's own fetch reports.
-            if (open.TryGetValue(number, out var partition) && fetched.Result.EndOffset > partition.PlanFetch().Offset)
+        await _reader
+            .FetchManyAsync(positions, PartitionScan.MaxFetchBytes, (number, fetched) =>
             {
-                partition.Apply(fetched, _decoder);
-                open.Remove(number);
-            }
-            else if (fetched.Result.Length == 0)
-            {
-                open.Remove(number);
-            }
-        }).ConfigureAwait(false);
+                // Batches that end before the offset are an error, which the partition's own fetch reports.
+                if (open.TryGetValue(number, out var partition) && fetched.Result.EndOffset > partition.PlanFetch().Offset)
+                {
+                    partition.Apply(fetched, _decoder);
+                    open.Remove(number);
+                }
+                else if (fetched.Result.Length == 0)
+                {
+                    open.Remove(number);
+                }
+            })
+            .ConfigureAwait(false);
         foreach (var partition in partitions)
         {
             partition.NeedsOwnFetch = open.ContainsKey(partition.Partition);
@@ -172,8 +188,11 @@ internal sealed class RecordScan : IDisposable
             var fetched = await fetch.ConfigureAwait(false);
             if (fetched.Result.Error == ErrorCode.OffsetOutOfRange)
             {
-                partition.Clamp(await _reader.GetRangesAsync([partition.Partition], cancellationToken).ConfigureAwait(false) is [var log]
-                    ? log : throw new BarnabasException(ErrorCode.RequestTimedOut, "the leader does not respond"));
+                partition.Clamp(
+                    await _reader.GetRangesAsync([partition.Partition], cancellationToken).ConfigureAwait(false) is [var log]
+                        ? log
+                        : throw new BarnabasException(ErrorCode.RequestTimedOut, "the leader does not respond")
+                );
             }
             else
             {

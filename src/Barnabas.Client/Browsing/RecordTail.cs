@@ -36,10 +36,17 @@ internal sealed class RecordTail(TopicReader reader, IReadOnlyList<int> partitio
         var logs = await reader.GetRangesAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ranges = logs.ConvertAll(log => log with { Start = _positions.GetValueOrDefault(log.Partition, log.End) });
         _allowance = Math.Min(_allowance + (int)(MaxRecordsPerSecond * Interval.TotalSeconds), MaxRecordsPerSecond);
-        using var scan = new RecordScan(reader, ranges, new ScanOptions
-        {
-            IsNewestFirst = true, Filter = filter, MaxMatches = _allowance, MaxBytes = MaxBytesPerPoll,
-        });
+        using var scan = new RecordScan(
+            reader,
+            ranges,
+            new ScanOptions
+            {
+                IsNewestFirst = true,
+                Filter = filter,
+                MaxMatches = _allowance,
+                MaxBytes = MaxBytesPerPoll,
+            }
+        );
         var records = await scan.ReadToEndAsync(cancellationToken).ConfigureAwait(false);
         _allowance -= records.Count;
 
@@ -52,7 +59,9 @@ internal sealed class RecordTail(TopicReader reader, IReadOnlyList<int> partitio
         }
 
         return new TailResult(
-            records, remaining.Where(range => !failed.Contains(range.Partition)).Sum(range => range.Length) + scan.Report.Expired,
-            [.. partitions.Except(logs.Select(log => log.Partition)).Union(failed).Order()]);
+            records,
+            remaining.Where(range => !failed.Contains(range.Partition)).Sum(range => range.Length) + scan.Report.Expired,
+            [.. partitions.Except(logs.Select(log => log.Partition)).Union(failed).Order()]
+        );
     }
 }

@@ -10,9 +10,10 @@ internal static partial class RecordTime
     public static readonly long MaxMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
     /// <summary>Formats a timestamp as ISO 8601, or as a number if it is out of range.</summary>
-    public static string Format(long timestampMs) => timestampMs < DateTimeOffset.MinValue.ToUnixTimeMilliseconds() || timestampMs > MaxMs
-        ? timestampMs.ToString(CultureInfo.InvariantCulture)
-        : DateTimeOffset.FromUnixTimeMilliseconds(timestampMs).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    public static string Format(long timestampMs) =>
+        timestampMs < DateTimeOffset.MinValue.ToUnixTimeMilliseconds() || timestampMs > MaxMs
+            ? timestampMs.ToString(CultureInfo.InvariantCulture)
+            : DateTimeOffset.FromUnixTimeMilliseconds(timestampMs).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
     /// <inheritdoc cref="Format(long)"/>
     public static string? Format(DateTimeOffset? time) => time is { } known ? Format(known.ToUnixTimeMilliseconds()) : null;
@@ -24,7 +25,11 @@ internal static partial class RecordTime
     public static bool TryParse(string text, out long timestampMs)
     {
         var isTime = DateTimeOffset.TryParse(
-            text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time);
+            text,
+            CultureInfo.InvariantCulture,
+            DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal,
+            out var time
+        );
         timestampMs = time.ToUnixTimeMilliseconds();
         return isTime && UnambiguousDate().IsMatch(text);
     }
@@ -33,9 +38,21 @@ internal static partial class RecordTime
     public static bool TryParseDuration(string text, out long durationMs)
     {
         var match = Duration().Match(text);
-        durationMs = match.Groups["count"].Captures.Zip(match.Groups["unit"].Captures).Sum(part =>
-            long.Parse(part.First.Value, CultureInfo.InvariantCulture)
-            * part.Second.Value switch { "ms" => 1, "s" => 1_000, "m" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 604_800_000 });
+        durationMs = match
+            .Groups["count"]
+            .Captures.Zip(match.Groups["unit"].Captures)
+            .Sum(part =>
+                long.Parse(part.First.Value, CultureInfo.InvariantCulture)
+                * part.Second.Value switch
+                {
+                    "ms" => 1,
+                    "s" => 1_000,
+                    "m" => 60_000,
+                    "h" => 3_600_000,
+                    "d" => 86_400_000,
+                    _ => 604_800_000,
+                }
+            );
         return match.Success;
     }
 

@@ -26,7 +26,7 @@ internal readonly ref struct RecordView
     public FoundRecord Copy(string topic, int maxBytes)
     {
         var (headers, headerBytes) = (new List<KeyValuePair<string, byte[]?>>(), 0L);
-        for (var reader = Headers; reader.TryRead(out var name, out var value);)
+        for (var reader = Headers; reader.TryRead(out var name, out var value); )
         {
             // Each header counts for more than its bytes, so that empty headers are bounded too.
             headerBytes += name.Length + value.Span.Length + 8L;

@@ -39,7 +39,8 @@ internal readonly record struct FetchedBatches(BufferLease? Frame, FetchedPartit
 /// <param name="timeout">How long each read waits for a leader.</param>
 internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommitted, TimeSpan timeout)
 {
-    private const int RetryMs = 100, MaxWaitMs = 100;
+    private const int RetryMs = 100,
+        MaxWaitMs = 100;
 
     private readonly ClientCore _client = admin.Core;
 
@@ -58,8 +59,12 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
         var startsTask = FindOffsetsAsync(partitions, OffsetLookup.Earliest, cancellationToken);
         var found = await Task.WhenAll(startsTask, FindOffsetsAsync(partitions, OffsetLookup.Latest, cancellationToken))
             .ConfigureAwait(false);
-        return [.. partitions.Where(partition => found.All(offsets => offsets.ContainsKey(partition)))
-            .Select(partition => new OffsetRange(partition, Math.Min(found[0][partition], found[1][partition]), found[1][partition]))];
+        return
+        [
+            .. partitions
+                .Where(partition => found.All(offsets => offsets.ContainsKey(partition)))
+                .Select(partition => new OffsetRange(partition, Math.Min(found[0][partition], found[1][partition]), found[1][partition])),
+        ];
     }
 
     /// <summary>Returns the first offset at or after a time, or -1, for those partitions whose leaders respond in time.</summary>
@@ -69,9 +74,17 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
         var found = new ConcurrentDictionary<int, long>();
         var done = new TaskCompletionSource<CallFailure?>(TaskCreationOptions.RunContinuationsAsynchronously);
         TopicPartition[] names = [.. partitions.Select(partition => new TopicPartition(topic.Name, partition))];
-        _client.Run(() => OffsetLookup.Start(
-            _client, names, _ => timeMs, readsCommitted, (long)timeout.TotalMilliseconds,
-            (name, offset) => found[name.Partition] = offset.Offset, done.SetResult));
+        _client.Run(() =>
+            OffsetLookup.Start(
+                _client,
+                names,
+                _ => timeMs,
+                readsCommitted,
+                (long)timeout.TotalMilliseconds,
+                (name, offset) => found[name.Partition] = offset.Offset,
+                done.SetResult
+            )
+        );
         await ((Task)done.Task).WaitAsync(timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         return done.Task is { IsCompleted: true, Result: { } failure } && !failure.Error.IsRetriable()
@@ -84,7 +97,7 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     public async Task<FetchedBatches> FetchAsync(int partition, long offset, int maxBytes, CancellationToken cancellationToken)
     {
         var isolation = InitialIsolation;
-        for (var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken); ;)
+        for (var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken); ; )
         {
             var request = CreateRequest([(partition, offset, maxBytes)], maxBytes, isolation);
             var call = await SendAsync(partition, request).ConfigureAwait(false);
@@ -96,8 +109,12 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
             }
 
             fetched.Dispose();
-            if (isolation == BatchIsolation.Stable && call is not null && error == ErrorCode.None
-                && offset >= fetched.Result.LastStableOffset)
+            if (
+                isolation == BatchIsolation.Stable
+                && call is not null
+                && error == ErrorCode.None
+                && offset >= fetched.Result.LastStableOffset
+            )
             {
                 isolation = BatchIsolation.Unstable;
                 continue;
@@ -108,8 +125,11 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
             {
                 throw new BarnabasException(
                     error == ErrorCode.None ? ErrorCode.RequestTimedOut : error,
-                    call is null ? "the partition has no leader" : call.Failure?.Message
-                        ?? (error == ErrorCode.None ? $"the leader returns no records for offset {offset}" : error.ProtocolName()));
+                    call is null
+                        ? "the partition has no leader"
+                        : call.Failure?.Message
+                            ?? (error == ErrorCode.None ? $"the leader returns no records for offset {offset}" : error.ProtocolName())
+                );
             }
 
             _client.Run(_client.Metadata.Refresh);
@@ -125,11 +145,15 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     /// <param name="maxBytes">The size of each response.</param>
     /// <param name="receive">Receives the batches of a partition, which are valid only during the call.</param>
     public async Task FetchManyAsync(
-        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions, int maxBytes, Action<int, FetchedBatches> receive)
+        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions,
+        int maxBytes,
+        Action<int, FetchedBatches> receive
+    )
     {
         var batches = positions.GroupBy(each => topic.Partitions[each.Partition].Leader).ToList();
         var calls = await Task.WhenAll(
-            batches.Select(led => SendAsync(led.First().Partition, CreateRequest(led, maxBytes, InitialIsolation))))
+                batches.Select(led => SendAsync(led.First().Partition, CreateRequest(led, maxBytes, InitialIsolation)))
+            )
             .ConfigureAwait(false);
         try
         {
@@ -148,22 +172,34 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
     }
 
     private FetchRequest CreateRequest(
-        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions, int maxBytes, BatchIsolation isolation) => new()
-    {
-        MaxWaitMs = isolation == BatchIsolation.Stable ? 0 : MaxWaitMs, MinBytes = 1, MaxBytes = maxBytes,
-        IsolationLevel = (sbyte)(readsCommitted || isolation == BatchIsolation.Stable ? 1 : 0),
-        Topics =
-        [
-            new()
-            {
-                Topic = topic.Name, TopicId = topic.Id,
-                Partitions = [.. positions.Select(each => new FetchRequest.FetchPartition
+        IEnumerable<(int Partition, long Offset, int MaxBytes)> positions,
+        int maxBytes,
+        BatchIsolation isolation
+    ) =>
+        new()
+        {
+            MaxWaitMs = isolation == BatchIsolation.Stable ? 0 : MaxWaitMs,
+            MinBytes = 1,
+            MaxBytes = maxBytes,
+            IsolationLevel = (sbyte)(readsCommitted || isolation == BatchIsolation.Stable ? 1 : 0),
+            Topics =
+            [
+                new()
                 {
-                    Partition = each.Partition, FetchOffset = each.Offset, PartitionMaxBytes = each.MaxBytes,
-                })],
-            },
-        ],
-    };
+                    Topic = topic.Name,
+                    TopicId = topic.Id,
+                    Partitions =
+                    [
+                        .. positions.Select(each => new FetchRequest.FetchPartition
+                        {
+                            Partition = each.Partition,
+                            FetchOffset = each.Offset,
+                            PartitionMaxBytes = each.MaxBytes,
+                        }),
+                    ],
+                },
+            ],
+        };
 
     // The call is always awaited, also after a cancellation, so that its frame is released. Null means that the leader is unknown.
     private Task<FetchCall?> SendAsync(int partition, FetchRequest request)
@@ -178,8 +214,10 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
             }
             else if (_client.Metadata.FindLeader(topic.Name, partition) is { } leader)
             {
-                _client.Endpoints.GetOrAdd(leader, ConnectionUse.Fetch).Open().Send(
-                    new FetchCall(request, topic.Id != Uuid.Zero, done.SetResult), _client.Settings.RequestTimeoutMs);
+                _client
+                    .Endpoints.GetOrAdd(leader, ConnectionUse.Fetch)
+                    .Open()
+                    .Send(new FetchCall(request, topic.Id != Uuid.Zero, done.SetResult), _client.Settings.RequestTimeoutMs);
             }
             else
             {

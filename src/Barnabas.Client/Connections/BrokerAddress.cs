@@ -19,8 +19,10 @@ internal readonly record struct BrokerAddress(string Host, int Port)
         var colon = text.LastIndexOf(':');
         var hasPort = colon >= 0 && !text.EndsWith(']') && (text.StartsWith('[') || text.IndexOf(':', StringComparison.Ordinal) == colon);
         var port = DefaultPort;
-        if (hasPort
-            && (!int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out port) || port is < 1 or > 65535))
+        if (
+            hasPort
+            && (!int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out port) || port is < 1 or > 65535)
+        )
         {
             return false;
         }

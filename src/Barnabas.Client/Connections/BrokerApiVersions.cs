@@ -30,8 +30,11 @@ internal sealed class BrokerApiVersions
 
     /// <summary>Returns the highest version that both sides support, or -1.</summary>
     public short Negotiate(ApiKey api, short minVersion, short maxVersion) =>
-        _ranges.TryGetValue(api, out var supported) && Math.Min(supported.Highest, maxVersion) is var version
-            && version >= Math.Max(supported.Lowest, minVersion) ? version : (short)-1;
+        _ranges.TryGetValue(api, out var supported)
+        && Math.Min(supported.Highest, maxVersion) is var version
+        && version >= Math.Max(supported.Lowest, minVersion)
+            ? version
+            : (short)-1;
 
     /// <summary>Returns the error message for an API without a common version.</summary>
     public string DescribeMissing(ApiKey api, short minVersion, short maxVersion)
@@ -44,19 +47,24 @@ internal sealed class BrokerApiVersions
         return $"{missing}; this operation needs {GetRequirement(api, minVersion)}";
     }
 
-    private static string GetRequirement(ApiKey api, short minVersion) => api switch
-    {
-        ApiKey.DescribeTransactions or ApiKey.ListTransactions => "Kafka 3.0 or later",
-        ApiKey.Metadata when minVersion >= 12 => "Kafka 3.1 or later",
-        ApiKey.DescribeQuorum or ApiKey.UnregisterBroker => "a KRaft cluster",
-        ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter => "a KRaft cluster of Kafka 3.9 or later",
-        ApiKey.DescribeTopicPartitions or ApiKey.ConsumerGroupDescribe => "Kafka 4.0 or later",
-        ApiKey.ConsumerGroupHeartbeat => "Kafka 4.0 or later; with older brokers, set group.protocol=classic",
-        ApiKey.ListConfigResources => "Kafka 4.1 or later",
-        ApiKey.ShareGroupHeartbeat or ApiKey.ShareFetch or ApiKey.ShareAcknowledge or ApiKey.DescribeShareGroupOffsets
-            or ApiKey.AlterShareGroupOffsets or ApiKey.DeleteShareGroupOffsets => "Kafka 4.2 or later",
-        ApiKey.UnregisterController => "Kafka 4.4 or later",
-        ApiKey.DescribeStatistics => "a version of Barnabas that has the console",
-        _ => "Kafka 2.8 or later",
-    };
+    private static string GetRequirement(ApiKey api, short minVersion) =>
+        api switch
+        {
+            ApiKey.DescribeTransactions or ApiKey.ListTransactions => "Kafka 3.0 or later",
+            ApiKey.Metadata when minVersion >= 12 => "Kafka 3.1 or later",
+            ApiKey.DescribeQuorum or ApiKey.UnregisterBroker => "a KRaft cluster",
+            ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter => "a KRaft cluster of Kafka 3.9 or later",
+            ApiKey.DescribeTopicPartitions or ApiKey.ConsumerGroupDescribe => "Kafka 4.0 or later",
+            ApiKey.ConsumerGroupHeartbeat => "Kafka 4.0 or later; with older brokers, set group.protocol=classic",
+            ApiKey.ListConfigResources => "Kafka 4.1 or later",
+            ApiKey.ShareGroupHeartbeat
+            or ApiKey.ShareFetch
+            or ApiKey.ShareAcknowledge
+            or ApiKey.DescribeShareGroupOffsets
+            or ApiKey.AlterShareGroupOffsets
+            or ApiKey.DeleteShareGroupOffsets => "Kafka 4.2 or later",
+            ApiKey.UnregisterController => "Kafka 4.4 or later",
+            ApiKey.DescribeStatistics => "a version of Barnabas that has the console",
+            _ => "Kafka 2.8 or later",
+        };
 }

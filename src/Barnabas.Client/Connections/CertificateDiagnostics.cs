@@ -32,7 +32,13 @@ internal sealed class CertificateDiagnostics
         _rejection is null ? error : new AuthenticationException(_rejection, error);
 
     private static string? DescribeRejection(
-        SslPolicyErrors errors, X509Certificate2? certificate, X509Chain? chain, string? host, string peer, string caKey)
+        SslPolicyErrors errors,
+        X509Certificate2? certificate,
+        X509Chain? chain,
+        string? host,
+        string peer,
+        string caKey
+    )
     {
         if (certificate is null)
         {
@@ -60,7 +66,8 @@ internal sealed class CertificateDiagnostics
 
     private static string GetHostNames(X509Certificate2 certificate)
     {
-        var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
+        var names = certificate
+            .Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())))
             .ToList();
         return names.Count > 0 ? string.Join(", ", names) : "no host";

@@ -41,8 +41,7 @@ internal sealed class ClientCore : IAsyncDisposable
     public CallFailure? DisposedFailure { get; private set; }
 
     /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
-    public long GetRetryBackoffMs(int attempts) =>
-        RetryBackoff.GetDelayMs(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
+    public long GetRetryBackoffMs(int attempts) => RetryBackoff.GetDelayMs(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
 
     /// <summary>Runs an action on the loop, inline if the loop is idle. Call it from any thread outside the loop.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));
@@ -69,9 +68,13 @@ internal sealed class ClientCore : IAsyncDisposable
     /// <exception cref="BarnabasException">The request timed out, or <paramref name="getError"/> found an error in the
     /// response.</exception>
     public async Task<TResponse> SendAsync<TResponse>(
-        RequestTarget target, Func<short, IMessage> request, Func<TResponse, ErrorCode> getError, long timeoutMs,
+        RequestTarget target,
+        Func<short, IMessage> request,
+        Func<TResponse, ErrorCode> getError,
+        long timeoutMs,
         CancellationToken cancellationToken,
-        short highestVersion = short.MaxValue)
+        short highestVersion = short.MaxValue
+    )
         where TResponse : class, IMessage<TResponse>
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -101,7 +104,8 @@ internal sealed class ClientCore : IAsyncDisposable
                 completion.TrySetCanceled(cancellationToken);
                 Run(() => pending.Abort(new CallFailure(ErrorCode.NetworkException, "cancelled")));
             },
-            null);
+            null
+        );
         return await completion.Task.ConfigureAwait(false);
     }
 

@@ -11,7 +11,9 @@ internal sealed class ClientLoopThread : ILoopHost
     private readonly object _lock = new();
     private readonly Thread _thread;
     private long _sleepsUntilUs;
-    private bool _hasTurn, _isStopping, _hasStopped;
+    private bool _hasTurn,
+        _isStopping,
+        _hasStopped;
 
     /// <summary>Starts the thread, which runs until <see cref="Stop"/>.</summary>
     public ClientLoopThread(string name)
@@ -111,7 +113,9 @@ internal sealed class ClientLoopThread : ILoopHost
 
                 Volatile.Write(ref _sleepsUntilUs, dueUs);
                 Monitor.Wait(
-                    _lock, remainingUs == long.MaxValue ? Timeout.Infinite : (int)Math.Min((remainingUs / 1000) + 1, int.MaxValue));
+                    _lock,
+                    remainingUs == long.MaxValue ? Timeout.Infinite : (int)Math.Min((remainingUs / 1000) + 1, int.MaxValue)
+                );
             }
         }
     }

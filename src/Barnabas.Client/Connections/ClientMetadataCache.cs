@@ -17,7 +17,8 @@ internal sealed class ClientMetadataCache
     private List<Action<CallFailure?>> _waiting = [];
     private long _lastRequestUs = long.MinValue / 2;
     private int _unchangedRefreshes;
-    private bool _isInFlight, _isRefreshRequested;
+    private bool _isInFlight,
+        _isRefreshRequested;
     private volatile ClusterView _view = ClusterView.Empty;
 
     public ClientMetadataCache(ClientCore core)
@@ -64,8 +65,12 @@ internal sealed class ClientMetadataCache
     public BrokerAddress? FindLeader(string topic, int partition)
     {
         var view = _view;
-        return view.Topics.TryGetValue(topic, out var found) && partition < found.Partitions.Length
-            && view.Brokers.TryGetValue(found.Partitions[partition].Leader, out var broker) ? broker : null;
+        return
+            view.Topics.TryGetValue(topic, out var found)
+            && partition < found.Partitions.Length
+            && view.Brokers.TryGetValue(found.Partitions[partition].Leader, out var broker)
+            ? broker
+            : null;
     }
 
     /// <summary>Requests a refresh, subject to the backoff.</summary>
@@ -166,8 +171,8 @@ internal sealed class ClientMetadataCache
             var known = before.Topics.GetValueOrDefault(topic.Name!);
             var view = CreateTopicView(topic, known);
             topics[view.Name] = view;
-            hasChanged |= known is null || known.Id != view.Id
-                || !known.Partitions.AsSpan().SequenceEqual(view.Partitions, LeaderComparer.Instance);
+            hasChanged |=
+                known is null || known.Id != view.Id || !known.Partitions.AsSpan().SequenceEqual(view.Partitions, LeaderComparer.Instance);
         }
 
         _view = new ClusterView
@@ -197,7 +202,11 @@ internal sealed class ClientMetadataCache
 
             // A broker with stale metadata reports a former leader, so keep the entry with the higher leader epoch. That requires topic
             // IDs, which a cluster upgraded to Kafka 2.8 may lack: without them, a lower epoch can belong to a recreated topic.
-            var isStale = known is not null && known.Id == topic.TopicId && known.Id != default && index < known.Partitions.Length
+            var isStale =
+                known is not null
+                && known.Id == topic.TopicId
+                && known.Id != default
+                && index < known.Partitions.Length
                 && known.Partitions[index].LeaderEpoch > view.LeaderEpoch;
             partitions[index] = isStale ? known!.Partitions[index] : view;
         }

@@ -17,11 +17,13 @@ internal sealed class Connection
     private const int MaxWriteBytes = 128 * 1024;
 
     private readonly object _lock = new();
-    private readonly Queue<ConnectionCall> _waiting = new(), _sent = new();
+    private readonly Queue<ConnectionCall> _waiting = new(),
+        _sent = new();
     private readonly Loop _loop;
     private readonly ConnectionSettings _settings;
     private readonly BrokerSocket _transport = new();
-    private readonly int _addressIndex, _priorFailures;
+    private readonly int _addressIndex,
+        _priorFailures;
     private readonly bool _probeSasl;
     private readonly Action<Connection> _onClosed;
     private readonly LoopTimer _connectTimer;
@@ -30,8 +32,11 @@ internal sealed class Connection
     private Connection? _predecessor;
     private Stream? _stream;
     private int _lastCorrelationId;
-    private long _throttledUntilUs, _waitingSinceUs, _parkMs;
-    private bool _isDraining, _isWriting;
+    private long _throttledUntilUs,
+        _waitingSinceUs,
+        _parkMs;
+    private bool _isDraining,
+        _isWriting;
     private volatile bool _hasResponded;
 
     /// <summary>Starts connecting. Call it on the loop.</summary>
@@ -44,9 +49,15 @@ internal sealed class Connection
     /// <param name="predecessor">A connection to drain first, so that requests stay in order.</param>
     /// <param name="onClosed">Called on the loop when the connection closes, before its calls return.</param>
     public Connection(
-        BrokerAddress broker, Loop loop, ConnectionSettings settings, int addressIndex, int priorFailures, bool probeSasl,
+        BrokerAddress broker,
+        Loop loop,
+        ConnectionSettings settings,
+        int addressIndex,
+        int priorFailures,
+        bool probeSasl,
         Connection? predecessor,
-        Action<Connection> onClosed)
+        Action<Connection> onClosed
+    )
     {
         Broker = broker;
         _loop = loop;
@@ -95,15 +106,19 @@ internal sealed class Connection
     public void Retire() => RenewAtUs = 0;
 
     /// <summary>Describes which step of the connection setup timed out, and what to check. Safe on any thread.</summary>
-    public string DescribeSetup(long elapsedMs) => _transport.Stage switch
-    {
-        TransportStage.Resolving => $"the DNS lookup of {Broker.Host} did not finish within {elapsedMs} ms",
-        TransportStage.Connecting => $"no connection within {elapsedMs} ms: check that the broker is running and that the port is correct",
-        TransportStage.TlsHandshake => $"the broker accepted the connection, but the TLS handshake did not finish within {elapsedMs} ms: "
-            + "the broker or the network is slow; raise socket.connection.setup.timeout.ms",
-        _ => $"the broker accepted the connection, but did not finish the {(_settings.Sasl is null ? "ApiVersions" : "SASL")} handshake "
-            + $"within {elapsedMs} ms: the broker is overloaded or hung, or this is not a Kafka port",
-    };
+    public string DescribeSetup(long elapsedMs) =>
+        _transport.Stage switch
+        {
+            TransportStage.Resolving => $"the DNS lookup of {Broker.Host} did not finish within {elapsedMs} ms",
+            TransportStage.Connecting =>
+                $"no connection within {elapsedMs} ms: check that the broker is running and that the port is correct",
+            TransportStage.TlsHandshake =>
+                $"the broker accepted the connection, but the TLS handshake did not finish within {elapsedMs} ms: "
+                    + "the broker or the network is slow; raise socket.connection.setup.timeout.ms",
+            _ =>
+                $"the broker accepted the connection, but did not finish the {(_settings.Sasl is null ? "ApiVersions" : "SASL")} handshake "
+                    + $"within {elapsedMs} ms: the broker is overloaded or hung, or this is not a Kafka port",
+        };
 
     /// <summary>Queues a call, even if the connection is not established yet. Call it on the loop.</summary>
     /// <param name="call">Returns to the loop when its response arrives or the connection closes.</param>
@@ -125,7 +140,8 @@ internal sealed class Connection
         call.TimeoutMs = timeoutMs;
         call.TimeoutTimer ??= new LoopTimer(_loop, () => call.Connection.Expire(call));
         call.TimeoutTimer.Set(timeoutMs);
-        bool isClosed, writeInline;
+        bool isClosed,
+            writeInline;
         lock (_lock)
         {
             isClosed = Failure is not null;
@@ -136,7 +152,13 @@ internal sealed class Connection
 
             // With no response outstanding, the socket buffer has space for a small request. Writing it inline cannot block, and avoids
             // waking a thread.
-            writeInline = !isClosed && call.IsSmall && _stream is not null && !_isWriting && _sent.Count == 0 && _waiting.Count == 1
+            writeInline =
+                !isClosed
+                && call.IsSmall
+                && _stream is not null
+                && !_isWriting
+                && _sent.Count == 0
+                && _waiting.Count == 1
                 && GetRemainingThrottleMs() == 0;
             if (writeInline)
             {
@@ -178,11 +200,13 @@ internal sealed class Connection
 
         _transport.Dispose();
         _predecessor?.Close(failure);
-        _loop.PostOrRun(new ActionTask(() =>
-        {
-            _connectTimer.Cancel();
-            _onClosed(this);
-        }));
+        _loop.PostOrRun(
+            new ActionTask(() =>
+            {
+                _connectTimer.Cancel();
+                _onClosed(this);
+            })
+        );
         foreach (var call in incomplete)
         {
             Return(call, failure);
@@ -198,11 +222,15 @@ internal sealed class Connection
         LastUsedUs = _waitingSinceUs = _loop.NowUs;
     }
 
-    private void Expire(ConnectionCall call) => Expire(
-        call.TimeoutTimer!, call.TimeoutMs,
-        ApiVersions is null ? DescribeSetup(call.TimeoutMs)
-            : $"no response to {call.Api} in time: the broker is overloaded, or the network is dropping packets",
-        ErrorCode.RequestTimedOut);
+    private void Expire(ConnectionCall call) =>
+        Expire(
+            call.TimeoutTimer!,
+            call.TimeoutMs,
+            ApiVersions is null
+                ? DescribeSetup(call.TimeoutMs)
+                : $"no response to {call.Api} in time: the broker is overloaded, or the network is dropping packets",
+            ErrorCode.RequestTimedOut
+        );
 
     /// <summary>
     /// Closes the connection after a timeout. A broker reads nothing while it throttles, so the timeout counts from the end of the throttle
@@ -220,9 +248,10 @@ internal sealed class Connection
         }
     }
 
-    private int GetRemainingThrottleMs() => Volatile.Read(ref _throttledUntilUs) is > 0 and var untilUs
-        ? (int)Math.Clamp((untilUs - _loop.MeasureUs() + 999) / 1000, 0, int.MaxValue)
-        : 0;
+    private int GetRemainingThrottleMs() =>
+        Volatile.Read(ref _throttledUntilUs) is > 0 and var untilUs
+            ? (int)Math.Clamp((untilUs - _loop.MeasureUs() + 999) / 1000, 0, int.MaxValue)
+            : 0;
 
     /// <summary>Returns a call to the loop. An exception from the loop is a bug, and must not be handled as a connection failure.</summary>
     private void Return(ConnectionCall call, CallFailure? failure)
@@ -269,8 +298,11 @@ internal sealed class Connection
         catch (Exception error) when (error is not CheckFailedException)
         {
             var handshakeFailed = ApiVersions is null && Failure is null && error is IOException or MalformedException;
-            Close(handshakeFailed && new SecurityProtocolProbe(_transport, Broker, _addressIndex, _settings).FindMismatch() is { } mismatch
-                ? new CallFailure(ErrorCode.SaslAuthenticationFailed, mismatch, error) : ToFailure(error));
+            Close(
+                handshakeFailed && new SecurityProtocolProbe(_transport, Broker, _addressIndex, _settings).FindMismatch() is { } mismatch
+                    ? new CallFailure(ErrorCode.SaslAuthenticationFailed, mismatch, error)
+                    : ToFailure(error)
+            );
         }
 
         _stream?.Dispose();
@@ -362,8 +394,10 @@ internal sealed class Connection
         call.Version = ApiVersions!.Negotiate(call.Api, call.MinVersion, call.MaxVersion);
         if (call.Version < 0)
         {
-            Return(call, new CallFailure(
-                ErrorCode.UnsupportedVersion, ApiVersions.DescribeMissing(call.Api, call.MinVersion, call.MaxVersion)));
+            Return(
+                call,
+                new CallFailure(ErrorCode.UnsupportedVersion, ApiVersions.DescribeMissing(call.Api, call.MinVersion, call.MaxVersion))
+            );
             return;
         }
 
@@ -378,11 +412,15 @@ internal sealed class Connection
         catch (UnsupportedVersionException error)
         {
             output.Truncate(start);
-            Return(call, new CallFailure(
-                ErrorCode.UnsupportedVersion,
-                $"the broker supports {call.Api} only up to version {call.Version}, which cannot express this request; upgrade the broker "
-                + $"({error.Message})",
-                error));
+            Return(
+                call,
+                new CallFailure(
+                    ErrorCode.UnsupportedVersion,
+                    $"the broker supports {call.Api} only up to version {call.Version}, which cannot express this request; upgrade the "
+                        + $"broker ({error.Message})",
+                    error
+                )
+            );
             return;
         }
 
@@ -483,23 +521,29 @@ internal sealed class Connection
         Return(call, null);
     }
 
-    private CallFailure ToFailure(Exception error) => error switch
-    {
-        UnsupportedVersionException => new(ErrorCode.UnsupportedVersion, error.Message, error),
-        AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
-        MalformedException => new(ErrorCode.NetworkException, error.Message, error),
-        _ when ApiVersions is null && error is IOException => new(
-            HandshakeDisconnectError,
-            _settings.Tls is null ? "the broker closed the connection during the handshake: "
-                + "check whether the listener requires TLS or SASL (security.protocol)"
-                : "the broker closed the connection after the TLS handshake: "
-                    + "it may require a client certificate (ssl.certificate.location)", error),
-        _ when !_hasResponded && _settings.Sasl is null && error is IOException && !IsIdle => new(
-            HandshakeDisconnectError,
-            "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, "
-                + "sasl.mechanism), or this is a controller's port", error),
-        _ => new(ErrorCode.NetworkException, error.Message, error) { IsExpected = error is IOException && IsIdle },
-    };
+    private CallFailure ToFailure(Exception error) =>
+        error switch
+        {
+            UnsupportedVersionException => new(ErrorCode.UnsupportedVersion, error.Message, error),
+            AuthenticationException => new(ErrorCode.SaslAuthenticationFailed, error.Message, error),
+            MalformedException => new(ErrorCode.NetworkException, error.Message, error),
+            _ when ApiVersions is null && error is IOException => new(
+                HandshakeDisconnectError,
+                _settings.Tls is null
+                    ? "the broker closed the connection during the handshake: "
+                        + "check whether the listener requires TLS or SASL (security.protocol)"
+                    : "the broker closed the connection after the TLS handshake: "
+                        + "it may require a client certificate (ssl.certificate.location)",
+                error
+            ),
+            _ when !_hasResponded && _settings.Sasl is null && error is IOException && !IsIdle => new(
+                HandshakeDisconnectError,
+                "the broker closed the connection at the first request: it may require SASL authentication (security.protocol, "
+                    + "sasl.mechanism), or this is a controller's port",
+                error
+            ),
+            _ => new(ErrorCode.NetworkException, error.Message, error) { IsExpected = error is IOException && IsIdle },
+        };
 
     private ErrorCode HandshakeDisconnectError =>
         _priorFailures + 1 >= _settings.MaxHandshakeDisconnects ? ErrorCode.SaslAuthenticationFailed : ErrorCode.NetworkException;

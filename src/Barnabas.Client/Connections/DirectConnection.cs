@@ -23,21 +23,30 @@ internal sealed class DirectConnection
     /// <exception cref="MalformedException">The listener does not speak the Kafka protocol.</exception>
     /// <exception cref="AuthenticationException">The TLS handshake or SASL authentication failed.</exception>
     public static async Task<T> RunAsync<T>(
-        BrokerAddress address, ConnectionSettings settings, Func<DirectConnection, T> exchange, CancellationToken cancellationToken)
+        BrokerAddress address,
+        ConnectionSettings settings,
+        Func<DirectConnection, T> exchange,
+        CancellationToken cancellationToken
+    )
     {
         // Disposing the socket unblocks the thread after a cancellation.
         using var transport = new BrokerSocket();
         try
         {
             var running = Task.Factory.StartNew(
-                () => Run(transport, address, settings, exchange), cancellationToken, TaskCreationOptions.LongRunning,
-                TaskScheduler.Default);
+                () => Run(transport, address, settings, exchange),
+                cancellationToken,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            );
             return await running.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException error) when (transport.Stage == TransportStage.TlsHandshake)
         {
             throw new AuthenticationException(
-                "the broker accepted the connection, but the TLS handshake did not finish in time; check its load", error);
+                "the broker accepted the connection, but the TLS handshake did not finish in time; check its load",
+                error
+            );
         }
         catch (IOException error) when (error.InnerException is SocketException reset)
         {

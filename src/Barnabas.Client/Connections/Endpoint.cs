@@ -21,7 +21,8 @@ internal enum ConnectionUse
 internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSettings settings, OverdueWatch watch)
 {
     private int _addressIndex;
-    private bool _isClosed, _probeSasl;
+    private bool _isClosed,
+        _probeSasl;
 
     public BrokerAddress Address => address;
 
@@ -42,8 +43,16 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         if (Connection is null || Connection.RenewAtUs <= loop.NowUs)
         {
             ConsecutiveFailures = Connection is { HasResponded: true } ? 0 : ConsecutiveFailures;
-            Connection =
-                new Connection(address, loop, settings, _addressIndex, ConsecutiveFailures, _probeSasl, Connection, OnConnectionClosed);
+            Connection = new Connection(
+                address,
+                loop,
+                settings,
+                _addressIndex,
+                ConsecutiveFailures,
+                _probeSasl,
+                Connection,
+                OnConnectionClosed
+            );
         }
 
         watch.Watch(Connection);

@@ -65,11 +65,14 @@ internal sealed class EndpointPool
         foreach (var address in _settings.AllowsRebootstrap || view.Brokers.Count == 0 ? brokers.Concat(_settings.Bootstrap) : brokers)
         {
             var endpoint = GetOrAdd(address);
-            var rank = (alreadyTried.Contains(endpoint) ? 1L << 40 : 0)
+            var rank =
+                (alreadyTried.Contains(endpoint) ? 1L << 40 : 0)
                 + (endpoint.Connection is { } busy && (busy.IsOverdue || busy.ThrottledUntilUs > _loop.NowUs) ? 1L << 16 : 0)
-                + (endpoint.Connection?.ApiVersions is not null
-                    ? 0
-                    : 1 + endpoint.ConsecutiveFailures + (endpoint.IsBackingOff ? 1L << 32 : 0));
+                + (
+                    endpoint.Connection?.ApiVersions is not null
+                        ? 0
+                        : 1 + endpoint.ConsecutiveFailures + (endpoint.IsBackingOff ? 1L << 32 : 0)
+                );
             var ranked = (rank, Random.Shared.NextDouble());
             if (best is null || ranked.CompareTo(bestRank) < 0)
             {

@@ -15,15 +15,21 @@ internal static class FindCoordinatorMessages
         CreateRequest(target.Kind, [target.Key], version);
 
     /// <summary>Creates a request for several keys, or for the first if the version has no list.</summary>
-    public static FindCoordinatorRequest CreateRequest(CoordinatorKind kind, string[] keys, short version) => version >= FirstBatchedVersion
-        ? new() { KeyType = (sbyte)kind, CoordinatorKeys = [.. keys] }
-        : new() { KeyType = (sbyte)kind, Key = keys[0] };
+    public static FindCoordinatorRequest CreateRequest(CoordinatorKind kind, string[] keys, short version) =>
+        version >= FirstBatchedVersion
+            ? new() { KeyType = (sbyte)kind, CoordinatorKeys = [.. keys] }
+            : new() { KeyType = (sbyte)kind, Key = keys[0] };
 
     /// <summary>Returns the result for the key, or COORDINATOR_NOT_AVAILABLE if the response has neither an error nor a host.</summary>
     public static FindCoordinatorResponse.Coordinator GetCoordinator(FindCoordinatorResponse response) =>
-        response.Coordinators is [var found, ..] ? found : new()
-        {
-            NodeId = response.NodeId, Host = response.Host, Port = response.Port, ErrorMessage = response.ErrorMessage,
-            ErrorCode = response is { ErrorCode: ErrorCode.None, Host: "" } ? ErrorCode.CoordinatorNotAvailable : response.ErrorCode,
-        };
+        response.Coordinators is [var found, ..]
+            ? found
+            : new()
+            {
+                NodeId = response.NodeId,
+                Host = response.Host,
+                Port = response.Port,
+                ErrorMessage = response.ErrorMessage,
+                ErrorCode = response is { ErrorCode: ErrorCode.None, Host: "" } ? ErrorCode.CoordinatorNotAvailable : response.ErrorCode,
+            };
 }

@@ -5,14 +5,21 @@ namespace Barnabas.Client.Connections;
 /// <summary>Pools native memory for frames and batches in a few size classes. Safe on any thread.</summary>
 internal static class FrameBlocks
 {
-    private const int SmallestBytes = 16 * 1024, LargestBytes = 1 << 20, Step = 4;
+    private const int SmallestBytes = 16 * 1024,
+        LargestBytes = 1 << 20,
+        Step = 4;
 
     /// <summary>The size classes are 16 KiB, 64 KiB, 256 KiB and 1 MiB. Each pool keeps at most 4 MiB of unused blocks.</summary>
-    private static readonly BufferPool[] Pools = [.. Enumerable.Range(0, 4).Select(power =>
-    {
-        var bytes = SmallestBytes << (power * 2);
-        return new BufferPool(bytes, (4 << 20) / bytes);
-    })];
+    private static readonly BufferPool[] Pools =
+    [
+        .. Enumerable
+            .Range(0, 4)
+            .Select(power =>
+            {
+                var bytes = SmallestBytes << (power * 2);
+                return new BufferPool(bytes, (4 << 20) / bytes);
+            }),
+    ];
 
     /// <summary>
     /// Returns a block of at least this size, with one reference. A block above the largest size class is freed on release.

@@ -9,7 +9,8 @@ internal sealed class FrameReader(Stream stream, int maxFrameBytes) : IDisposabl
 {
     private readonly byte[] _buffer = new byte[16 * 1024];
     private BufferLease? _block;
-    private int _start, _end;
+    private int _start,
+        _end;
 
     /// <summary>The dedicated block of the last frame, or null if that frame fit the shared buffer.</summary>
     public BufferLease? Block => _block;
@@ -28,7 +29,8 @@ internal sealed class FrameReader(Stream stream, int maxFrameBytes) : IDisposabl
         if (length < sizeof(int) || length > maxFrameBytes)
         {
             throw new MalformedException(
-                $"invalid frame size of {length} bytes (the maximum is {maxFrameBytes}): check that this is a Kafka port");
+                $"invalid frame size of {length} bytes (the maximum is {maxFrameBytes}): check that this is a Kafka port"
+            );
         }
 
         _start += sizeof(int);

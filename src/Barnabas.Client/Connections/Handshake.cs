@@ -17,9 +17,13 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
     /// </summary>
     public const int MaxResponseBytes = 1 << 20;
 
-    private const short ApiVersionsVersion = 3, SaslHandshakeVersion = 1, SaslAuthenticateVersion = 2;
-    private static readonly string ClientVersion =
-        typeof(Handshake).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
+    private const short ApiVersionsVersion = 3,
+        SaslHandshakeVersion = 1,
+        SaslAuthenticateVersion = 2;
+    private static readonly string ClientVersion = typeof(Handshake)
+        .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+        ?.InformationalVersion
+        ?? "0";
 
     private readonly ByteWriter _output = new();
     private int _correlationId;
@@ -63,9 +67,11 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         var offered = Send<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "NONE" }, SaslHandshakeVersion);
         if (offered is { ErrorCode: ErrorCode.UnsupportedSaslMechanism, Mechanisms: { } mechanisms })
         {
-            throw new AuthenticationException($"the listener requires SASL authentication with {string.Join(" or ", mechanisms)}: set "
-                + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, "
-                + $"sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)");
+            throw new AuthenticationException(
+                $"the listener requires SASL authentication with {string.Join(" or ", mechanisms)}: set "
+                    + $"security.protocol={(settings.Tls is null ? "SASL_PLAINTEXT" : "SASL_SSL")}, "
+                    + $"sasl.mechanism and sasl.jaas.config (Security.Sasl in .NET)"
+            );
         }
     }
 
@@ -76,13 +82,15 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
         {
             throw new AuthenticationException(
                 $"the listener does not use SASL: set security.protocol={(settings.Tls is null ? "PLAINTEXT" : "SSL")} "
-                + "(Security.Sasl in .NET)");
+                    + "(Security.Sasl in .NET)"
+            );
         }
 
         if (offered.ErrorCode != ErrorCode.None)
         {
             throw new AuthenticationException(
-                $"the broker does not support SASL {mechanism.Name}; it offers {string.Join(", ", offered.Mechanisms ?? [])}");
+                $"the broker does not support SASL {mechanism.Name}; it offers {string.Join(", ", offered.Mechanisms ?? [])}"
+            );
         }
 
         var conversation = mechanism.Begin();
@@ -113,12 +121,16 @@ internal sealed class Handshake(Stream stream, FrameReader frames, ConnectionSet
 
         // A broker that lacks this version of ApiVersions responds with version 0. Only the error code has the same position in both
         // versions, so check it before decoding.
-        if (request is ApiVersionsRequest && frame.Length >= sizeof(int) + sizeof(short)
+        if (
+            request is ApiVersionsRequest
+            && frame.Length >= sizeof(int) + sizeof(short)
             && BinaryPrimitives.ReadInt32BigEndian(frame) == _correlationId
-            && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion)
+            && (ErrorCode)BinaryPrimitives.ReadInt16BigEndian(frame[sizeof(int)..]) == ErrorCode.UnsupportedVersion
+        )
         {
             throw new UnsupportedVersionException(
-                $"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later");
+                $"the broker does not support ApiVersions version {version}; this client needs Kafka 2.8 or later"
+            );
         }
 
         var response = FrameCodec.DecodeResponse<TResponse>(frame, version, out var correlationId);

@@ -22,11 +22,14 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 {
     private readonly List<Endpoint> _triedEndpoints = [];
     private ClientCore _core = null!;
-    private LoopTimer _retryTimer = null!, _deadline = null!;
+    private LoopTimer _retryTimer = null!,
+        _deadline = null!;
     private CallFailure? _lastFailure;
-    private int _attempts, _outstanding;
+    private int _attempts,
+        _outstanding;
     private Connection? _lastConnection;
-    private bool _isCompleted, _needsController;
+    private bool _isCompleted,
+        _needsController;
 
     /// <summary>The broker that should receive the request.</summary>
     public required RequestTarget Target { get; init; }
@@ -69,9 +72,17 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
         _core = core;
         core.PendingRequests.Add(this);
         _retryTimer = new LoopTimer(core.Loop, TrySend);
-        _deadline = new LoopTimer(core.Loop, () => Complete(null, _lastFailure is { } last
-            ? last with { Message = $"{last.Message}; {_attempts} attempts in {timeoutMs} ms" }
-            : new CallFailure(ErrorCode.RequestTimedOut, DescribeTimeout(timeoutMs))));
+        _deadline = new LoopTimer(core.Loop, () =>
+            Complete(
+                null,
+                _lastFailure is { } last
+                    ? last with
+                    {
+                        Message = $"{last.Message}; {_attempts} attempts in {timeoutMs} ms",
+                    }
+                    : new CallFailure(ErrorCode.RequestTimedOut, DescribeTimeout(timeoutMs))
+            )
+        );
         _deadline.Set(timeoutMs);
         if (core.DisposedFailure is { } end)
         {
@@ -101,13 +112,14 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
         }
     }
 
-    private string DescribeTimeout(long timeoutMs) => _lastConnection switch
-    {
-        { ApiVersions: null } connection => $"{Api.Name} to {connection.Broker}: {connection.DescribeSetup(timeoutMs)}",
-        { } connection when connection.ThrottledUntilUs > _core.Loop.NowUs =>
-            $"no response to {Api.Name} in {timeoutMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
-        _ => $"no response to {Api.Name} in {timeoutMs} ms",
-    };
+    private string DescribeTimeout(long timeoutMs) =>
+        _lastConnection switch
+        {
+            { ApiVersions: null } connection => $"{Api.Name} to {connection.Broker}: {connection.DescribeSetup(timeoutMs)}",
+            { } connection when connection.ThrottledUntilUs > _core.Loop.NowUs =>
+                $"no response to {Api.Name} in {timeoutMs} ms: {connection.Broker} throttles this client, which exceeds a quota",
+            _ => $"no response to {Api.Name} in {timeoutMs} ms",
+        };
 
     private void TrySend()
     {
@@ -166,8 +178,8 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
                 return null;
             case RequestTarget.Coordinator coordinator:
                 return _core.Coordinators.Find(coordinator, Resume) is { } address ? _core.Endpoints.GetOrAdd(address, Use) : null;
-            case var _ when _needsController && _core.Metadata.View is var view
-                && view.Brokers.TryGetValue(view.ControllerId, out var controller):
+            case var _
+                when _needsController && _core.Metadata.View is var view && view.Brokers.TryGetValue(view.ControllerId, out var controller):
                 return _core.Endpoints.GetOrAdd(controller, Use);
             default:
                 return _core.Endpoints.ChooseAny(_core.Metadata.View, _triedEndpoints);
@@ -196,7 +208,10 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
 
         var context = $"{Api.Name} to {attempt.Connection.Broker}";
         var failure = attempt.Failure is { } found
-            ? found with { Message = $"{context}: {found.Message}" }
+            ? found with
+            {
+                Message = $"{context}: {found.Message}",
+            }
             : new CallFailure(error, $"{context}: {error.ProtocolName()}");
         InvalidateTarget(attempt, error);
         if (!error.IsRetriable() && error != ErrorCode.RebootstrapRequired)
@@ -216,8 +231,10 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     /// <summary>Invalidates the cached location of the target after an error.</summary>
     private void InvalidateTarget(Attempt attempt, ErrorCode error)
     {
-        if (Target is RequestTarget.Coordinator coordinator
-            && (attempt.Failure is not null || error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable))
+        if (
+            Target is RequestTarget.Coordinator coordinator
+            && (attempt.Failure is not null || error is ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable)
+        )
         {
             _core.Coordinators.Invalidate(coordinator, attempt.Connection.Broker);
         }
@@ -257,21 +274,26 @@ internal sealed class RetryingRequest<TResponse> : IPendingRequest
     }
 
     /// <summary>One attempt on one connection.</summary>
-    private sealed class Attempt(RetryingRequest<TResponse> request) : ConnectionCall(
-        request.Api.Key, Math.Max(request.MinVersion, request.Api.Lowest), Math.Min(request.MaxVersion, request.Api.LatestStable))
+    private sealed class Attempt(RetryingRequest<TResponse> request)
+        : ConnectionCall(
+            request.Api.Key,
+            Math.Max(request.MinVersion, request.Api.Lowest),
+            Math.Min(request.MaxVersion, request.Api.LatestStable)
+        )
     {
         public TResponse? Response { get; private set; }
 
-        public override int TrailingThrottleTimeMs => Response switch
-        {
-            ApiVersionsResponse response => response.ThrottleTimeMs,
-            OffsetDeleteResponse response => response.ThrottleTimeMs,
-            CreateDelegationTokenResponse response => response.ThrottleTimeMs,
-            DescribeDelegationTokenResponse response => response.ThrottleTimeMs,
-            RenewDelegationTokenResponse response => response.ThrottleTimeMs,
-            ExpireDelegationTokenResponse response => response.ThrottleTimeMs,
-            _ => 0,
-        };
+        public override int TrailingThrottleTimeMs =>
+            Response switch
+            {
+                ApiVersionsResponse response => response.ThrottleTimeMs,
+                OffsetDeleteResponse response => response.ThrottleTimeMs,
+                CreateDelegationTokenResponse response => response.ThrottleTimeMs,
+                DescribeDelegationTokenResponse response => response.ThrottleTimeMs,
+                RenewDelegationTokenResponse response => response.ThrottleTimeMs,
+                ExpireDelegationTokenResponse response => response.ThrottleTimeMs,
+                _ => 0,
+            };
 
         public override void Write(ByteWriter output) => request.CreateRequest(Version).Write(output, Version);
 

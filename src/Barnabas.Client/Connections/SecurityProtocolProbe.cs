@@ -11,10 +11,14 @@ namespace Barnabas.Client.Connections;
 internal sealed class SecurityProtocolProbe(BrokerSocket transport, BrokerAddress broker, int addressIndex, ConnectionSettings settings)
 {
     /// <summary>Describes the mismatch and the setting that fixes it, or returns null if none is found.</summary>
-    public string? FindMismatch() => settings.Tls is null
-        ? AcceptsTls() ? "the listener requires TLS: set security.protocol=SSL or SASL_SSL (Security.UseTls in .NET)" : null
-        : AcceptsPlaintext() ? "the listener does not use TLS: set security.protocol=PLAINTEXT or SASL_PLAINTEXT (Security.UseTls in .NET)"
-        : null;
+    public string? FindMismatch() =>
+        settings.Tls is null
+            ? AcceptsTls()
+                ? "the listener requires TLS: set security.protocol=SSL or SASL_SSL (Security.UseTls in .NET)"
+                : null
+            : AcceptsPlaintext()
+                ? "the listener does not use TLS: set security.protocol=PLAINTEXT or SASL_PLAINTEXT (Security.UseTls in .NET)"
+                : null;
 
     private bool AcceptsTls()
     {
@@ -23,11 +27,13 @@ internal sealed class SecurityProtocolProbe(BrokerSocket transport, BrokerAddres
         try
         {
             CryptoLibrary.Check("TLS needs");
-            transport.Open(broker, addressIndex, host => new SslClientAuthenticationOptions
-            {
-                TargetHost = host,
-                RemoteCertificateValidationCallback = (_, _, _, _) => hasCertificate = true,
-            }).Dispose();
+            transport
+                .Open(broker, addressIndex, host => new SslClientAuthenticationOptions
+                {
+                    TargetHost = host,
+                    RemoteCertificateValidationCallback = (_, _, _, _) => hasCertificate = true,
+                })
+                .Dispose();
         }
         catch (Exception error) when (error is not CheckFailedException)
         {

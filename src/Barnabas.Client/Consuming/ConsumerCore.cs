@@ -21,14 +21,17 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private readonly List<PendingRevocation> _revocations = [];
     private readonly RecordCursor _cursor;
     private readonly TopicWatch _topics;
-    private readonly LoopTimer _batchDeadline, _fetchSoon;
+    private readonly LoopTimer _batchDeadline,
+        _fetchSoon;
     private volatile ReadMode _mode;
     private (CompletedFetch Part, long ReadTo, int ReadEpoch)? _last;
 
     // The end offsets of a batch that the last read loop delivered but did not mark as processed. A commit marks the batch as processed;
     // otherwise, the next loop reads the batch again.
     private ProcessedOffset[] _lastBatch = [];
-    private bool _isClosed, _isReading, _hasWarnedOfNoTopics;
+    private bool _isClosed,
+        _isReading,
+        _hasWarnedOfNoTopics;
 
     public ConsumerCore(ClientCore core, ConsumerSettings settings, IRebalanceListener? listener)
     {
@@ -95,10 +98,12 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     public long LastReadMs;
 
     /// <summary>Claims the cursor for a read loop, from any thread. Throws if another loop is reading.</summary>
-    public RecordCursor BeginReading(ReadMode mode) => Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
-        ? _cursor
-        : throw new InvalidOperationException(
-            "Another loop is already reading from this consumer. End it first, or use a separate consumer for each loop.");
+    public RecordCursor BeginReading(ReadMode mode) =>
+        Interlocked.CompareExchange(ref _mode, mode, ReadMode.None) == ReadMode.None
+            ? _cursor
+            : throw new InvalidOperationException(
+                "Another loop is already reading from this consumer. End it first, or use a separate consumer for each loop."
+            );
 
     /// <summary>Releases the cursor. Called by the read loop that claimed it.</summary>
     public void EndReading() => _mode = ReadMode.None;
@@ -128,21 +133,32 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// </summary>
     public void CommitProcessed(Action<CallFailure?> done)
     {
-        var held = Batch.Describe().Ends.Concat(_lastBatch).Select(end => end.Run).Append(_last?.Part.Run)
+        var held = Batch
+            .Describe()
+            .Ends.Concat(_lastBatch)
+            .Select(end => end.Run)
+            .Append(_last?.Part.Run)
             .Append(_mode == ReadMode.Records ? Buffer.Current?.Run : null);
         var unassigned = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
         (_last, _lastBatch) = (null, Array.FindAll(_lastBatch, end => !end.Run.IsInvalid && end.Offset > end.Run.ProcessedTo));
-        Commits.Commit(
-            Commits.Ledger.GetUncommitted(), Settings.CallTimeoutMs,
-            failure => done(failure ?? (unassigned is null ? null : CommitManager.CreateUnassignedFailure(unassigned.TopicPartition))));
+        Commits.Commit(Commits.Ledger.GetUncommitted(), Settings.CallTimeoutMs, failure =>
+            done(failure ?? (unassigned is null ? null : CommitManager.CreateUnassignedFailure(unassigned.TopicPartition)))
+        );
     }
 
     /// <summary>Commits offsets that the application chose.</summary>
-    public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFailure?> done) => Commits.Commit(
-        [.. offsets.Select(each => _assigned.GetValueOrDefault(each.Key)?.Run is { } run
-            ? new ProcessedOffset(run, each.Value, each.Value == run.ProcessedTo ? run.ProcessedEpoch : -1)
-            : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1))],
-        Settings.CallTimeoutMs, done);
+    public void Commit(Dictionary<TopicPartition, long> offsets, Action<CallFailure?> done) =>
+        Commits.Commit(
+            [
+                .. offsets.Select(each =>
+                    _assigned.GetValueOrDefault(each.Key)?.Run is { } run
+                        ? new ProcessedOffset(run, each.Value, each.Value == run.ProcessedTo ? run.ProcessedEpoch : -1)
+                        : new ProcessedOffset(new PartitionRun(each.Key, each.Value, -1), each.Value, -1)
+                ),
+            ],
+            Settings.CallTimeoutMs,
+            done
+        );
 
     /// <summary>Rewinds each partition to its last committed offset, after a transaction was aborted.</summary>
     public void RewindUncommitted()
@@ -180,9 +196,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <summary>Sets the subscription. The consumer joins the group when the application first requests records.</summary>
     public void Subscribe(string[] topics, string? pattern)
     {
-        Group ??= new MembershipManager(
-            _core, Settings, this, GetReaderStatus,
-            next => Commits.CommitBeforeRevocation([.. _assigned.Keys], Settings.CloseTimeoutMs, next));
+        Group ??= new MembershipManager(_core, Settings, this, GetReaderStatus, next =>
+            Commits.CommitBeforeRevocation([.. _assigned.Keys], Settings.CloseTimeoutMs, next)
+        );
         Group.Subscribe(topics, pattern);
         _topics.Topics = topics;
         if (_isReading)
@@ -281,7 +297,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     public void Revoke(IReadOnlyCollection<TopicPartition> partitions, Action released)
     {
         AssignedPartition[] leaving =
-            [.. partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()];
+        [
+            .. partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>(),
+        ];
         foreach (var assigned in leaving)
         {
             assigned.IsRevoking = true;
@@ -413,8 +431,12 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         {
             _last = waiter.IsLast ? (returned, _cursor.ReadTo, _cursor.ReadEpoch) : null;
             Buffer.Return(returned);
-            if (returned.Run.State == RunState.Paused && returned.Position < returned.EndOffset
-                && _assigned.TryGetValue(returned.Run.TopicPartition, out var assigned) && ReferenceEquals(assigned.Run, returned.Run))
+            if (
+                returned.Run.State == RunState.Paused
+                && returned.Position < returned.EndOffset
+                && _assigned.TryGetValue(returned.Run.TopicPartition, out var assigned)
+                && ReferenceEquals(assigned.Run, returned.Run)
+            )
             {
                 (assigned.FetchOffset, assigned.FetchEpoch) = (returned.Position, returned.PositionEpoch);
             }
@@ -542,7 +564,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     private void FindPositions(IReadOnlyCollection<TopicPartition> partitions)
     {
         // Partitions for which the rebalance listener called Seek already have a position.
-        var unknown = partitions.Select(partition => _assigned.GetValueOrDefault(partition)).OfType<AssignedPartition>()
+        var unknown = partitions
+            .Select(partition => _assigned.GetValueOrDefault(partition))
+            .OfType<AssignedPartition>()
             .Where(LacksPosition)
             .ToDictionary(assigned => assigned.TopicPartition);
         _positions.Find(
@@ -551,9 +575,13 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             {
                 if (unknown.TryGetValue(partition, out var assigned) && LacksPosition(assigned))
                 {
-                    StartRun(assigned, position.Offset, position.LeaderEpoch, FindTopicId(partition), position.IsCommitted
-                        ? position.Offset
-                        : -1);
+                    StartRun(
+                        assigned,
+                        position.Offset,
+                        position.LeaderEpoch,
+                        FindTopicId(partition),
+                        position.IsCommitted ? position.Offset : -1
+                    );
                     assigned.Source = PositionSource.Lookup;
 
                     // Positions arrive in bulk, so defer the fetch until one request can cover all of them.
@@ -571,11 +599,13 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 else if (remaining.Length > 0)
                 {
                     new LoopTimer(Loop, () => FindPositions([.. remaining.Select(assigned => assigned.TopicPartition)])).Set(
-                        _core.Settings.RetryBackoffMs);
+                        _core.Settings.RetryBackoffMs
+                    );
                 }
 
                 _fetcher.SendFetches();
-            });
+            }
+        );
     }
 
     private bool LacksPosition(AssignedPartition assigned) => assigned is { Run: null, IsRevoking: false } && IsAssigned(assigned);
@@ -630,8 +660,11 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         foreach (var revocation in _revocations.ToArray())
         {
-            if (!revocation.Partitions.Any(
-                each => Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }))
+            if (
+                !revocation.Partitions.Any(each =>
+                    Buffer.Current?.Run.TopicPartition == each.TopicPartition || each.Run is { HasActiveWork: true }
+                )
+            )
             {
                 CompleteRevocation(revocation);
             }
@@ -675,11 +708,13 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     private bool IsAssigned(AssignedPartition assigned) => ReferenceEquals(_assigned.GetValueOrDefault(assigned.TopicPartition), assigned);
 
-    private (long IdleMs, string Activity) GetReaderStatus() => (
-        Buffer.HasWaiter ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
-        Buffer.Current is { Run: var run }
-            ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress"
-            : "no record was requested");
+    private (long IdleMs, string Activity) GetReaderStatus() =>
+        (
+            Buffer.HasWaiter ? 0 : Environment.TickCount64 - Math.Max(Volatile.Read(ref LastReadMs), Waiter.WaitEndMs),
+            Buffer.Current is { Run: var run }
+                ? $"{run.TopicPartition} at offset {run.ProcessedTo}: a record has been in progress"
+                : "no record was requested"
+        );
 
     private void FailIfFinal(AssignedPartition assigned, CallFailure failure)
     {
@@ -712,7 +747,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         }
     }
 
-    private AssignedPartition GetAssigned(TopicPartition partition) => _assigned.GetValueOrDefault(partition)
+    private AssignedPartition GetAssigned(TopicPartition partition) =>
+        _assigned.GetValueOrDefault(partition)
         ?? throw new InvalidOperationException($"{partition} is not currently assigned to this consumer.");
 
     /// <summary>Calls the rebalance listener on the thread pool, where it may block, then continues on the loop.</summary>

@@ -64,7 +64,7 @@ internal sealed class FetchBuffer(Fetcher fetcher)
     public CompletedFetch? Drop(PartitionRun run)
     {
         CompletedFetch? first = null;
-        for (var node = _ready.First; node is not null;)
+        for (var node = _ready.First; node is not null; )
         {
             var next = node.Next;
             if (ReferenceEquals(node.Value.Run, run))

@@ -61,6 +61,9 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
     ValueTaskSourceStatus IValueTaskSource<CompletedFetch?>.GetStatus(short token) => _result.GetStatus(token);
 
     void IValueTaskSource<CompletedFetch?>.OnCompleted(
-        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
-        _result.OnCompleted(continuation, state, token, flags);
+        Action<object?> continuation,
+        object? state,
+        short token,
+        ValueTaskSourceOnCompletedFlags flags
+    ) => _result.OnCompleted(continuation, state, token, flags);
 }

@@ -57,14 +57,18 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
             if (elapsedMs >= timeoutMs / 2 && !_hasWarned)
             {
                 _hasWarned = true;
-                warn($"{run.TopicPartition} at offset {offset}: the handler has been running for {elapsedMs} ms, "
-                    + $"and will be canceled after {timeoutMs} ms");
+                warn(
+                    $"{run.TopicPartition} at offset {offset}: the handler has been running for {elapsedMs} ms, "
+                        + $"and will be canceled after {timeoutMs} ms"
+                );
             }
 
             if (elapsedMs >= timeoutMs)
             {
-                warn($"{run.TopicPartition} at offset {offset}: the handler was canceled after {elapsedMs} ms. Do less work per record, "
-                    + $"or raise max.poll.interval.ms");
+                warn(
+                    $"{run.TopicPartition} at offset {offset}: the handler was canceled after {elapsedMs} ms. Do less work per record, "
+                        + $"or raise max.poll.interval.ms"
+                );
             }
 
             if (elapsedMs >= timeoutMs || run.IsLost)

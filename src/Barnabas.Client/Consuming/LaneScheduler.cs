@@ -16,9 +16,11 @@ internal sealed class LaneScheduler<TKey, TValue>(int maxReady, int maxBytes)
     private readonly Dictionary<(TopicPartition At, uint Hash), Lane<TKey, TValue>> _keyed = [];
     private readonly Channel<Lane<TKey, TValue>> _readyLanes = Channel.CreateUnbounded<Lane<TKey, TValue>>();
     private readonly SemaphoreSlim _capacity = new(0);
-    private int _count, _ready;
+    private int _count,
+        _ready;
     private long _bytes;
-    private bool _isAwaited, _isComplete;
+    private bool _isAwaited,
+        _isComplete;
 
     /// <summary>The lanes whose head record is ready. The sequence ends after completion, when all lanes are empty.</summary>
     public IAsyncEnumerable<Lane<TKey, TValue>> Ready => _readyLanes.Reader.ReadAllAsync(CancellationToken.None);

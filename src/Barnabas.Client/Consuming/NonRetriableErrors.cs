@@ -7,8 +7,13 @@ namespace Barnabas.Client.Consuming;
 internal static class NonRetriableErrors
 {
     /// <summary>Whether the credentials, the ACLs or the broker's version prevent the request.</summary>
-    public static bool IsDenial(ErrorCode error) => error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedVersion
-        or ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed;
+    public static bool IsDenial(ErrorCode error) =>
+        error
+            is ErrorCode.SaslAuthenticationFailed
+                or ErrorCode.UnsupportedVersion
+                or ErrorCode.TopicAuthorizationFailed
+                or ErrorCode.GroupAuthorizationFailed
+                or ErrorCode.ClusterAuthorizationFailed;
 
     /// <summary>Returns the non-retriable error of a metadata refresh for one topic, or null.</summary>
     public static CallFailure? FindInMetadata(ClusterView view, CallFailure? failure, string topic)
@@ -25,13 +30,17 @@ internal static class NonRetriableErrors
     }
 
     /// <summary>Describes an error that a broker returned for a topic or partition.</summary>
-    public static CallFailure Create(string api, string subject, ErrorCode error) => new(
-        error, $"{api} failed for {subject}: {error.ProtocolName()}" + error switch
-        {
-            ErrorCode.TopicAuthorizationFailed => ". Grant this principal READ on the topic",
-            ErrorCode.GroupAuthorizationFailed => ". Grant this principal READ on the group",
-            ErrorCode.InvalidTopicException => ". Use only letters, digits, '.', '_' and '-' in a topic name",
-            ErrorCode.UnknownTopicId => ". The topic was probably deleted",
-            _ => "",
-        });
+    public static CallFailure Create(string api, string subject, ErrorCode error) =>
+        new(
+            error,
+            $"{api} failed for {subject}: {error.ProtocolName()}"
+                + error switch
+                {
+                    ErrorCode.TopicAuthorizationFailed => ". Grant this principal READ on the topic",
+                    ErrorCode.GroupAuthorizationFailed => ". Grant this principal READ on the group",
+                    ErrorCode.InvalidTopicException => ". Use only letters, digits, '.', '_' and '-' in a topic name",
+                    ErrorCode.UnknownTopicId => ". The topic was probably deleted",
+                    _ => "",
+                }
+        );
 }

@@ -10,8 +10,10 @@ namespace Barnabas.Client.Consuming;
 /// <param name="buffer">The fetched records, which are delivered before a later error of their partition.</param>
 internal sealed class ReadErrors(FetchBuffer buffer)
 {
-    private readonly List<AssignedPartition> _failed = [], _reported = [];
-    private CallFailure? _fatal, _next;
+    private readonly List<AssignedPartition> _failed = [],
+        _reported = [];
+    private CallFailure? _fatal,
+        _next;
 
     /// <summary>Whether the consumer can never read again.</summary>
     public bool IsFatal => _fatal is not null;

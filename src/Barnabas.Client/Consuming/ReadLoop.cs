@@ -25,7 +25,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     private readonly OffsetTrackers? _trackers;
     private int _delivered;
     private long _batchBytes;
-    private bool _isDisposed, _copiesHeaders;
+    private bool _isDisposed,
+        _copiesHeaders;
 
     /// <summary>Claims the consumer's cursor.</summary>
     /// <param name="core">The consumer.</param>
@@ -35,15 +36,22 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     /// <param name="trackers">Tracks the processed records for <see cref="ReadMode.Handlers"/>; otherwise null.</param>
     /// <param name="cancellationToken">Ends the loop.</param>
     public ReadLoop(
-        ConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ReadMode mode, OffsetTrackers? trackers,
-        CancellationToken cancellationToken)
+        ConsumerCore core,
+        IDeserializer<TKey> keys,
+        IDeserializer<TValue> values,
+        ReadMode mode,
+        OffsetTrackers? trackers,
+        CancellationToken cancellationToken
+    )
     {
         (_core, _keys, _values, _mode, _trackers, _cancellationToken) = (core, keys, values, mode, trackers, cancellationToken);
         _cursor = core.BeginReading(mode);
         _copiesHeaders = mode != ReadMode.Records;
         core.Waiter.CancellationToken = cancellationToken;
         _registration = cancellationToken.UnsafeRegister(
-            _ => core.Loop.Post(new ActionTask(() => core.Buffer.End(new OperationCanceledException(cancellationToken)))), null);
+            _ => core.Loop.Post(new ActionTask(() => core.Buffer.End(new OperationCanceledException(cancellationToken)))),
+            null
+        );
     }
 
     /// <summary>The current record, which is valid after a successful move.</summary>
@@ -255,9 +263,14 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         KeyHash = _trackers is not null && record.Key.HasValue ? Murmur2.Hash(record.Key.Span) : null;
         Bytes = record.Key.Span.Length + record.Value.Span.Length;
         Current = new ConsumeRecord<TKey, TValue>(
-            cursor.Run, cursor.Offset, cursor.Batch.PartitionLeaderEpoch, cursor.GetTimestamp(record),
+            cursor.Run,
+            cursor.Offset,
+            cursor.Batch.PartitionLeaderEpoch,
+            cursor.GetTimestamp(record),
             Deserialize(_keys, record.Key, record),
-            Deserialize(_values, record.Value, record), GetHeaders(record));
+            Deserialize(_values, record.Value, record),
+            GetHeaders(record)
+        );
         _delivered++;
         if (_mode != ReadMode.Batches)
         {

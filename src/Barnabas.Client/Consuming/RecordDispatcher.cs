@@ -9,10 +9,16 @@ namespace Barnabas.Client.Consuming;
 /// Reads records and dispatches them to concurrent handlers, keeping the order of each key. Owned by the task that runs it.
 /// </summary>
 internal sealed class RecordDispatcher<TKey, TValue>(
-    ConsumerCore core, OffsetTrackers trackers, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-    Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed, int concurrency)
+    ConsumerCore core,
+    OffsetTrackers trackers,
+    Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+    Func<ConsumeRecord<TKey, TValue>, Exception, int, ValueTask<TimeSpan?>> failed,
+    int concurrency
+)
 {
-    private const int MaxReadyPerWorker = 16, MaxPendingRecords = 1 << 20, MaxCheckIntervalMs = 500;
+    private const int MaxReadyPerWorker = 16,
+        MaxPendingRecords = 1 << 20,
+        MaxCheckIntervalMs = 500;
 
     private readonly LaneScheduler<TKey, TValue> _lanes = new(concurrency * MaxReadyPerWorker, core.Settings.MaxBufferedBytes / 4);
     private ExceptionDispatchInfo? _failure;
@@ -25,8 +31,9 @@ internal sealed class RecordDispatcher<TKey, TValue>(
     {
         using var drop = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
         HandlerWatchdog[] watchdogs = [.. Enumerable.Range(0, concurrency).Select(_ => new HandlerWatchdog(core.OnWarning, stop.Token))];
-        var workers =
-            Task.WhenAll(watchdogs.Select(watchdog => Task.Run(() => WorkAsync(watchdog, stop, drop.Token), CancellationToken.None)));
+        var workers = Task.WhenAll(
+            watchdogs.Select(watchdog => Task.Run(() => WorkAsync(watchdog, stop, drop.Token), CancellationToken.None))
+        );
         core.Loop.Post(new ActionTask(() => CheckHandlers(watchdogs, workers)));
         var isBeforeUnreadable = false;
         try
@@ -37,7 +44,8 @@ internal sealed class RecordDispatcher<TKey, TValue>(
                 var offsets = trackers.GetOrAdd(record.Run);
                 offsets.Add(record.Offset, record.LeaderEpoch);
                 _lanes.Add(new LaneRecord<TKey, TValue>(record, reader.Bytes, offsets), reader.KeyHash);
-                await _lanes.WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token)
+                await _lanes
+                    .WaitForCapacityAsync(offsets, MaxPendingRecords, () => core.LastReadMs = Environment.TickCount64, stop.Token)
                     .ConfigureAwait(false);
             }
         }
@@ -61,13 +69,15 @@ internal sealed class RecordDispatcher<TKey, TValue>(
             _lanes.Complete();
             await workers.ConfigureAwait(false);
             Array.ForEach(watchdogs, watchdog => watchdog.Dispose());
-            core.Loop.Post(new ActionTask(() =>
-            {
-                foreach (var run in trackers.Unfinished)
+            core.Loop.Post(
+                new ActionTask(() =>
                 {
-                    core.Rewind(run);
-                }
-            }));
+                    foreach (var run in trackers.Unfinished)
+                    {
+                        core.Rewind(run);
+                    }
+                })
+            );
         }
 
         _failure?.Throw();
@@ -141,7 +151,11 @@ internal sealed class RecordDispatcher<TKey, TValue>(
 
     /// <summary>Runs the handler once. Returns null if the record is processed, or the delay before a retry.</summary>
     private async ValueTask<TimeSpan?> InvokeHandlerAsync(
-        Lane<TKey, TValue> lane, ConsumeRecord<TKey, TValue> record, HandlerWatchdog watchdog, CancellationToken stop)
+        Lane<TKey, TValue> lane,
+        ConsumeRecord<TKey, TValue> record,
+        HandlerWatchdog watchdog,
+        CancellationToken stop
+    )
     {
         var span = ProcessSpan.Begin(record, core.Settings.Member?.GroupId, core.ClientId);
         var cancellationToken = watchdog.Begin(record.Run, record.Offset);

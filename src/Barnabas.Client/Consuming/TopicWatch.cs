@@ -65,8 +65,10 @@ internal sealed class TopicWatch(ClientCore core, IEnumerable<TopicPartition> as
             _dueUs[warning] = dueUs;
         }
 
-        if (Topics.Select(topic => NonRetriableErrors.FindInMetadata(view, null, topic))
-            .FirstOrDefault(failure => failure is not null) is { } final)
+        if (
+            Topics.Select(topic => NonRetriableErrors.FindInMetadata(view, null, topic)).FirstOrDefault(failure => failure is not null) is
+            { } final
+        )
         {
             fail(final);
         }

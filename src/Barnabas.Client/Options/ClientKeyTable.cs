@@ -9,7 +9,8 @@ internal sealed class ClientKeyTable
     private static readonly string[] SecurityPrefixes = ["ssl.", "sasl.", "security."];
 
     private readonly Dictionary<string, Action<ClientOptions, ClientSetting>> _keys = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _critical = new(StringComparer.Ordinal), _ignored = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _critical = new(StringComparer.Ordinal),
+        _ignored = new(StringComparer.Ordinal);
 
     /// <summary>Adds a key and its synonyms.</summary>
     /// <param name="names">The names, separated by spaces.</param>
@@ -48,8 +49,9 @@ internal sealed class ClientKeyTable
     /// <param name="matchingValues">The values that need no warning.</param>
     public ClientKeyTable IgnoreWithWarning(string names, params string[] matchingValues)
     {
-        Add<ClientOptions>(names, (options, value) => options.SetWarning(
-            value.Key, value.IsOneOf(matchingValues) ? null : $"the setting {value.Key} has no effect in this client"));
+        Add<ClientOptions>(names, (options, value) =>
+            options.SetWarning(value.Key, value.IsOneOf(matchingValues) ? null : $"the setting {value.Key} has no effect in this client")
+        );
         _ignored.UnionWith(names.Split(' '));
         return this;
     }
@@ -67,12 +69,12 @@ internal sealed class ClientKeyTable
     /// <param name="reason">Why the client cannot honor another value, and what to do.</param>
     /// <param name="matchingValues">Values that describe what this client does anyway.</param>
     public ClientKeyTable Reject(string names, string reason, params string[] matchingValues) => Add<ClientOptions>(names, (_, value) =>
-    {
-        if (!value.IsOneOf(matchingValues))
         {
-            throw new ArgumentException($"{value.Key}: '{value.Text}' is not supported: {reason}");
-        }
-    });
+            if (!value.IsOneOf(matchingValues))
+            {
+                throw new ArgumentException($"{value.Key}: '{value.Text}' is not supported: {reason}");
+            }
+        });
 
     /// <summary>Whether a key is known and not ignored.</summary>
     public bool HasEffect(string key) => _keys.ContainsKey(key) && !_ignored.Contains(key);
@@ -92,11 +94,15 @@ internal sealed class ClientKeyTable
         }
 
         var nearest = FindNearest(key);
-        return Array.Exists(SecurityPrefixes, start => key.StartsWith(start, StringComparison.Ordinal))
+        return
+            Array.Exists(SecurityPrefixes, start => key.StartsWith(start, StringComparison.Ordinal))
             || (nearest is not null && _critical.Contains(nearest))
-            ? throw new ArgumentException(nearest is not null ? DescribeUnknown(key)
-                : $"the security setting {key} is unknown and would have no effect; remove it, "
-                    + $"or use the key of the Java client or librdkafka")
+            ? throw new ArgumentException(
+                nearest is not null
+                    ? DescribeUnknown(key)
+                    : $"the security setting {key} is unknown and would have no effect; remove it, "
+                        + $"or use the key of the Java client or librdkafka"
+            )
             : false;
     }
 

@@ -10,8 +10,9 @@ internal readonly record struct ClientSetting(string Key, string Text)
 
     /// <inheritdoc cref="Int"/>
     public long Long(long min, long max = long.MaxValue) =>
-        long.TryParse(Text.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) && number >= min
-            && number <= max
+        long.TryParse(Text.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number)
+        && number >= min
+        && number <= max
             ? number
             : throw CreateError($"a whole number from {min} to {max}");
 

@@ -33,7 +33,8 @@ internal static class PropertiesFile
         {
             // A warning about each unknown line would leak the private key.
             throw new ArgumentException(
-                $"{path} is a key or a certificate; specify a properties file with lines such as ssl.certificate.location={path}");
+                $"{path} is a key or a certificate; specify a properties file with lines such as ssl.certificate.location={path}"
+            );
         }
 
         return entries.ConvertAll(entry => entry with { Value = entry.Value.Trim() });

@@ -10,46 +10,60 @@ internal static class SaslKeys
 {
     private const string BearerPackage = "org.apache.kafka.common.security.oauthbearer.";
 
-    public static ClientKeyTable AddTo(ClientKeyTable table) => table
-        .AddSecurity("security.protocol", SetProtocol)
-        .AddSecurity("sasl.mechanism sasl.mechanisms", SetMechanism)
-        .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
-        .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
-        .AddSecurity("sasl.jaas.config", SetJaas)
-        .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = CreateTokenFileReader(value))
-        .AddSecurity(
-            "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class sasl.oauthbearer.jwt.retriever.class "
-                + "sasl.oauthbearer.jwt.validator.class",
-            SetJavaClass)
-
-        // Settings of unsupported mechanisms, and broker keys. Ignoring them does not weaken the supported mechanisms.
-        .Ignore("sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin "
-            + "sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal "
-            + "sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules")
-        .IgnoreWithWarning("sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds "
-            + "sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
-            + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name "
-            + "sasl.oauthbearer.sub.claim.name sasl.oauthbearer.clock.skew.seconds "
-            + "sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
-            + "sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
-            + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
-            + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol");
+    public static ClientKeyTable AddTo(ClientKeyTable table) =>
+        table
+            .AddSecurity("security.protocol", SetProtocol)
+            .AddSecurity("sasl.mechanism sasl.mechanisms", SetMechanism)
+            .AddSecurity("sasl.username", (security, value) => security.Username = value.Text)
+            .AddSecurity("sasl.password", (security, value) => security.Password = value.Text)
+            .AddSecurity("sasl.jaas.config", SetJaas)
+            .AddSecurity("sasl.oauthbearer.token.endpoint.url", (security, value) => security.TokenProvider = CreateTokenFileReader(value))
+            .AddSecurity(
+                "sasl.login.class sasl.login.callback.handler.class sasl.client.callback.handler.class "
+                    + "sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class",
+                SetJavaClass
+            )
+            // Settings of unsupported mechanisms, and broker keys. Ignoring them does not weaken the supported mechanisms.
+            .Ignore(
+                "sasl.kerberos.service.name sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin "
+                    + "sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor sasl.kerberos.principal "
+                    + "sasl.kerberos.keytab sasl.kerberos.principal.to.local.rules"
+            )
+            .IgnoreWithWarning(
+                "sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.buffer.seconds "
+                    + "sasl.login.refresh.min.period.seconds sasl.login.refresh.window.factor sasl.login.refresh.window.jitter "
+                    + "sasl.login.retry.backoff.ms sasl.login.retry.backoff.max.ms sasl.oauthbearer.scope.claim.name "
+                    + "sasl.oauthbearer.sub.claim.name sasl.oauthbearer.clock.skew.seconds "
+                    + "sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer "
+                    + "sasl.oauthbearer.header.urlencode sasl.oauthbearer.jwks.endpoint.url sasl.oauthbearer.jwks.endpoint.refresh.ms "
+                    + "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms "
+                    + "sasl.enabled.mechanisms sasl.mechanism.inter.broker.protocol sasl.mechanism.controller.protocol"
+            );
 
     private static void SetProtocol(ClientSecurity security, ClientSetting value)
     {
         (security.UseTls, security.NeedsSasl) = value.OneOf(
-            ("PLAINTEXT", (false, false)), ("SSL", (true, false)), ("SASL_PLAINTEXT", (false, true)), ("SASL_SSL", (true, true)));
+            ("PLAINTEXT", (false, false)),
+            ("SSL", (true, false)),
+            ("SASL_PLAINTEXT", (false, true)),
+            ("SASL_SSL", (true, true))
+        );
         ApplyMechanism(security);
     }
 
     private static void SetMechanism(ClientSecurity security, ClientSetting value)
     {
         security.ConfiguredMechanism = value.OneOf(
-            ("PLAIN", SaslMechanism.Plain), ("SCRAM-SHA-256", SaslMechanism.ScramSha256), ("SCRAM-SHA-512", SaslMechanism.ScramSha512),
-            ("OAUTHBEARER", SaslMechanism.OAuthBearer), ("GSSAPI", SaslMechanism.None));
-        security.SaslErrors["sasl.mechanism"] = security.ConfiguredMechanism == SaslMechanism.None
-            ? $"{value.Key}: GSSAPI (Kerberos) is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
-            : null;
+            ("PLAIN", SaslMechanism.Plain),
+            ("SCRAM-SHA-256", SaslMechanism.ScramSha256),
+            ("SCRAM-SHA-512", SaslMechanism.ScramSha512),
+            ("OAUTHBEARER", SaslMechanism.OAuthBearer),
+            ("GSSAPI", SaslMechanism.None)
+        );
+        security.SaslErrors["sasl.mechanism"] =
+            security.ConfiguredMechanism == SaslMechanism.None
+                ? $"{value.Key}: GSSAPI (Kerberos) is not supported; use PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
+                : null;
         ApplyMechanism(security);
     }
 
@@ -63,9 +77,10 @@ internal static class SaslKeys
 
     /// <summary>Accepts only Kafka's built-in OAUTHBEARER classes, whose behavior this client provides with a token file.</summary>
     private static void SetJavaClass(ClientSecurity security, ClientSetting value) =>
-        security.SaslErrors[value.Key] = value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
-            ? null
-            : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file";
+        security.SaslErrors[value.Key] =
+            value.Text.Length == 0 || value.Text.StartsWith(BearerPackage, StringComparison.Ordinal)
+                ? null
+                : $"{value.Key}: this client cannot load the Java class {value.Text}; use PLAIN, SCRAM, or OAUTHBEARER with a token file";
 
     private static void SetJaas(ClientSecurity security, ClientSetting value)
     {
@@ -88,8 +103,8 @@ internal static class SaslKeys
         if (entry.Option("username") is { } username)
         {
             (security.Username, security.Password) = (username, entry.Option("password") ?? "");
-            security.IsDelegationToken = entry.Option("tokenauth") is { } isToken
-                && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
+            security.IsDelegationToken =
+                entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
         }
         else if (!entry.Module.StartsWith(BearerPackage, StringComparison.Ordinal))
         {
@@ -105,7 +120,8 @@ internal static class SaslKeys
     /// <summary>The file is read for each authentication, because another process renews the token.</summary>
     private static Func<string> CreateTokenFileReader(ClientSetting value) =>
         Uri.TryCreate(value.Text, UriKind.Absolute, out var uri) && uri.IsFile
-        ? () => File.ReadAllText(uri.LocalPath).Trim()
-        : throw new ArgumentException(
-            $"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…");
+            ? () => File.ReadAllText(uri.LocalPath).Trim()
+            : throw new ArgumentException(
+                $"{value.Key}: this client cannot request tokens from a provider; specify a file that contains a token, as file:///…"
+            );
 }

@@ -16,22 +16,29 @@ internal static class TlsSettings
     {
         var anchors = LoadAnchors(security);
         var clientCertificate = LoadClientCertificate(security);
-        var (protocols, ciphers, configure) =
-            (security.Tls.Protocols, CreateCipherPolicy(security.Tls.CipherSuites), security.ConfigureTls);
-        var tolerated = !security.VerifyCertificate ? ~SslPolicyErrors.None
-            : security.VerifyHostName ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
+        var (protocols, ciphers, configure) = (
+            security.Tls.Protocols,
+            CreateCipherPolicy(security.Tls.CipherSuites),
+            security.ConfigureTls
+        );
+        var tolerated =
+            !security.VerifyCertificate ? ~SslPolicyErrors.None
+            : security.VerifyHostName ? SslPolicyErrors.None
+            : SslPolicyErrors.RemoteCertificateNameMismatch;
         return host =>
         {
             var options = new SslClientAuthenticationOptions
             {
-                TargetHost = host, EnabledSslProtocols = protocols, CertificateChainPolicy = anchors?.CreatePolicy(),
+                TargetHost = host,
+                EnabledSslProtocols = protocols,
+                CertificateChainPolicy = anchors?.CreatePolicy(),
                 ClientCertificateContext = clientCertificate,
                 CipherSuitesPolicy = ciphers,
             };
             if (anchors is not null || tolerated != SslPolicyErrors.None)
             {
-                options.RemoteCertificateValidationCallback =
-                    (_, _, chain, errors) => ((anchors?.Validate(chain, errors) ?? errors) & ~tolerated) == SslPolicyErrors.None;
+                options.RemoteCertificateValidationCallback = (_, _, chain, errors) =>
+                    ((anchors?.Validate(chain, errors) ?? errors) & ~tolerated) == SslPolicyErrors.None;
             }
 
             configure?.Invoke(options);
@@ -43,10 +50,12 @@ internal static class TlsSettings
     public static SslStreamCertificateContext CreateContext(CertificateStore store) =>
         SslStreamCertificateContext.Create(WithKey(store.Certificates[0], store.Key!), [.. store.Chain.Skip(1)], offline: true);
 
-    private static CipherSuitesPolicy? CreateCipherPolicy(TlsCipherSuite[] suites) => suites.Length == 0 ? null
+    private static CipherSuitesPolicy? CreateCipherPolicy(TlsCipherSuite[] suites) =>
+        suites.Length == 0 ? null
         : !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites)
         : throw new ArgumentException(
-            "ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key");
+            "ssl.cipher.suites is not supported on Windows, where the system chooses the cipher suites; remove the key"
+        );
 
     private static TrustAnchors? LoadAnchors(ClientSecurity security) =>
         ReadSource(security.CaFile, security.Tls.CaPem, "ssl.truststore.certificates") is var (name, bytes)
@@ -74,13 +83,14 @@ internal static class TlsSettings
     }
 
     /// <summary>Returns the bytes of a file or of an inline PEM setting, with a name for errors, or null if neither is set.</summary>
-    private static (string Name, byte[] Bytes)? ReadSource(string? file, string? pem, string pemKey) => (file, pem) switch
-    {
-        (not null, { Length: > 0 }) => throw new ArgumentException($"{pemKey} and the file {file} are both set; remove one of them"),
-        (not null, _) => (file, File.ReadAllBytes(file)),
-        (_, { Length: > 0 }) => (pemKey, Encoding.UTF8.GetBytes(pem)),
-        _ => null,
-    };
+    private static (string Name, byte[] Bytes)? ReadSource(string? file, string? pem, string pemKey) =>
+        (file, pem) switch
+        {
+            (not null, { Length: > 0 }) => throw new ArgumentException($"{pemKey} and the file {file} are both set; remove one of them"),
+            (not null, _) => (file, File.ReadAllBytes(file)),
+            (_, { Length: > 0 }) => (pemKey, Encoding.UTF8.GetBytes(pem)),
+            _ => null,
+        };
 
     private static CertificateStore Load(string name, byte[] bytes, string? password, string? keyPassword, bool requireKey)
     {

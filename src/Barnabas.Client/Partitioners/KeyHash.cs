@@ -23,10 +23,11 @@ public enum KeyHash
 internal static class KeyPartitioner
 {
     /// <summary>Returns the partition of a key, or -1 if the key does not determine one.</summary>
-    public static int GetPartition(OptionalBytes key, KeyHash hash, int partitions) => hash switch
-    {
-        KeyHash.Murmur2 when key.HasValue => (int)((Murmur2.Hash(key.Span) & int.MaxValue) % (uint)partitions),
-        KeyHash.Crc32 when key.Length > 0 => (int)(Crc32.HashToUInt32(key.Span) % (uint)partitions),
-        _ => -1,
-    };
+    public static int GetPartition(OptionalBytes key, KeyHash hash, int partitions) =>
+        hash switch
+        {
+            KeyHash.Murmur2 when key.HasValue => (int)((Murmur2.Hash(key.Span) & int.MaxValue) % (uint)partitions),
+            KeyHash.Crc32 when key.Length > 0 => (int)(Crc32.HashToUInt32(key.Span) % (uint)partitions),
+            _ => -1,
+        };
 }

@@ -63,7 +63,8 @@ internal sealed class KeylessPartitioner(KeylessSpread spread, int batchBytes, R
     /// <summary>Chooses a random partition, with a probability that decreases with its number of queued batches.</summary>
     private int ChooseWeighted(ReadOnlySpan<long> queuedBytes)
     {
-        long maxQueued = 0, totalWeight = 0;
+        long maxQueued = 0,
+            totalWeight = 0;
         foreach (var queued in queuedBytes)
         {
             maxQueued = Math.Max(maxQueued, queued / batchBytes);

@@ -94,7 +94,8 @@ internal sealed class BatchResults(UnobservedFailures unobserved) : IValueTaskSo
         lock (_ranges)
         {
             return Find((ushort)token) is not { } range ? ValueTaskSourceStatus.Pending
-                : range.Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
+                : range.Failure is null ? ValueTaskSourceStatus.Succeeded
+                : ValueTaskSourceStatus.Faulted;
         }
     }
 
@@ -105,18 +106,23 @@ internal sealed class BatchResults(UnobservedFailures unobserved) : IValueTaskSo
     /// <summary>
     /// Forwards the result of a record to the placeholder result that the application received before the record was in a batch.
     /// </summary>
-    public void ForwardTo(int index, BatchResults to) => Await(
-        _ =>
-        {
-            ResultRange range;
-            lock (_ranges)
+    public void ForwardTo(int index, BatchResults to) =>
+        Await(
+            _ =>
             {
-                range = Find(index)!.Value;
-            }
+                ResultRange range;
+                lock (_ranges)
+                {
+                    range = Find(index)!.Value;
+                }
 
-            to.Complete(0, 1, range.GetOffset(index), range.Failure);
-        },
-        null, index, ValueTaskSourceOnCompletedFlags.None, isInline: true);
+                to.Complete(0, 1, range.GetOffset(index), range.Failure);
+            },
+            null,
+            index,
+            ValueTaskSourceOnCompletedFlags.None,
+            isInline: true
+        );
 
     /// <summary>
     /// Returns the result, and blocks if it is pending. Blocking cannot deadlock, because the client does not depend on application or

@@ -12,13 +12,15 @@ namespace Barnabas.Client.Producing;
 /// </summary>
 internal sealed class BatchSender
 {
-    private const short MaxVersion = 12, MaxVersionWithExplicitPartitions = 11;
+    private const short MaxVersion = 12,
+        MaxVersionWithExplicitPartitions = 11;
 
     private readonly Dictionary<Endpoint, LeaderQueue> _leaders = [];
     private readonly List<LeaderQueue> _scheduled = [];
     private readonly HashSet<PartitionQueue> _leaderless = [];
     private readonly ProduceResponseHandler _responseHandler;
-    private long _unfinished, _serial;
+    private long _unfinished,
+        _serial;
 
     public BatchSender(ClientCore core, ProducerSettings settings)
     {
@@ -156,13 +158,18 @@ internal sealed class BatchSender
         // duplicate records, so the request gets its full timeout.
         foreach (var leader in _leaders.Values.Where(leader => Settings.IsIdempotent && IsOverdueAtFormerLeader(leader)).ToArray())
         {
-            leader.InFlight[0].Connection.Close(
-                new CallFailure(ErrorCode.RequestTimedOut, "no response to Produce, and another broker has become the leader"));
+            leader
+                .InFlight[0]
+                .Connection.Close(
+                    new CallFailure(ErrorCode.RequestTimedOut, "no response to Produce, and another broker has become the leader")
+                );
         }
     }
 
-    private bool IsOverdueAtFormerLeader(LeaderQueue leader) => leader.InFlight is [{ Connection.IsOverdue: true }, ..]
-        && leader.InFlight.SelectMany(call => call.Batches)
+    private bool IsOverdueAtFormerLeader(LeaderQueue leader) =>
+        leader.InFlight is [{ Connection.IsOverdue: true }, ..]
+        && leader
+            .InFlight.SelectMany(call => call.Batches)
             .Any(sent => Core.Metadata.FindLeader(sent.Queue.Topic, sent.Queue.Index) is { } current && current != leader.Endpoint.Address);
 
     /// <summary>Handles a completed or failed request.</summary>
@@ -331,8 +338,12 @@ internal sealed class BatchSender
         {
             var queue = leader.Ready.Dequeue();
             queue.IsQueued = false;
-            if (Core.Metadata.FindLeader(queue.Topic, queue.Index) == leader.Endpoint.Address && queue.GetDueUs() <= Core.Loop.NowUs
-                && queue.Take() is { } batch && TryAssignSequence(queue, batch))
+            if (
+                Core.Metadata.FindLeader(queue.Topic, queue.Index) == leader.Endpoint.Address
+                && queue.GetDueUs() <= Core.Loop.NowUs
+                && queue.Take() is { } batch
+                && TryAssignSequence(queue, batch)
+            )
             {
                 queue.SentTo = leader;
                 batch.Attempts++;
@@ -355,17 +366,25 @@ internal sealed class BatchSender
     /// <summary>Assigns the sequence number. Returns false, and fails the batch, if it cannot be resent safely.</summary>
     private bool TryAssignSequence(PartitionQueue queue, OutgoingBatch batch)
     {
-        if (!Settings.IsIdempotent
-            || queue.Sequence.TryAssignSequence(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.InFlight.Count == 1))
+        if (
+            !Settings.IsIdempotent
+            || queue.Sequence.TryAssignSequence(batch, Identity.ProducerId, Identity.Epoch, isAlone: queue.InFlight.Count == 1)
+        )
         {
             return true;
         }
 
         queue.InFlight.Remove(batch);
-        Finish(queue, batch, -1, new CallFailure(
-            ErrorCode.OutOfOrderSequenceNumber,
-            $"{queue.Topic}-{queue.Index}: the leader rejected the batch's sequence number, and resending with a new number "
-                + "could duplicate or reorder records"));
+        Finish(
+            queue,
+            batch,
+            -1,
+            new CallFailure(
+                ErrorCode.OutOfOrderSequenceNumber,
+                $"{queue.Topic}-{queue.Index}: the leader rejected the batch's sequence number, and resending with a new number "
+                    + "could duplicate or reorder records"
+            )
+        );
         return false;
     }
 }

@@ -20,7 +20,10 @@ internal static class BatchSplitter
         {
             var bytes = new SerializedRecord
             {
-                Key = record.Key, Value = record.Value, Headers = record.HeaderBytes, HeaderCount = record.HeaderCount,
+                Key = record.Key,
+                Value = record.Value,
+                Headers = record.HeaderBytes,
+                HeaderCount = record.HeaderCount,
                 TimestampMs = original.BaseTimestampMs + record.TimestampDelta,
             };
             if (part is null || part.Length + bytes.MaxSize > original.Length / 2 || !part.TryAppend(bytes))
@@ -49,7 +52,9 @@ internal static class BatchSplitter
         var part = new OutgoingBatch(FrameBlocks.Rent(bytes), original.Results, original.Serial, original.OpenedUs)
         {
             // Each part counts as a retry and is sent alone. Otherwise, a later part could overtake one that is still too large.
-            Attempts = original.Attempts, FirstResult = original.FirstResult + index, ProducerId = original.ProducerId,
+            Attempts = original.Attempts,
+            FirstResult = original.FirstResult + index,
+            ProducerId = original.ProducerId,
             ProducerEpoch = original.ProducerEpoch,
             MayBeWritten = original.MayBeWritten,
             Sequence = original.Sequence < 0 ? -1 : (int)(((long)original.Sequence + index) & int.MaxValue),

@@ -37,8 +37,12 @@ internal sealed class DeliveryTimeoutMonitor
         foreach (var queue in _queues())
         {
             queue.CloseOlder(openedUs);
-            foreach (var batch in (includeInFlight ? queue.InFlight : []).Concat(queue.Waiting)
-                .Where(batch => !batch.IsCompleted && batch.OpenedUs <= openedUs).ToArray())
+            foreach (
+                var batch in (includeInFlight ? queue.InFlight : [])
+                    .Concat(queue.Waiting)
+                    .Where(batch => !batch.IsCompleted && batch.OpenedUs <= openedUs)
+                    .ToArray()
+            )
             {
                 queue.Waiting.Remove(batch);
                 records += batch.Count;
@@ -57,7 +61,8 @@ internal sealed class DeliveryTimeoutMonitor
             batch.LastFailure is { } last ? $"not written in {timeoutMs} ms: {last.Message}"
                 : batch.Attempts > 0 ? $"not acknowledged in {timeoutMs} ms"
                 : $"not sent in {timeoutMs} ms: the partition has no leader, or its broker is slower than this producer",
-            batch.LastFailure?.Cause));
+            batch.LastFailure?.Cause
+        ));
         if (_sender.Unfinished > 0)
         {
             Start();

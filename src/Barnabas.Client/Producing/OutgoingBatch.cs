@@ -147,7 +147,10 @@ internal sealed unsafe class OutgoingBatch(BufferLease block, BatchResults resul
         SentBytes = output.Length - start;
         var options = new BatchOptions
         {
-            Compression = codec, ProducerId = ProducerId, ProducerEpoch = ProducerEpoch, BaseSequence = Sequence,
+            Compression = codec,
+            ProducerId = ProducerId,
+            ProducerEpoch = ProducerEpoch,
+            BaseSequence = Sequence,
             IsTransactional = isTransactional,
         };
         BatchStamp.SetHeader(output.At(start, SentBytes), options, Count, Count - 1, BaseTimestampMs, _maxTimestampMs);

@@ -18,7 +18,8 @@ internal sealed class PartitionQueue : LoopTask
     private OutgoingBatch? _open;
     private int _expectedBytes;
     private int _isPosted;
-    private bool _isLingerEnded, _isAwaited;
+    private bool _isLingerEnded,
+        _isAwaited;
 
     public PartitionQueue(BatchSender sender, TopicQueues topic, int index)
     {
@@ -153,9 +154,15 @@ internal sealed class PartitionQueue : LoopTask
     public long GetDueUs()
     {
         TakeClosed();
-        if (InFlight.Count > 0 && (Sequence.HasGap || InFlight[0].Attempts > 1
-            || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(InFlight[^1])))
-            || (_sender.Settings.IsIdempotent && !(Sequence.IsConfirmed && Sequence.Matches(_sender.Identity)))))
+        if (
+            InFlight.Count > 0
+            && (
+                Sequence.HasGap
+                || InFlight[0].Attempts > 1
+                || (Waiting is [var next, ..] && (next.Attempts > 0 || next.IsBefore(InFlight[^1])))
+                || (_sender.Settings.IsIdempotent && !(Sequence.IsConfirmed && Sequence.Matches(_sender.Identity)))
+            )
+        )
         {
             // A retried batch is sent alone, so that no later batch overtakes it.
             return long.MaxValue;
@@ -168,7 +175,9 @@ internal sealed class PartitionQueue : LoopTask
 
         lock (_lock)
         {
-            return _open is null ? long.MaxValue : _isLingerEnded ? 0 : _open.OpenedUs + _sender.LingerUs;
+            return _open is null ? long.MaxValue
+                : _isLingerEnded ? 0
+                : _open.OpenedUs + _sender.LingerUs;
         }
     }
 
@@ -280,8 +289,11 @@ internal sealed class PartitionQueue : LoopTask
     {
         var wanted = open.Length + record.MaxSize;
         var bytes = FrameBlocks.GetBlockSize(wanted);
-        if (wanted > _sender.BatchBytes || bytes <= open.Block.CapacityBytes
-            || !_sender.Memory.TryReserve(bytes - open.Block.CapacityBytes))
+        if (
+            wanted > _sender.BatchBytes
+            || bytes <= open.Block.CapacityBytes
+            || !_sender.Memory.TryReserve(bytes - open.Block.CapacityBytes)
+        )
         {
             return false;
         }

@@ -10,7 +10,8 @@ internal sealed class PartitionSequence
     private long _producerId = -1;
     private short _epoch;
     private int _next;
-    private OutgoingBatch? _lastAcknowledged, _firstRejected;
+    private OutgoingBatch? _lastAcknowledged,
+        _firstRejected;
 
     /// <summary>
     /// Whether the leader rejected a batch because an earlier one failed permanently. All batches in flight must return, and are then
@@ -87,8 +88,10 @@ internal sealed class PartitionSequence
             return true;
         }
 
-        if (batch.Sequence >= 0
-            && ((batch.MayBeWritten && !IsAfterRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last))))
+        if (
+            batch.Sequence >= 0
+            && ((batch.MayBeWritten && !IsAfterRejected(batch)) || (_lastAcknowledged is { } last && batch.IsBefore(last)))
+        )
         {
             return false;
         }
@@ -100,6 +103,9 @@ internal sealed class PartitionSequence
 
     private bool IsCurrent(OutgoingBatch batch) => batch.Sequence >= 0 && batch.ProducerId == _producerId && batch.ProducerEpoch == _epoch;
 
-    private bool IsAfterRejected(OutgoingBatch batch) => _firstRejected is { } rejected && rejected.ProducerId == batch.ProducerId
-        && rejected.ProducerEpoch == batch.ProducerEpoch && rejected.IsBefore(batch);
+    private bool IsAfterRejected(OutgoingBatch batch) =>
+        _firstRejected is { } rejected
+        && rejected.ProducerId == batch.ProducerId
+        && rejected.ProducerEpoch == batch.ProducerEpoch
+        && rejected.IsBefore(batch);
 }

@@ -8,8 +8,8 @@ namespace Barnabas.Client.Producing;
 /// One Produce request, with at most one batch per partition. Owned by the client's loop until it is sent. It retains the blocks of its
 /// batches until they are written, even if a batch fails in the meantime.
 /// </summary>
-internal sealed class ProduceCall(BatchSender sender, LeaderQueue leader, short maxVersion) : ConnectionCall(
-    ApiKey.Produce, MinProduceVersion, maxVersion)
+internal sealed class ProduceCall(BatchSender sender, LeaderQueue leader, short maxVersion)
+    : ConnectionCall(ApiKey.Produce, MinProduceVersion, maxVersion)
 {
     private const short MinProduceVersion = 9;
     private const int SmallBytes = 8 * 1024;
@@ -50,7 +50,7 @@ internal sealed class ProduceCall(BatchSender sender, LeaderQueue leader, short 
         // The broker must time out before the client does, or the client would close a healthy connection.
         output.WriteInt32(sender.Core.Settings.RequestTimeoutMs / 10 * 9);
         output.WriteUVarInt((uint)CountTopics() + 1);
-        for (var i = 0; i < _batches.Count;)
+        for (var i = 0; i < _batches.Count; )
         {
             var topic = _batches[i].Queue.Topic;
             var end = i;

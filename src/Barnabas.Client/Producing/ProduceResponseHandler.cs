@@ -20,8 +20,15 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
                 // An unsent attempt does not count, and the connection's own backoff applies to it.
                 batch.Attempts -= call.WasSent ? 0 : 1;
                 batch.MayBeWritten |= call.WasSent;
-                Fail(queue, batch, failure with { Message = $"{call.Connection.Broker}: {failure.Message}" },
-                    backOff: call.WasSent && !failure.IsExpected);
+                Fail(
+                    queue,
+                    batch,
+                    failure with
+                    {
+                        Message = $"{call.Connection.Broker}: {failure.Message}",
+                    },
+                    backOff: call.WasSent && !failure.IsExpected
+                );
             }
 
             sender.Core.Metadata.Refresh();
@@ -42,8 +49,12 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
             else
             {
                 batch.MayBeWritten = true;
-                Fail(queue, batch, new CallFailure(ErrorCode.UnknownServerError, "the broker's response does not contain the partition"),
-                    backOff: true);
+                Fail(
+                    queue,
+                    batch,
+                    new CallFailure(ErrorCode.UnknownServerError, "the broker's response does not contain the partition"),
+                    backOff: true
+                );
             }
         }
     }
@@ -86,8 +97,10 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
 
         batch.MayBeWritten |= MayFollowAppend(result.ErrorCode);
         var failure = new CallFailure(result.ErrorCode, $"{queue.Topic}-{queue.Index}: {Describe(batch, result)}");
-        if (result.ErrorCode is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch
-            && sender.Settings.IsIdempotent)
+        if (
+            result.ErrorCode is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch
+            && sender.Settings.IsIdempotent
+        )
         {
             if (sender.Transactions is { } transactions && (queue.IsFirst(batch) || result.ErrorCode == ErrorCode.InvalidProducerEpoch))
             {
@@ -110,8 +123,14 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
             return;
         }
 
-        if (result.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition or ErrorCode.FencedLeaderEpoch
-            or ErrorCode.KafkaStorageError or ErrorCode.LeaderNotAvailable)
+        if (
+            result.ErrorCode
+            is ErrorCode.NotLeaderOrFollower
+                or ErrorCode.UnknownTopicOrPartition
+                or ErrorCode.FencedLeaderEpoch
+                or ErrorCode.KafkaStorageError
+                or ErrorCode.LeaderNotAvailable
+        )
         {
             sender.Core.Metadata.Refresh();
         }
@@ -123,7 +142,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
     /// Whether the batch may have been appended despite the error. A leader can lose its leadership, its replicas or its disk between the
     /// append and the response.
     /// </summary>
-    private static bool MayFollowAppend(ErrorCode error) => error == ErrorCode.UnknownServerError
+    private static bool MayFollowAppend(ErrorCode error) =>
+        error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.NotEnoughReplicas or ErrorCode.CorruptMessage));
 
     private string Describe(OutgoingBatch batch, ProduceResponse.PartitionProduceResponse result)
@@ -137,7 +157,8 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
         }
 
         // For rejected records, the broker's message only repeats their errors.
-        var isRepeated = result.RecordErrors is [{ BatchIndexErrorMessage: { } reason }, ..]
+        var isRepeated =
+            result.RecordErrors is [{ BatchIndexErrorMessage: { } reason }, ..]
             && result.ErrorMessage?.Contains(reason, StringComparison.Ordinal) == true;
         var text = result.ErrorCode.ProtocolName() + (!isRepeated && result.ErrorMessage is { } message ? $": {message}" : "");
         return result.RecordErrors is [var first, ..]
@@ -161,8 +182,15 @@ internal sealed class ProduceResponseHandler(BatchSender sender)
     {
         if (batch.Attempts > sender.Settings.MaxRetries)
         {
-            Finish(queue, batch, -1,
-                failure with { Message = $"{failure.Message}; not sent again, because retries is {sender.Settings.MaxRetries}" });
+            Finish(
+                queue,
+                batch,
+                -1,
+                failure with
+                {
+                    Message = $"{failure.Message}; not sent again, because retries is {sender.Settings.MaxRetries}",
+                }
+            );
         }
         else if (!batch.IsCompleted)
         {

@@ -57,7 +57,12 @@ internal sealed class ProducerCore : IAsyncDisposable
     /// <param name="span">The span that ends with the record, or null.</param>
     /// <param name="cancellationToken">Cancels the wait for memory.</param>
     public ValueTask<RecordPlace> Send(
-        string topic, int partition, in SerializedRecord record, SendSpan? span, CancellationToken cancellationToken)
+        string topic,
+        int partition,
+        in SerializedRecord record,
+        SendSpan? span,
+        CancellationToken cancellationToken
+    )
     {
         ObjectDisposedException.ThrowIf(Volatile.Read(ref _isDisposed) != 0, typeof(Producer<,>));
         _sender.Transactions?.ThrowIfNotOpen();
@@ -65,13 +70,17 @@ internal sealed class ProducerCore : IAsyncDisposable
         {
             throw new BarnabasException(
                 ErrorCode.MessageTooLarge,
-                $"a record of {record.MaxSize} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}");
+                $"a record of {record.MaxSize} bytes exceeds max.request.size, which is {_settings.MaxRecordBytes}"
+            );
         }
 
         while (true)
         {
-            if (_topics.Find(topic) is { IsPaused: false } queues && partition < queues.Partitions.Length
-                && (!record.NeedsScheduleTopic || ScheduleTopics.Contains(topic)))
+            if (
+                _topics.Find(topic) is { IsPaused: false } queues
+                && partition < queues.Partitions.Length
+                && (!record.NeedsScheduleTopic || ScheduleTopics.Contains(topic))
+            )
             {
                 var queue = partition < 0 ? queues.Choose(record) : queues.Partitions[partition];
                 if (queue.TryAppend(record, isAdmitted: false, out var results, out var index))
@@ -146,8 +155,10 @@ internal sealed class ProducerCore : IAsyncDisposable
         if (unwritten > 0)
         {
             throw new BarnabasException(
-                ErrorCode.RequestTimedOut, $"{unwritten} records were not written when the producer was disposed, after waiting "
-                + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFailure?.Message ?? "the brokers are too slow"}");
+                ErrorCode.RequestTimedOut,
+                $"{unwritten} records were not written when the producer was disposed, after waiting "
+                    + $"{_settings.DisposeTimeoutMs} ms: {_core.Metadata.LastFailure?.Message ?? "the brokers are too slow"}"
+            );
         }
 
         _sender.Unobserved.ThrowIfAny();
@@ -161,27 +172,29 @@ internal sealed class ProducerCore : IAsyncDisposable
     }
 
     /// <summary>Sends all buffered records now, and calls back when they have completed. Call it on the loop.</summary>
-    private void Flush(Action onCompleted) => _unrouted.WhenEmpty(() =>
-    {
-        var flush = new FlushTracker(onCompleted);
-        foreach (var queue in _topics.Queues)
+    private void Flush(Action onCompleted) =>
+        _unrouted.WhenEmpty(() =>
         {
-            foreach (var batch in queue.GetIncomplete())
+            var flush = new FlushTracker(onCompleted);
+            foreach (var queue in _topics.Queues)
             {
-                flush.Add(batch);
+                foreach (var batch in queue.GetIncomplete())
+                {
+                    flush.Add(batch);
+                }
+
+                queue.SendNow();
             }
 
-            queue.SendNow();
-        }
+            flush.Signal();
+        });
 
-        flush.Signal();
-    });
-
-    private Task<int> FailRemaining() => _core.CallAsync(() =>
-    {
-        var failure = new CallFailure(ErrorCode.RequestTimedOut, "the producer was disposed before the record was written");
-        return _deliveryTimeouts.Expire(long.MaxValue, _ => failure) + _unrouted.FailAll(failure);
-    });
+    private Task<int> FailRemaining() =>
+        _core.CallAsync(() =>
+        {
+            var failure = new CallFailure(ErrorCode.RequestTimedOut, "the producer was disposed before the record was written");
+            return _deliveryTimeouts.Expire(long.MaxValue, _ => failure) + _unrouted.FailAll(failure);
+        });
 
     /// <summary>Fails the unsent records of an aborted transaction, and optionally those in flight. Call it on the loop.</summary>
     private void Drop(CallFailure failure, bool includeInFlight)
@@ -197,7 +210,9 @@ internal sealed class ProducerCore : IAsyncDisposable
         if (wanted > _settings.MemoryBytes && !_settings.BuffersOversizedRecords)
         {
             throw new BarnabasException(
-                ErrorCode.MessageTooLarge, $"a record of {bytes} bytes does not fit in buffer.memory, which is {_settings.MemoryBytes}");
+                ErrorCode.MessageTooLarge,
+                $"a record of {bytes} bytes does not fit in buffer.memory, which is {_settings.MemoryBytes}"
+            );
         }
 
         _core.Run(() =>
@@ -210,8 +225,10 @@ internal sealed class ProducerCore : IAsyncDisposable
         if (!_sender.Memory.Wait(wanted, _settings.MaxBlockMs, cancellationToken))
         {
             throw new BarnabasException(
-                ErrorCode.RequestTimedOut, $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
-                + $"buffer.memory ({_settings.MemoryBytes} bytes) is full of records that the brokers have not acknowledged");
+                ErrorCode.RequestTimedOut,
+                $"no buffer space for a record in {_settings.MaxBlockMs} ms (max.block.ms): "
+                    + $"buffer.memory ({_settings.MemoryBytes} bytes) is full of records that the brokers have not acknowledged"
+            );
         }
     }
 

@@ -14,10 +14,20 @@ internal static unsafe class RecordEncoder
     /// <summary>Writes a record, and returns the address after it.</summary>
     public static byte* Write(byte* cursor, int offsetDelta, long timestampDelta, in SerializedRecord record)
     {
-        ReadOnlySpan<byte> key = record.Key.Span, value = record.Value.Span;
-        int keyLength = record.Key.Length, valueLength = record.Value.Length;
-        var size = 1 + Size(Zigzag(timestampDelta)) + Size(Zigzag(offsetDelta)) + Size(Zigzag(keyLength)) + key.Length
-            + Size(Zigzag(valueLength)) + value.Length + Size(Zigzag(record.HeaderCount)) + record.Headers.Length;
+        ReadOnlySpan<byte> key = record.Key.Span,
+            value = record.Value.Span;
+        int keyLength = record.Key.Length,
+            valueLength = record.Value.Length;
+        var size =
+            1
+            + Size(Zigzag(timestampDelta))
+            + Size(Zigzag(offsetDelta))
+            + Size(Zigzag(keyLength))
+            + key.Length
+            + Size(Zigzag(valueLength))
+            + value.Length
+            + Size(Zigzag(record.HeaderCount))
+            + record.Headers.Length;
         cursor = WriteVar(cursor, Zigzag(size));
         *cursor++ = 0;
         cursor = WriteVar(cursor, Zigzag(timestampDelta));

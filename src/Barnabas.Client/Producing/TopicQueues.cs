@@ -12,7 +12,8 @@ internal sealed class TopicQueues
     private readonly BatchSender _sender;
     private readonly KeyHash _keyHash;
     private readonly KeylessPartitioner _keyless;
-    private long[] _queuedBytes = [], _choosableBytes = [];
+    private long[] _queuedBytes = [],
+        _choosableBytes = [];
     private volatile bool _isPaused;
 
     public TopicQueues(string name, BatchSender sender, ProducerSettings settings)
@@ -26,7 +27,11 @@ internal sealed class TopicQueues
     public string Name { get; }
 
     /// <summary>Whether new records must wait in <see cref="UnroutedRecords"/>, so that they cannot overtake the records there.</summary>
-    public bool IsPaused { get => _isPaused; set => _isPaused = value; }
+    public bool IsPaused
+    {
+        get => _isPaused;
+        set => _isPaused = value;
+    }
 
     /// <summary>The queues, indexed by partition. The array is replaced, never modified.</summary>
     public PartitionQueue[] Partitions { get; private set; } = [];

@@ -3,7 +3,8 @@ namespace Barnabas.Client.Producing;
 /// <summary>A copy of a record that is waiting for its topic's metadata. Immutable, except for its result.</summary>
 internal sealed class UnroutedRecord(in SerializedRecord record, int partition, long addedUs, UnobservedFailures unobserved)
 {
-    private readonly byte[]? _key = record.Key.ToArray(), _value = record.Value.ToArray();
+    private readonly byte[]? _key = record.Key.ToArray(),
+        _value = record.Value.ToArray();
     private readonly byte[] _headers = record.Headers.ToArray();
     private readonly int _headerCount = record.HeaderCount;
     private readonly long _timestampMs = record.TimestampMs;
@@ -25,8 +26,14 @@ internal sealed class UnroutedRecord(in SerializedRecord record, int partition, 
     public BatchResults Results { get; } = new(unobserved);
 
     /// <summary>A view of the copied record.</summary>
-    public SerializedRecord Bytes => new()
-    {
-        Key = _key, Value = _value, Headers = _headers, HeaderCount = _headerCount, TimestampMs = _timestampMs, Id = _id,
-    };
+    public SerializedRecord Bytes =>
+        new()
+        {
+            Key = _key,
+            Value = _value,
+            Headers = _headers,
+            HeaderCount = _headerCount,
+            TimestampMs = _timestampMs,
+            Id = _id,
+        };
 }

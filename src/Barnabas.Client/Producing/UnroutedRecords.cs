@@ -202,9 +202,8 @@ internal sealed class UnroutedRecords
         var timeoutMs = _sender.Settings.MaxBlockMs;
 
         // A non-retriable error, such as an invalid topic name or a denied authorization, fails the records immediately.
-        var oldestUs = error == ErrorCode.None || error.IsRetriable()
-            ? _sender.Core.Loop.NowUs - (timeoutMs * 1000)
-            : metadata.LastRefreshUs;
+        var oldestUs =
+            error == ErrorCode.None || error.IsRetriable() ? _sender.Core.Loop.NowUs - (timeoutMs * 1000) : metadata.LastRefreshUs;
         records.RemoveAll(record => record.AddedUs <= oldestUs && Fail(record, CreateFailure(record)));
 
         // Waiting records and partition queues depend on refreshes, and neither adds the topic again.
@@ -213,18 +212,24 @@ internal sealed class UnroutedRecords
             metadata.RemoveTopic(topic);
         }
 
-        CallFailure CreateFailure(UnroutedRecord record) => view switch
-        {
-            _ when metadata.LastFailure is { } failure =>
-                failure with { Message = $"{topic}: the topic's metadata is unavailable: {failure.Message}" },
-            null => new(ErrorCode.RequestTimedOut, $"{topic}: no broker returned the topic's metadata in {timeoutMs} ms"),
-            { Error: ErrorCode.None } => new(
-                ErrorCode.UnknownTopicOrPartition,
-                $"{topic} has {view.Partitions.Length} partitions, so partition {record.Partition} does not exist"),
-            { Error: ErrorCode.UnknownTopicOrPartition } => new(
-                error, $"{topic} does not exist, and was not created in {timeoutMs} ms: create it, or enable auto.create.topics.enable"),
-            _ => new(error, $"{topic}: {error.ProtocolName()}"),
-        };
+        CallFailure CreateFailure(UnroutedRecord record) =>
+            view switch
+            {
+                _ when metadata.LastFailure is { } failure => failure with
+                {
+                    Message = $"{topic}: the topic's metadata is unavailable: {failure.Message}",
+                },
+                null => new(ErrorCode.RequestTimedOut, $"{topic}: no broker returned the topic's metadata in {timeoutMs} ms"),
+                { Error: ErrorCode.None } => new(
+                    ErrorCode.UnknownTopicOrPartition,
+                    $"{topic} has {view.Partitions.Length} partitions, so partition {record.Partition} does not exist"
+                ),
+                { Error: ErrorCode.UnknownTopicOrPartition } => new(
+                    error,
+                    $"{topic} does not exist, and was not created in {timeoutMs} ms: create it, or enable auto.create.topics.enable"
+                ),
+                _ => new(error, $"{topic}: {error.ProtocolName()}"),
+            };
     }
 
     private bool Fail(UnroutedRecord record, CallFailure failure)

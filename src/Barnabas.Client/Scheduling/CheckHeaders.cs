@@ -16,7 +16,8 @@ internal sealed record CheckHeaders(string Topic, int Partition, string? Id, int
         ReadText(record.Headers, ScheduleHeaders.ScheduledTopic) is { } topic
         && ReadNumber(record.Headers, ScheduleHeaders.ScheduledPartition) is { } partition
         && ReadNumber(record.Headers, ScheduleHeaders.CheckAttempt) is { } attempt
-        && ReadText(record.Headers, ScheduleHeaders.Id) is var id && (id is not null || record.Key is not null)
+        && ReadText(record.Headers, ScheduleHeaders.Id) is var id
+        && (id is not null || record.Key is not null)
             ? new CheckHeaders(topic, partition, id, attempt)
             : null;
 
@@ -29,12 +30,13 @@ internal sealed record CheckHeaders(string Topic, int Partition, string? Id, int
     /// <summary>Creates the argument of the application's checker.</summary>
     public TransactionCheck<TKey, TValue> CreateCheck<TKey, TValue>(in ConsumeRecord<TKey, TValue> record)
     {
-        var id = Id ?? record.Key switch
-        {
-            byte[] bytes => Encoding.UTF8.GetString(bytes),
-            ReadOnlyMemory<byte> bytes => Encoding.UTF8.GetString(bytes.Span),
-            var key => Convert.ToString(key, CultureInfo.InvariantCulture) ?? "",
-        };
+        var id = Id
+            ?? record.Key switch
+            {
+                byte[] bytes => Encoding.UTF8.GetString(bytes),
+                ReadOnlyMemory<byte> bytes => Encoding.UTF8.GetString(bytes.Span),
+                var key => Convert.ToString(key, CultureInfo.InvariantCulture) ?? "",
+            };
         return new TransactionCheck<TKey, TValue>(id, Attempt, record);
     }
 

@@ -4,10 +4,13 @@ namespace Barnabas.Client.Scheduling;
 
 /// <summary>Passes each record of a check topic to the application's checker, and sends the outcome. Immutable.</summary>
 internal sealed class CheckResolver<TKey, TValue>(
-    IProducer<TKey, TValue> producer, Func<TransactionCheck<TKey, TValue>, CancellationToken, Task<LocalTransactionOutcome>> checker,
-    Action<string>? warn)
+    IProducer<TKey, TValue> producer,
+    Func<TransactionCheck<TKey, TValue>, CancellationToken, Task<LocalTransactionOutcome>> checker,
+    Action<string>? warn
+)
 {
-    private const int MinRetryDelayMs = 100, MaxRetryDelayMs = 10_000;
+    private const int MinRetryDelayMs = 100,
+        MaxRetryDelayMs = 10_000;
 
     /// <summary>Completes when the broker has acknowledged the outcome, or when there is no outcome to send.</summary>
     public async ValueTask ResolveAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancellationToken)

@@ -10,11 +10,18 @@ internal static class OutcomeRecord
     /// <param name="key">The key of the held record.</param>
     /// <param name="id">The ID of the held record, or null if its key is its name.</param>
     public static ProduceRecord<TKey, TValue>? Create<TKey, TValue>(
-        LocalTransactionOutcome outcome, string topic, int partition, TKey key, string? id) =>
+        LocalTransactionOutcome outcome,
+        string topic,
+        int partition,
+        TKey key,
+        string? id
+    ) =>
         outcome is LocalTransactionOutcome.Commit or LocalTransactionOutcome.Rollback
             ? new ProduceRecord<TKey, TValue>(topic, key, default!)
             {
-                Partition = partition, Id = id, MustBeDurable = true,
+                Partition = partition,
+                Id = id,
+                MustBeDurable = true,
                 Action = outcome == LocalTransactionOutcome.Commit ? RecordAction.Commit : RecordAction.Rollback,
             }
             : null;

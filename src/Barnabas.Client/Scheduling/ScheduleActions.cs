@@ -14,26 +14,57 @@ internal static class ScheduleActions
     /// partitions, because it omits the records of open transactions.
     /// </summary>
     public static Task WriteToAllPartitionsAsync(
-        Producer<byte[]?, byte[]?> producer, TopicInfo topic, string action, string name, CancellationToken cancellationToken)
+        Producer<byte[]?, byte[]?> producer,
+        TopicInfo topic,
+        string action,
+        string name,
+        CancellationToken cancellationToken
+    )
     {
         KeyValuePair<string, byte[]?>[] headers =
-            [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action)), new(ScheduleHeaders.Id, Encoding.UTF8.GetBytes(name))];
-        return Task.WhenAll(topic.Partitions.Select(partition => producer.SendAsync(
-            new ProduceRecord<byte[]?, byte[]?>(topic.Name, null, null) { Partition = partition.Partition, Headers = headers },
-            cancellationToken).AsTask()));
+        [
+            new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action)),
+            new(ScheduleHeaders.Id, Encoding.UTF8.GetBytes(name)),
+        ];
+        return Task.WhenAll(
+            topic.Partitions.Select(partition =>
+                producer
+                    .SendAsync(
+                        new ProduceRecord<byte[]?, byte[]?>(topic.Name, null, null) { Partition = partition.Partition, Headers = headers },
+                        cancellationToken
+                    )
+                    .AsTask()
+            )
+        );
     }
 
     /// <summary>Writes the action for each name to one partition. The name is sent as the key, which may have any bytes.</summary>
     public static async Task WriteAsync(
-        Producer<byte[]?, byte[]?> producer, string topic, string action, IEnumerable<(int Partition, byte[] Name)> names,
-        CancellationToken cancellationToken)
+        Producer<byte[]?, byte[]?> producer,
+        string topic,
+        string action,
+        IEnumerable<(int Partition, byte[] Name)> names,
+        CancellationToken cancellationToken
+    )
     {
         KeyValuePair<string, byte[]?>[] headers = [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action))];
         foreach (var chunk in names.Chunk(MaxPendingActions))
         {
-            await Task.WhenAll(chunk.Select(each => producer.SendAsync(
-                new ProduceRecord<byte[]?, byte[]?>(topic, each.Name, null) { Partition = each.Partition, Headers = headers },
-                cancellationToken).AsTask())).ConfigureAwait(false);
+            await Task.WhenAll(
+                    chunk.Select(each =>
+                        producer
+                            .SendAsync(
+                                new ProduceRecord<byte[]?, byte[]?>(topic, each.Name, null)
+                                {
+                                    Partition = each.Partition,
+                                    Headers = headers,
+                                },
+                                cancellationToken
+                            )
+                            .AsTask()
+                    )
+                )
+                .ConfigureAwait(false);
         }
     }
 }

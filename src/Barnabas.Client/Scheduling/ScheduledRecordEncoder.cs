@@ -36,7 +36,8 @@ internal static class ScheduledRecordEncoder
             {
                 throw new ArgumentException(
                     $"The action {record.Action} would miss its record, because the partitioner ignores this key. Set Partition or Id.",
-                    nameof(record));
+                    nameof(record)
+                );
             }
         }
 
@@ -54,14 +55,16 @@ internal static class ScheduledRecordEncoder
         {
             throw new InvalidOperationException(
                 $"Half messages need acks=all, but the producer has acks={settings.Acks}. A held record could be lost after its local "
-                + "transaction has committed.");
+                    + "transaction has committed."
+            );
         }
 
         if (!allowsTransaction && settings.TransactionalId is not null)
         {
             throw new InvalidOperationException(
                 $"Use a producer without {nameof(ProducerOptions.TransactionalId)} for local transactions and checks. An aborted Kafka "
-                + "transaction would drop a held record or its outcome after the local transaction has committed.");
+                    + "transaction would drop a held record or its outcome after the local transaction has committed."
+            );
         }
     }
 
@@ -125,12 +128,13 @@ internal static class ScheduledRecordEncoder
         Encoding.UTF8.GetBytes(text, scratch.Headers.Take(length));
     }
 
-    private static string GetName(RecordAction action) => action switch
-    {
-        RecordAction.Cancel => ScheduleHeaders.Cancel,
-        RecordAction.Replace => ScheduleHeaders.Replace,
-        RecordAction.Hold => ScheduleHeaders.Hold,
-        RecordAction.Commit => ScheduleHeaders.Commit,
-        _ => ScheduleHeaders.Rollback,
-    };
+    private static string GetName(RecordAction action) =>
+        action switch
+        {
+            RecordAction.Cancel => ScheduleHeaders.Cancel,
+            RecordAction.Replace => ScheduleHeaders.Replace,
+            RecordAction.Hold => ScheduleHeaders.Hold,
+            RecordAction.Commit => ScheduleHeaders.Commit,
+            _ => ScheduleHeaders.Rollback,
+        };
 }

@@ -26,7 +26,8 @@ internal sealed class VerifiedScheduleTopics(ClientCore client, ProducerSettings
         {
             client.Settings.OnWarning(
                 $"Cannot verify that {topic} is a schedule topic without the DescribeConfigs permission on it. If it is an ordinary topic, "
-                + "delayed and held records are delivered immediately");
+                    + "delayed and held records are delivered immediately"
+            );
         }
 
         return target;

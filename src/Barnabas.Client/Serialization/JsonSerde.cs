@@ -41,10 +41,13 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
         }
 
         var value = JsonSerializer.Deserialize(bytes, _reading);
-        return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes) ? value : throw new JsonException(
-            $"The JSON object has none of the properties of {typeof(T)} "
-                + $"({string.Join(", ", type.Properties.Select(property => property.Name))}). "
-            + "Check the topic and the naming policy.");
+        return _names.Length == 0 || IsEmptyOrHasKnownProperty(bytes)
+            ? value
+            : throw new JsonException(
+                $"The JSON object has none of the properties of {typeof(T)} "
+                    + $"({string.Join(", ", type.Properties.Select(property => property.Name))}). "
+                    + "Check the topic and the naming policy."
+            );
     }
 
     /// <summary>
@@ -75,7 +78,9 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
     {
         try
         {
-            return type.Kind != JsonTypeInfoKind.Object || type.PolymorphismOptions is not null
+            return
+                type.Kind != JsonTypeInfoKind.Object
+                || type.PolymorphismOptions is not null
                 || type.Properties.Any(each => each.IsExtensionData)
                 ? []
                 : [.. type.Properties.Select(property => Encoding.UTF8.GetBytes(property.Name))];
@@ -92,10 +97,15 @@ internal sealed class JsonSerde<T>(JsonTypeInfo<T> type) : ISerde<T?>
     private bool IsEmptyOrHasKnownProperty(ReadOnlySpan<byte> bytes)
     {
         var options = type.Options;
-        var reader = new Utf8JsonReader(bytes, new JsonReaderOptions
-        {
-            AllowTrailingCommas = options.AllowTrailingCommas, CommentHandling = options.ReadCommentHandling, MaxDepth = options.MaxDepth,
-        });
+        var reader = new Utf8JsonReader(
+            bytes,
+            new JsonReaderOptions
+            {
+                AllowTrailingCommas = options.AllowTrailingCommas,
+                CommentHandling = options.ReadCommentHandling,
+                MaxDepth = options.MaxDepth,
+            }
+        );
         var isEmpty = true;
         for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
         {

@@ -78,8 +78,8 @@ internal sealed class OptionalSerde<T>(ISerde<T> inner) : ISerde<T?>
 internal static class FixedSize
 {
     public static ReadOnlySpan<byte> Validate<T>(ReadOnlySpan<byte> bytes, bool isNull, int expected) =>
-        isNull ? throw new FormatException(
-            $"Cannot read null as {typeof(T).Name}. Use {typeof(T).Name}? for keys or values that may be null.")
+        isNull
+            ? throw new FormatException($"Cannot read null as {typeof(T).Name}. Use {typeof(T).Name}? for keys or values that may be null.")
         : bytes.Length != expected
             ? throw new FormatException($"Cannot read {bytes.Length} bytes as {typeof(T).Name}, which has {expected}.")
         : bytes;

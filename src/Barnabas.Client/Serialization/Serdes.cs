@@ -69,9 +69,12 @@ public static class Serdes
 
     /// <summary>Returns the built-in serde for a type: a string, bytes, a number or a GUID.</summary>
     /// <exception cref="NotSupportedException">The type has no built-in serde.</exception>
-    public static ISerde<T> For<T>() => Find(typeof(T)) as ISerde<T> ?? throw new NotSupportedException(
-        $"There is no built-in serializer for {typeof(T)}: pass your own, Serdes.Json<{typeof(T).Name}>(), "
-        + $"or with Native AOT Serdes.Json(MyContext.Default.{typeof(T).Name}).");
+    public static ISerde<T> For<T>() =>
+        Find(typeof(T)) as ISerde<T>
+        ?? throw new NotSupportedException(
+            $"There is no built-in serializer for {typeof(T)}: pass your own, Serdes.Json<{typeof(T).Name}>(), "
+                + $"or with Native AOT Serdes.Json(MyContext.Default.{typeof(T).Name})."
+        );
 
     private static object? Find(Type type) =>
         type == typeof(string) ? Text

@@ -11,15 +11,24 @@ namespace Barnabas.Client.Telemetry;
 /// </summary>
 internal static class ClientTelemetry
 {
-    public const string System = "messaging.system.name", Topic = "messaging.destination.name",
+    public const string System = "messaging.system.name",
+        Topic = "messaging.destination.name",
         Partition = "messaging.destination.partition.id",
-        Group = "messaging.consumer.group.name", Operation = "messaging.operation.name", OperationType = "messaging.operation.type",
-        ClientId = "messaging.client.id", Key = "kafka.message.key", Tombstone = "kafka.message.tombstone", Offset = "kafka.offset",
+        Group = "messaging.consumer.group.name",
+        Operation = "messaging.operation.name",
+        OperationType = "messaging.operation.type",
+        ClientId = "messaging.client.id",
+        Key = "kafka.message.key",
+        Tombstone = "kafka.message.tombstone",
+        Offset = "kafka.offset",
         ErrorType = "error.type";
 
-    public const string Kafka = "kafka", Send = "send", Process = "process";
+    public const string Kafka = "kafka",
+        Send = "send",
+        Process = "process";
 
-    private const string Name = "Barnabas.Client", SchemaUrl = "https://opentelemetry.io/schemas/1.45.0";
+    private const string Name = "Barnabas.Client",
+        SchemaUrl = "https://opentelemetry.io/schemas/1.45.0";
 
     private static readonly string? Version = typeof(ClientTelemetry).Assembly.GetName().Version?.ToString(3);
 
@@ -31,16 +40,30 @@ internal static class ClientTelemetry
     };
 
     private static readonly Counter<long> SentRecords = Meter.CreateCounter<long>(
-        "messaging.client.sent.messages", "{message}", "The number of records that the producer sent or failed to send.");
+        "messaging.client.sent.messages",
+        "{message}",
+        "The number of records that the producer sent or failed to send."
+    );
 
     private static readonly Counter<long> ConsumedRecords = Meter.CreateCounter<long>(
-        "messaging.client.consumed.messages", "{message}", "The number of records delivered to the application.");
+        "messaging.client.consumed.messages",
+        "{message}",
+        "The number of records delivered to the application."
+    );
 
     private static readonly Histogram<double> OperationDuration = Meter.CreateHistogram(
-        "messaging.client.operation.duration", "s", "The time from the first record of a batch until its completion.", advice: Seconds);
+        "messaging.client.operation.duration",
+        "s",
+        "The time from the first record of a batch until its completion.",
+        advice: Seconds
+    );
 
     private static readonly Histogram<double> ProcessDuration = Meter.CreateHistogram(
-        "messaging.process.duration", "s", "The time that a handler took to process a record.", advice: Seconds);
+        "messaging.process.duration",
+        "s",
+        "The time that a handler took to process a record.",
+        advice: Seconds
+    );
 
     public static ActivitySource Spans { get; } =
         new(new ActivitySourceOptions(Name) { Version = Version, TelemetrySchemaUrl = SchemaUrl });
@@ -52,7 +75,13 @@ internal static class ClientTelemetry
     {
         if (SentRecords.Enabled || OperationDuration.Enabled)
         {
-            var tags = new TagList { { System, Kafka }, { Operation, Send }, { OperationType, Send }, { Topic, topic } };
+            var tags = new TagList
+            {
+                { System, Kafka },
+                { Operation, Send },
+                { OperationType, Send },
+                { Topic, topic },
+            };
             AddError(ref tags, failure?.Error.ProtocolName());
             SentRecords.Add(count, tags);
             OperationDuration.Record(durationUs / 1e6, tags);
@@ -64,7 +93,16 @@ internal static class ClientTelemetry
     {
         if (ConsumedRecords.Enabled)
         {
-            ConsumedRecords.Add(count, new TagList { { System, Kafka }, { Operation, "poll" }, { Topic, topic }, { Group, group } });
+            ConsumedRecords.Add(
+                count,
+                new TagList
+                {
+                    { System, Kafka },
+                    { Operation, "poll" },
+                    { Topic, topic },
+                    { Group, group },
+                }
+            );
         }
     }
 
@@ -73,7 +111,11 @@ internal static class ClientTelemetry
     {
         var tags = new TagList
         {
-            { System, Kafka }, { Operation, Process }, { OperationType, Process }, { Topic, topic }, { Group, group },
+            { System, Kafka },
+            { Operation, Process },
+            { OperationType, Process },
+            { Topic, topic },
+            { Group, group },
         };
         AddError(ref tags, error?.GetType().FullName);
         ProcessDuration.Record(duration.TotalSeconds, tags);

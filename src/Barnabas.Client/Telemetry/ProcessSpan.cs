@@ -50,14 +50,21 @@ internal readonly struct ProcessSpan
     {
         var origin = record.TraceContext;
         return ClientTelemetry.Spans.StartActivity(
-            ActivityKind.Consumer, origin, name: $"{ClientTelemetry.Process} {record.Topic}",
+            ActivityKind.Consumer,
+            origin,
+            name: $"{ClientTelemetry.Process} {record.Topic}",
             links: origin == default ? null : [new ActivityLink(origin)],
             tags:
             [
-                new(ClientTelemetry.System, ClientTelemetry.Kafka), new(ClientTelemetry.Operation, ClientTelemetry.Process),
-                new(ClientTelemetry.OperationType, ClientTelemetry.Process), new(ClientTelemetry.Topic, record.Topic),
+                new(ClientTelemetry.System, ClientTelemetry.Kafka),
+                new(ClientTelemetry.Operation, ClientTelemetry.Process),
+                new(ClientTelemetry.OperationType, ClientTelemetry.Process),
+                new(ClientTelemetry.Topic, record.Topic),
                 new(ClientTelemetry.Partition, record.Partition.Partition.ToString(CultureInfo.InvariantCulture)),
-                new(ClientTelemetry.Offset, record.Offset), new(ClientTelemetry.Group, group), new(ClientTelemetry.ClientId, clientId),
-            ]);
+                new(ClientTelemetry.Offset, record.Offset),
+                new(ClientTelemetry.Group, group),
+                new(ClientTelemetry.ClientId, clientId),
+            ]
+        );
     }
 }

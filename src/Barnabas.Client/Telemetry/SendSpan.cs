@@ -19,19 +19,27 @@ internal sealed class SendSpan
     /// <param name="scratch">The serialized record, to which the headers are added.</param>
     /// <param name="headerCount">Is increased by the number of added headers.</param>
     public static SendSpan Begin<TKey, TValue>(
-        in ProduceRecord<TKey, TValue> record, string clientId, ProducerScratch scratch, ref int headerCount)
+        in ProduceRecord<TKey, TValue> record,
+        string clientId,
+        ProducerScratch scratch,
+        ref int headerCount
+    )
     {
         var caller = Activity.Current;
         var origin = TraceHeaders.Find(record.Headers);
         var activity = ClientTelemetry.Spans.StartActivity(
-            ActivityKind.Producer, name: $"{ClientTelemetry.Send} {record.Topic}",
+            ActivityKind.Producer,
+            name: $"{ClientTelemetry.Send} {record.Topic}",
             links: origin == default ? null : [new ActivityLink(origin)],
             tags:
             [
-                new(ClientTelemetry.System, ClientTelemetry.Kafka), new(ClientTelemetry.Operation, ClientTelemetry.Send),
-                new(ClientTelemetry.OperationType, ClientTelemetry.Send), new(ClientTelemetry.Topic, record.Topic),
+                new(ClientTelemetry.System, ClientTelemetry.Kafka),
+                new(ClientTelemetry.Operation, ClientTelemetry.Send),
+                new(ClientTelemetry.OperationType, ClientTelemetry.Send),
+                new(ClientTelemetry.Topic, record.Topic),
                 new(ClientTelemetry.ClientId, clientId),
-            ]);
+            ]
+        );
         if (origin == default)
         {
             headerCount += TraceHeaders.Write(activity ?? caller, scratch);
@@ -42,7 +50,9 @@ internal sealed class SendSpan
         if (activity is { IsAllDataRequested: true })
         {
             activity.SetTag(
-                ClientTelemetry.Key, record.Key as string ?? (record.Key as IFormattable)?.ToString(null, CultureInfo.InvariantCulture));
+                ClientTelemetry.Key,
+                record.Key as string ?? (record.Key as IFormattable)?.ToString(null, CultureInfo.InvariantCulture)
+            );
         }
 
         return new SendSpan(activity);

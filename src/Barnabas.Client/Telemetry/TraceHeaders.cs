@@ -7,13 +7,16 @@ namespace Barnabas.Client.Telemetry;
 /// <summary>Reads and writes W3C trace context headers. Stateless.</summary>
 internal static class TraceHeaders
 {
-    private const string Parent = "traceparent", State = "tracestate";
+    private const string Parent = "traceparent",
+        State = "tracestate";
 
     /// <summary>Returns the trace context of a consumed record, or the default value.</summary>
     public static ActivityContext Read(in ConsumeHeaders headers) =>
         headers.TryGetLast(Parent, out var parent) && parent.HasValue
-            ? Parse(Encoding.UTF8.GetString(parent.Span), headers.TryGetLast(State, out var state) ? Encoding.UTF8.GetString(state.Span)
-            : null)
+            ? Parse(
+                Encoding.UTF8.GetString(parent.Span),
+                headers.TryGetLast(State, out var state) ? Encoding.UTF8.GetString(state.Span) : null
+            )
             : default;
 
     /// <summary>Returns the trace context that an outgoing record already has, such as a forwarded one, or the default value.</summary>

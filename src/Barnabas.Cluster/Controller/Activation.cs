@@ -11,7 +11,10 @@ public static class Activation
     /// Aborts a metadata transaction that the previous leader left open, and writes the bootstrap records to an empty log.
     /// </summary>
     public static object Decide(
-        ControllerStateMachine stateMachine, IReadOnlyList<MetadataRecord> bootstrap, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        IReadOnlyList<MetadataRecord> bootstrap,
+        Decision<MetadataRecord> decision
+    )
     {
         if (stateMachine.IsInTransaction)
         {
@@ -23,13 +26,18 @@ public static class Activation
             return decision;
         }
 
-        var level = bootstrap.Select(record => record.Message).OfType<FeatureLevelRecord>()
-            .FirstOrDefault(record => record.Name == MetadataVersion.FeatureName)?.FeatureLevel ?? MetadataVersion.NewClusterDefault.Level;
+        var level = bootstrap
+            .Select(record => record.Message)
+            .OfType<FeatureLevelRecord>()
+            .FirstOrDefault(record => record.Name == MetadataVersion.FeatureName)
+            ?.FeatureLevel
+            ?? MetadataVersion.NewClusterDefault.Level;
         var useTransaction = new MetadataVersion(level).HasTransactions;
         if (useTransaction)
         {
-            decision.Add(new MetadataRecord(
-                BeginTransactionRecord.RecordType, 0, new BeginTransactionRecord { Name = "Bootstrap records" }));
+            decision.Add(
+                new MetadataRecord(BeginTransactionRecord.RecordType, 0, new BeginTransactionRecord { Name = "Bootstrap records" })
+            );
         }
 
         foreach (var record in bootstrap)
@@ -37,8 +45,11 @@ public static class Activation
             decision.Add(record);
         }
 
-        if (bootstrap.Any(
-            record => record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }))
+        if (
+            bootstrap.Any(record =>
+                record.Message is FeatureLevelRecord { Name: SupportedFeatures.EligibleLeaderReplicas, FeatureLevel: > 0 }
+            )
+        )
         {
             ClusterMinIsr.AddEnableElrRecords(stateMachine, decision);
         }

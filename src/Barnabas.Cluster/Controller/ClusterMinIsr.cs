@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
+
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>
@@ -34,8 +35,11 @@ internal static class ClusterMinIsr
 
     /// <summary>Rejects changes that set a per-broker value or remove the cluster default.</summary>
     public static ApiError Check(
-        ControllerStateMachine stateMachine, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
-        IReadOnlyDictionary<string, string> after)
+        ControllerStateMachine stateMachine,
+        ConfigResource resource,
+        IReadOnlyList<ConfigChange> changes,
+        IReadOnlyDictionary<string, string> after
+    )
     {
         if (!LeaderElection.IsElrEnabled(stateMachine.Image))
         {
@@ -47,7 +51,9 @@ internal static class ClusterMinIsr
             return CreateError("Eligible leader replicas (ELR) need one min.insync.replicas on all brokers. Set it cluster-wide.");
         }
 
-        return resource == ConfigResource.ClusterDefault && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null
+        return
+            resource == ConfigResource.ClusterDefault
+            && stateMachine.Image.Configs.Find(ConfigResource.ClusterDefault, Key) is not null
             && !after.ContainsKey(Key)
             ? CreateError("Eligible leader replicas (ELR) need a cluster-wide min.insync.replicas. Change it instead of deleting it.")
             : ApiError.None;

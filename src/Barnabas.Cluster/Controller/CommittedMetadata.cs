@@ -49,8 +49,8 @@ public sealed class CommittedMetadata
     /// </summary>
     public static string? CompareBatches(in RecordBatchHeader local, in RecordBatchHeader leaderBatch) =>
         leaderBatch.PartitionLeaderEpoch > local.PartitionLeaderEpoch
-        || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc) == (local.PartitionLeaderEpoch, local.BaseOffset,
-            local.Crc)
+        || (leaderBatch.PartitionLeaderEpoch, leaderBatch.BaseOffset, leaderBatch.Crc)
+            == (local.PartitionLeaderEpoch, local.BaseOffset, local.Crc)
             ? null
             : $"the leader has different records at offset {local.LastOffset} of epoch {local.PartitionLeaderEpoch}";
 
@@ -69,8 +69,11 @@ public sealed class CommittedMetadata
         var (remaining, latest) = (_replica.GetImageBefore(offset), _replica.Images.Latest);
         foreach (var stored in _dependencies.DataDirectories.SelectMany(directory => directory.Partitions))
         {
-            if (stored.TopicId is { } id && latest.Topics.Find(id)?.Find(stored.Partition.Partition) is not null
-                && remaining.Topics.Find(id)?.Find(stored.Partition.Partition) is null)
+            if (
+                stored.TopicId is { } id
+                && latest.Topics.Find(id)?.Find(stored.Partition.Partition) is not null
+                && remaining.Topics.Find(id)?.Find(stored.Partition.Partition) is null
+            )
             {
                 return $"the leader has different records from offset {offset} on, and lacks the creation of {stored.Partition}";
             }
@@ -83,11 +86,13 @@ public sealed class CommittedMetadata
     /// Returns the reason that the leader's snapshot must not be downloaded, or null. The snapshot of a forked history can pass every
     /// validation, so a node that knows of a fork accepts none.
     /// </summary>
-    public string? CheckSnapshot(SnapshotId id) => id.EndOffset <= Offset
-        ? $"the metadata is committed up to offset {Offset}, but the leader would replace it with a snapshot up to offset {id.EndOffset}"
+    public string? CheckSnapshot(SnapshotId id) =>
+        id.EndOffset <= Offset
+            ? $"the metadata is committed up to offset {Offset}, "
+                + $"but the leader would replace it with a snapshot up to offset {id.EndOffset}"
         : Conflict.Exists
             ? $"{Conflict.FilePath} records an earlier conflict, and the leader offers only a snapshot, which cannot refute it"
-            : null;
+        : null;
 
     /// <summary>
     /// Creates the function that validates a downloaded snapshot against the local metadata, and that any thread may call. Returns null if

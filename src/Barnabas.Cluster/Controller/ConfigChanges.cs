@@ -8,6 +8,7 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
+
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>Decides IncrementalAlterConfigs and AlterConfigs. Each resource succeeds or fails independently. Stateless.</summary>
@@ -15,7 +16,10 @@ public static class ConfigChanges
 {
     /// <summary>Applies changes to individual keys.</summary>
     public static IncrementalAlterConfigsResponse Decide(
-        ControllerStateMachine stateMachine, IncrementalAlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        IncrementalAlterConfigsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var response = new IncrementalAlterConfigsResponse();
         var image = new RequestImage(stateMachine.Image);
@@ -26,13 +30,15 @@ public static class ConfigChanges
                 request.Resources.Count(r => r.ResourceType == requested.ResourceType && r.ResourceName == requested.ResourceName) > 1;
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, (ConfigChangeKind)c.ConfigOperation, c.Value));
             var error = isDuplicate ? DuplicateResource : Change(stateMachine, image, resource, changes, request.ValidateOnly, decision);
-            response.Responses.Add(new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
-            {
-                ResourceType = requested.ResourceType,
-                ResourceName = requested.ResourceName,
-                ErrorCode = error.Error,
-                ErrorMessage = error.Message,
-            });
+            response.Responses.Add(
+                new IncrementalAlterConfigsResponse.AlterConfigsResourceResponse
+                {
+                    ResourceType = requested.ResourceType,
+                    ResourceName = requested.ResourceName,
+                    ErrorCode = error.Error,
+                    ErrorMessage = error.Message,
+                }
+            );
         }
 
         return response;
@@ -40,7 +46,10 @@ public static class ConfigChanges
 
     /// <summary>Replaces the entire dynamic configuration of each resource.</summary>
     public static AlterConfigsResponse Decide(
-        ControllerStateMachine stateMachine, AlterConfigsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        AlterConfigsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var response = new AlterConfigsResponse();
         var image = new RequestImage(stateMachine.Image);
@@ -52,13 +61,15 @@ public static class ConfigChanges
             var changes = requested.Configs.ConvertAll(c => new ConfigChange(c.Name, ConfigChangeKind.Set, c.Value));
             var error = isDuplicate ? DuplicateResource : AddImplicitDeletions(stateMachine.Image, resource, changes);
             error = error.IsNone ? Change(stateMachine, image, resource, changes, request.ValidateOnly, decision) : error;
-            response.Responses.Add(new AlterConfigsResponse.AlterConfigsResourceResponse
-            {
-                ResourceType = requested.ResourceType,
-                ResourceName = requested.ResourceName,
-                ErrorCode = error.Error,
-                ErrorMessage = error.Message,
-            });
+            response.Responses.Add(
+                new AlterConfigsResponse.AlterConfigsResourceResponse
+                {
+                    ResourceType = requested.ResourceType,
+                    ResourceName = requested.ResourceName,
+                    ErrorCode = error.Error,
+                    ErrorMessage = error.Message,
+                }
+            );
         }
 
         return response;
@@ -69,8 +80,13 @@ public static class ConfigChanges
     /// created.
     /// </summary>
     internal static ApiError Add(
-        ControllerStateMachine stateMachine, RequestImage image, ConfigResource resource, IReadOnlyList<ConfigChange> changes,
-        Decision<MetadataRecord> decision, Uuid? newTopicId = null)
+        ControllerStateMachine stateMachine,
+        RequestImage image,
+        ConfigResource resource,
+        IReadOnlyList<ConfigChange> changes,
+        Decision<MetadataRecord> decision,
+        Uuid? newTopicId = null
+    )
     {
         var current = stateMachine.Image.Configs.GetValues(resource);
         var outcome = stateMachine.Settings.ValidateConfig(resource, current, changes);
@@ -99,7 +115,8 @@ public static class ConfigChanges
 
         var before = decision.Count;
         var changesMinIsr = false;
-        var managedKeys = current.Entries.Select(entry => entry.Key)
+        var managedKeys = current
+            .Entries.Select(entry => entry.Key)
             .Where(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal) || key == DecommissionKeys.PreviousCordon);
         foreach (var key in changes.Select(change => change.Key).Union(values.Keys).Union(managedKeys))
         {
@@ -122,13 +139,19 @@ public static class ConfigChanges
 
         if (topicId is not null && newTopicId is null && MirrorChanges.NeedsNewEpochs(current, values))
         {
-            new LeaderElection(stateMachine.Image, stateMachine.Settings)
-                .BumpEpochs(stateMachine.Image.Topics.Find(resource.Name)!, decision);
+            new LeaderElection(stateMachine.Image, stateMachine.Settings).BumpEpochs(
+                stateMachine.Image.Topics.Find(resource.Name)!,
+                decision
+            );
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
-        if (changesMinIsr && LeaderElection.IsElrEnabled(stateMachine.Image) && resource.Kind is ConfigKind.Topic or ConfigKind.Broker
-            && decision.Count > before)
+        if (
+            changesMinIsr
+            && LeaderElection.IsElrEnabled(stateMachine.Image)
+            && resource.Kind is ConfigKind.Topic or ConfigKind.Broker
+            && decision.Count > before
+        )
         {
             var topic = resource.Kind == ConfigKind.Topic ? resource.Name : "";
             decision.Add(new MetadataRecord(ClearElrRecord.RecordType, 0, new ClearElrRecord { TopicName = topic }));
@@ -147,9 +170,12 @@ public static class ConfigChanges
         {
             // Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.
             var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
-            changes.AddRange(image.Configs.GetValues(resource).Entries
-                .Where(entry => !kept.Contains(entry.Key) && !entry.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
-                .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null)));
+            changes.AddRange(
+                image
+                    .Configs.GetValues(resource)
+                    .Entries.Where(entry => !kept.Contains(entry.Key) && !entry.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
+                    .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null))
+            );
         }
 
         return resource.Kind == ConfigKind.Topic && ScheduleTopics.FindTarget(image, resource.Name) is not null
@@ -166,7 +192,8 @@ public static class ConfigChanges
         ConfigResource resource,
         IReadOnlyList<ConfigChange> changes,
         bool validateOnly,
-        Decision<MetadataRecord> decision)
+        Decision<MetadataRecord> decision
+    )
     {
         var error = CheckResource(stateMachine, resource);
         if (error.IsNone)

@@ -14,19 +14,41 @@ namespace Barnabas.Cluster.Controller;
 public static class ControllerApis
 {
     /// <summary>Whether clients call this API through a broker, which forwards it in an Envelope request.</summary>
-    public static bool IsForwardable(ApiKey api) => api is ApiKey.CreateTopics or ApiKey.DeleteTopics or ApiKey.CreatePartitions
-        or ApiKey.AlterConfigs or ApiKey.ElectLeaders or ApiKey.IncrementalAlterConfigs or ApiKey.AlterPartitionReassignments
-        or ApiKey.ListPartitionReassignments or ApiKey.UpdateFeatures or ApiKey.UnregisterBroker or ApiKey.UnregisterController
-        or ApiKey.AddRaftVoter or ApiKey.RemoveRaftVoter or ApiKey.DescribeQuorum
-        or ApiKey.AlterClientQuotas or ApiKey.CreateAcls or ApiKey.DeleteAcls
-        or ApiKey.AlterUserScramCredentials or ApiKey.CreateDelegationToken or ApiKey.RenewDelegationToken or ApiKey.ExpireDelegationToken;
+    public static bool IsForwardable(ApiKey api) =>
+        api
+            is ApiKey.CreateTopics
+                or ApiKey.DeleteTopics
+                or ApiKey.CreatePartitions
+                or ApiKey.AlterConfigs
+                or ApiKey.ElectLeaders
+                or ApiKey.IncrementalAlterConfigs
+                or ApiKey.AlterPartitionReassignments
+                or ApiKey.ListPartitionReassignments
+                or ApiKey.UpdateFeatures
+                or ApiKey.UnregisterBroker
+                or ApiKey.UnregisterController
+                or ApiKey.AddRaftVoter
+                or ApiKey.RemoveRaftVoter
+                or ApiKey.DescribeQuorum
+                or ApiKey.AlterClientQuotas
+                or ApiKey.CreateAcls
+                or ApiKey.DeleteAcls
+                or ApiKey.AlterUserScramCredentials
+                or ApiKey.CreateDelegationToken
+                or ApiKey.RenewDelegationToken
+                or ApiKey.ExpireDelegationToken;
 
     /// <summary>
     /// Decides a request. The response is valid once the decision's records are committed. <paramref name="caller"/> is null for a request
     /// from a cluster node.
     /// </summary>
     public static IMessage Decide(
-        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        IMessage request,
+        short version,
+        Caller? caller,
+        Decision<MetadataRecord> decision
+    )
     {
         if (caller is null || !ControllerMutationQuota.AppliesTo(request))
         {
@@ -48,8 +70,13 @@ public static class ControllerApis
     }
 
     private static IMessage Dispatch(
-        ControllerStateMachine stateMachine, IMessage request, short version, Caller? caller, Decision<MetadataRecord> decision) =>
-            request switch
+        ControllerStateMachine stateMachine,
+        IMessage request,
+        short version,
+        Caller? caller,
+        Decision<MetadataRecord> decision
+    ) =>
+        request switch
         {
             CreateTopicsRequest typed => TopicCreation.Decide(stateMachine, typed, decision),
             DeleteTopicsRequest typed => TopicDeletion.Decide(stateMachine, typed, version, decision),

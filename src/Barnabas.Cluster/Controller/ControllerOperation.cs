@@ -9,8 +9,9 @@ namespace Barnabas.Cluster.Controller;
 /// after the commit, or an error and no reply. Owned by the metadata loop, which runs both callbacks.
 /// </summary>
 public sealed class ControllerOperation<TReply>(
-    Func<ControllerStateMachine, Decision<MetadataRecord>, TReply> decide, Action<ErrorCode, TReply?> done)
-    : Operation<ControllerStateMachine, MetadataRecord>
+    Func<ControllerStateMachine, Decision<MetadataRecord>, TReply> decide,
+    Action<ErrorCode, TReply?> done
+) : Operation<ControllerStateMachine, MetadataRecord>
     where TReply : class
 {
     private TReply? _reply;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>Decides ControllerRegistration and UnregisterController. Stateless.</summary>
@@ -9,7 +10,10 @@ public static class ControllerRegistrations
 {
     /// <summary>Registers a controller incarnation, if the metadata version supports controller registrations.</summary>
     public static ControllerRegistrationResponse Register(
-        ControllerStateMachine stateMachine, ControllerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        ControllerRegistrationRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         if (stateMachine.Image.Features.MetadataVersion.HasControllerRegistration)
         {
@@ -21,7 +25,10 @@ public static class ControllerRegistrations
 
     /// <summary>Removes the registration of a decommissioned controller.</summary>
     public static UnregisterControllerResponse Unregister(
-        ControllerStateMachine stateMachine, UnregisterControllerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        UnregisterControllerRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         if (request.ControllerId == stateMachine.Settings.NodeId)
         {
@@ -31,17 +38,26 @@ public static class ControllerRegistrations
         if (!stateMachine.Image.Features.MetadataVersion.HasControllerUnregistration)
         {
             return CreateErrorResponse(
-                ErrorCode.UnsupportedVersion, "Unregistering a controller needs a newer metadata.version. Upgrade that feature first.");
+                ErrorCode.UnsupportedVersion,
+                "Unregistering a controller needs a newer metadata.version. Upgrade that feature first."
+            );
         }
 
         if (stateMachine.Image.Controllers.Find(request.ControllerId) is null)
         {
             return CreateErrorResponse(
-                ErrorCode.ControllerIdNotRegistered, $"The cluster has no controller {request.ControllerId}. Check the ID.");
+                ErrorCode.ControllerIdNotRegistered,
+                $"The cluster has no controller {request.ControllerId}. Check the ID."
+            );
         }
 
-        decision.Add(new MetadataRecord(
-            UnregisterControllerRecord.RecordType, 0, new UnregisterControllerRecord { ControllerId = request.ControllerId }));
+        decision.Add(
+            new MetadataRecord(
+                UnregisterControllerRecord.RecordType,
+                0,
+                new UnregisterControllerRecord { ControllerId = request.ControllerId }
+            )
+        );
         return new UnregisterControllerResponse();
     }
 

@@ -26,7 +26,10 @@ public readonly record struct ConfigOutcome(ErrorCode Error, string? Message, IR
 
 /// <summary>Applies changes to a resource's configuration and validates the result. Must be pure; runs on the metadata loop.</summary>
 public delegate ConfigOutcome ConfigChangeValidator(
-    ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes);
+    ConfigResource resource,
+    PersistentMap<string, string> current,
+    IReadOnlyList<ConfigChange> changes
+);
 
 /// <summary>
 /// The inputs to controller decisions other than the metadata. Immutable, except for the random generator that the metadata loop uses.

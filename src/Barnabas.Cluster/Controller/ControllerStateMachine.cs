@@ -46,9 +46,7 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     }
 
     /// <inheritdoc/>
-    public void Reset()
-    {
-    }
+    public void Reset() { }
 
     /// <inheritdoc/>
     public void OnLoaded(long nowMs)

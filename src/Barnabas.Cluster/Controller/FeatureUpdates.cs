@@ -9,11 +9,17 @@ namespace Barnabas.Cluster.Controller;
 /// <summary>Decides UpdateFeatures. The updates of a request succeed or fail together. Stateless.</summary>
 public static class FeatureUpdates
 {
-    private const sbyte Upgrade = 1, SafeDowngrade = 2, UnsafeDowngrade = 3;
+    private const sbyte Upgrade = 1,
+        SafeDowngrade = 2,
+        UnsafeDowngrade = 3;
 
     /// <summary>Validates and applies the feature level updates.</summary>
     public static UpdateFeaturesResponse Decide(
-        ControllerStateMachine stateMachine, UpdateFeaturesRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        UpdateFeaturesRequest request,
+        short version,
+        Decision<MetadataRecord> decision
+    )
     {
         var (before, kraftVersion) = (decision.Count, stateMachine.KRaftVersion());
         foreach (var update in request.FeatureUpdates)
@@ -63,7 +69,7 @@ public static class FeatureUpdates
     /// <summary>Whether the request upgrades kraft.version, which the Raft layer applies instead of a metadata record.</summary>
     public static bool UpgradesKRaftVersion(UpdateFeaturesRequest request) =>
         !request.ValidateOnly
-            && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
+        && request.FeatureUpdates.Exists(update => update is { Feature: SupportedFeatures.KRaftVersion, MaxVersionLevel: > 0 });
 
     private static string? ValidateUpdate(ControllerStateMachine stateMachine, string feature, short level, sbyte type, short kraftVersion)
     {

@@ -37,42 +37,50 @@ public sealed record InternalTopicDefinition
 public static class InternalTopics
 {
     /// <summary>Stores groups and committed offsets.</summary>
-    public static InternalTopicDefinition ConsumerOffsets { get; } = new()
-    {
-        Name = GroupPartition.Topic,
-        Feature = "consumer groups",
-        CoordinatorKeyType = 0,
-        PartitionsKey = "offsets.topic.num.partitions",
-        ReplicationFactorKey = "offsets.topic.replication.factor",
-        SegmentBytesKey = "offsets.topic.segment.bytes",
-        FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "producer")],
-    };
+    public static InternalTopicDefinition ConsumerOffsets { get; } =
+        new()
+        {
+            Name = GroupPartition.Topic,
+            Feature = "consumer groups",
+            CoordinatorKeyType = 0,
+            PartitionsKey = "offsets.topic.num.partitions",
+            ReplicationFactorKey = "offsets.topic.replication.factor",
+            SegmentBytesKey = "offsets.topic.segment.bytes",
+            FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "producer")],
+        };
 
     /// <summary>Stores the state of transactional IDs.</summary>
-    public static InternalTopicDefinition TransactionState { get; } = new()
-    {
-        Name = TransactionPartition.Topic,
-        Feature = "transactions",
-        CoordinatorKeyType = 1,
-        PartitionsKey = "transaction.state.log.num.partitions",
-        ReplicationFactorKey = "transaction.state.log.replication.factor",
-        SegmentBytesKey = "transaction.state.log.segment.bytes",
-        MinIsrKey = "transaction.state.log.min.isr",
-        FixedConfigs = [("cleanup.policy", "compact"), ("compression.type", "uncompressed"), ("unclean.leader.election.enable", "false")],
-    };
+    public static InternalTopicDefinition TransactionState { get; } =
+        new()
+        {
+            Name = TransactionPartition.Topic,
+            Feature = "transactions",
+            CoordinatorKeyType = 1,
+            PartitionsKey = "transaction.state.log.num.partitions",
+            ReplicationFactorKey = "transaction.state.log.replication.factor",
+            SegmentBytesKey = "transaction.state.log.segment.bytes",
+            MinIsrKey = "transaction.state.log.min.isr",
+            FixedConfigs =
+            [
+                ("cleanup.policy", "compact"),
+                ("compression.type", "uncompressed"),
+                ("unclean.leader.election.enable", "false"),
+            ],
+        };
 
     /// <summary>Stores the state of share partitions. It is never compacted, because the updates of a partition share one key.</summary>
-    public static InternalTopicDefinition ShareGroupState { get; } = new()
-    {
-        Name = SharePartitionKey.StateTopic,
-        Feature = "share groups",
-        CoordinatorKeyType = 2,
-        PartitionsKey = "share.coordinator.state.topic.num.partitions",
-        ReplicationFactorKey = "share.coordinator.state.topic.replication.factor",
-        SegmentBytesKey = "share.coordinator.state.topic.segment.bytes",
-        MinIsrKey = "share.coordinator.state.topic.min.isr",
-        FixedConfigs = [("cleanup.policy", "delete"), ("compression.type", "producer"), ("retention.ms", "-1")],
-    };
+    public static InternalTopicDefinition ShareGroupState { get; } =
+        new()
+        {
+            Name = SharePartitionKey.StateTopic,
+            Feature = "share groups",
+            CoordinatorKeyType = 2,
+            PartitionsKey = "share.coordinator.state.topic.num.partitions",
+            ReplicationFactorKey = "share.coordinator.state.topic.replication.factor",
+            SegmentBytesKey = "share.coordinator.state.topic.segment.bytes",
+            MinIsrKey = "share.coordinator.state.topic.min.isr",
+            FixedConfigs = [("cleanup.policy", "delete"), ("compression.type", "producer"), ("retention.ms", "-1")],
+        };
 
     /// <summary>All internal topics. Every name starts with two underscores.</summary>
     public static ImmutableArray<InternalTopicDefinition> All { get; } = [ConsumerOffsets, TransactionState, ShareGroupState];

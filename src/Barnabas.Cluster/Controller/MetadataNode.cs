@@ -49,13 +49,16 @@ public sealed class MetadataNode
     {
         Replica = loaded.Replica;
         StateFile = new QuorumStateFile(dependencies.Disk, dependencies.MetadataDirectory);
-        Raft = new RaftNode(dependencies.Raft, new RaftStart(
-            StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset));
+        Raft = new RaftNode(
+            dependencies.Raft,
+            new RaftStart(StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset)
+        );
         Journal = new MetadataJournal(Raft, Replica);
         var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
         var stateMachine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
         {
-            KRaftVersion = () => Raft.KRaftVersion, ValidateKRaftUpgrade = () => Raft.VoterChanges!.ValidateKRaftUpgrade(),
+            KRaftVersion = () => Raft.KRaftVersion,
+            ValidateKRaftUpgrade = () => Raft.VoterChanges!.ValidateKRaftUpgrade(),
         };
         Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(stateMachine, Journal, errors);
         Bootstrap = LoadBootstrapRecords(dependencies, loaded);
@@ -80,16 +83,17 @@ public sealed class MetadataNode
     public IReadOnlyList<MetadataRecord> Bootstrap { get; }
 
     /// <summary>The voter IDs that kraft.version 0 stores in quorum-state; null for later versions.</summary>
-    public IReadOnlyList<int>? StaticVoters =>
-        Raft.KRaftVersion > 0 ? null : Raft.Voters.Voters.Select(voter => voter.Key.Id).ToList();
+    public IReadOnlyList<int>? StaticVoters => Raft.KRaftVersion > 0 ? null : Raft.Voters.Voters.Select(voter => voter.Key.Id).ToList();
 
     /// <summary>Reads the latest snapshot, the log after it, and the quorum state. Blocks.</summary>
     /// <exception cref="IOException">The disk failed, or the log is corrupt.</exception>
     /// <exception cref="MalformedException">A file has unsupported contents.</exception>
     public static MetadataNode Load(MetadataNodeDependencies dependencies, MetadataPublisher publisher, long nowMs)
     {
-        var location = new MetadataLocation(
-            dependencies.Disk, dependencies.LogDirectory, dependencies.Log, dependencies.Report) { IsOnlyCopy = !dependencies.HasPeers };
+        var location = new MetadataLocation(dependencies.Disk, dependencies.LogDirectory, dependencies.Log, dependencies.Report)
+        {
+            IsOnlyCopy = !dependencies.HasPeers,
+        };
         return new MetadataNode(dependencies, MetadataLoader.Load(location, publisher, nowMs));
     }
 
@@ -112,8 +116,11 @@ public sealed class MetadataNode
     {
         const string Name = "bootstrap.checkpoint";
         var records = loaded.Bootstrap;
-        if (records.Count == 0 && !loaded.Replica.Images.Latest.Features.HasMetadataVersion
-            && dependencies.Disk.FileExists(Path.Join(dependencies.LogDirectory, Name)))
+        if (
+            records.Count == 0
+            && !loaded.Replica.Images.Latest.Features.HasMetadataVersion
+            && dependencies.Disk.FileExists(Path.Join(dependencies.LogDirectory, Name))
+        )
         {
             var reader = new RecordCollector();
             new SnapshotFiles(dependencies.Disk, dependencies.LogDirectory).ReadFile(Name, reader);
@@ -128,18 +135,12 @@ public sealed class MetadataNode
     {
         public List<MetadataRecord> Records { get; } = [];
 
-        public void Batch(in RecordBatchHeader header)
-        {
-        }
+        public void Batch(in RecordBatchHeader header) { }
 
         public void Record(MetadataRecord record, long offset) => Records.Add(record);
 
-        public void Voters(VoterSet voters, long offset)
-        {
-        }
+        public void Voters(VoterSet voters, long offset) { }
 
-        public void KRaftVersion(short version, long offset)
-        {
-        }
+        public void KRaftVersion(short version, long offset) { }
     }
 }

@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller;
 
 /// <summary>Decides AllocateProducerIds. No block is allocated twice. Stateless.</summary>
@@ -13,7 +14,8 @@ public static class ProducerIdBlocks
     public const int BlockLength = 1000;
 
     /// <summary>A cluster's range has 2^32 IDs. All ranges end below 2^53, so that programs that read JSON keep every digit.</summary>
-    private const int RangeBits = 32, RangeCount = (1 << 21) - 1;
+    private const int RangeBits = 32,
+        RangeCount = (1 << 21) - 1;
 
     /// <summary>Returns whether the cluster has left the range of an ID, which must then not be assigned.</summary>
     public static bool IsInEarlierRange(long producerId, MetadataImage image) =>
@@ -21,7 +23,10 @@ public static class ProducerIdBlocks
 
     /// <summary>Allocates the next block to a broker.</summary>
     public static AllocateProducerIdsResponse Decide(
-        ControllerStateMachine stateMachine, AllocateProducerIdsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        AllocateProducerIdsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
@@ -34,10 +39,18 @@ public static class ProducerIdBlocks
             return new AllocateProducerIdsResponse { ErrorCode = ErrorCode.UnknownServerError };
         }
 
-        decision.Add(new MetadataRecord(ProducerIdsRecord.RecordType, 0, new ProducerIdsRecord
-        {
-            BrokerId = request.BrokerId, BrokerEpoch = request.BrokerEpoch, NextProducerId = first + BlockLength,
-        }));
+        decision.Add(
+            new MetadataRecord(
+                ProducerIdsRecord.RecordType,
+                0,
+                new ProducerIdsRecord
+                {
+                    BrokerId = request.BrokerId,
+                    BrokerEpoch = request.BrokerEpoch,
+                    NextProducerId = first + BlockLength,
+                }
+            )
+        );
         return new AllocateProducerIdsResponse { ProducerIdStart = first, ProducerIdLen = BlockLength };
     }
 
@@ -50,8 +63,18 @@ public static class ProducerIdBlocks
         var first = (1 + (long)(XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(clusterId)) % RangeCount)) << RangeBits;
         if (image.NextProducerId < first)
         {
-            decision.Add(new MetadataRecord(
-                ProducerIdsRecord.RecordType, 0, new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = first }));
+            decision.Add(
+                new MetadataRecord(
+                    ProducerIdsRecord.RecordType,
+                    0,
+                    new ProducerIdsRecord
+                    {
+                        BrokerId = -1,
+                        BrokerEpoch = -1,
+                        NextProducerId = first,
+                    }
+                )
+            );
         }
     }
 }

@@ -36,13 +36,14 @@ public static class QuorumFormat
     /// Whether the directory entry may have been left by a crash during formatting. A log directory with only such entries has no metadata
     /// records and may be formatted again.
     /// </summary>
-    public static bool IsUnfinished(IDisk disk, string logDirectory, DiskEntry entry) => entry switch
-    {
-        { IsDirectory: false } => entry.Name is BootstrapName or BootstrapName + SnapshotWriter.PartSuffix,
-        { Name: MetadataLog.DirectoryName } => disk.List(Path.Join(logDirectory, entry.Name))
-            .All(file => file.Name.StartsWith(SnapshotId.Bootstrap.FileName, StringComparison.Ordinal)),
-        _ => false,
-    };
+    public static bool IsUnfinished(IDisk disk, string logDirectory, DiskEntry entry) =>
+        entry switch
+        {
+            { IsDirectory: false } => entry.Name is BootstrapName or BootstrapName + SnapshotWriter.PartSuffix,
+            { Name: MetadataLog.DirectoryName } => disk.List(Path.Join(logDirectory, entry.Name))
+                .All(file => file.Name.StartsWith(SnapshotId.Bootstrap.FileName, StringComparison.Ordinal)),
+            _ => false,
+        };
 
     /// <summary>
     /// Writes the initial feature levels and users for the first controller. Every log directory of a node gets this file.

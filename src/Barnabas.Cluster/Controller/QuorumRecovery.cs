@@ -58,15 +58,25 @@ public static class QuorumRecovery
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
                 var partition = topic.Partitions[i];
-                yield return (partition with
-                {
-                    LeaderEpoch = partition.LeaderEpoch + EpochStep, PartitionEpoch = partition.PartitionEpoch + EpochStep,
-                }).ToRecord(topic.Id, i, version);
+                yield return (
+                    partition with
+                    {
+                        LeaderEpoch = partition.LeaderEpoch + EpochStep,
+                        PartitionEpoch = partition.PartitionEpoch + EpochStep,
+                    }
+                ).ToRecord(topic.Id, i, version);
             }
         }
 
         yield return new MetadataRecord(
-            ProducerIdsRecord.RecordType, 0,
-            new ProducerIdsRecord { BrokerId = -1, BrokerEpoch = -1, NextProducerId = image.NextProducerId + ProducerIdStep });
+            ProducerIdsRecord.RecordType,
+            0,
+            new ProducerIdsRecord
+            {
+                BrokerId = -1,
+                BrokerEpoch = -1,
+                NextProducerId = image.NextProducerId + ProducerIdStep,
+            }
+        );
     }
 }

@@ -13,21 +13,29 @@ using Op = AlterClientQuotasRequest.OpData;
 /// <summary>Decides AlterClientQuotas. Each entity succeeds or fails independently, with all of its quotas. Stateless.</summary>
 public static class QuotaChanges
 {
-    private const string User = "user", ClientId = "client-id", Ip = "ip";
+    private const string User = "user",
+        ClientId = "client-id",
+        Ip = "ip";
 
     /// <summary>The tolerance within which a value counts as an integer, as in Kafka.</summary>
     private const double IntegerTolerance = 1e-6;
 
     public static AlterClientQuotasResponse Decide(
-        ControllerStateMachine stateMachine, AlterClientQuotasRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        AlterClientQuotasRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var before = decision.Count;
         var results = new Dictionary<string, AlterClientQuotasResponse.EntryData>(StringComparer.Ordinal);
         foreach (var entry in request.Entries)
         {
             // If an entity type is repeated, the last entry wins.
-            var entity = entry.Entity.GroupBy(part => part.EntityType).Select(same => same.Last())
-                .OrderBy(part => part.EntityType, StringComparer.Ordinal).ToList();
+            var entity = entry
+                .Entity.GroupBy(part => part.EntityType)
+                .Select(same => same.Last())
+                .OrderBy(part => part.EntityType, StringComparer.Ordinal)
+                .ToList();
             var entries = entity.Select(part => $"{part.EntityType}={part.EntityName ?? "null"}");
             var name = $"ClientQuotaEntity(entries={{{string.Join(", ", entries)}}})";
             var isDuplicate = results.ContainsKey(name) || entry.Ops.DistinctBy(op => op.Key).Count() < entry.Ops.Count;
@@ -44,7 +52,8 @@ public static class QuotaChanges
                 ErrorMessage = problem,
                 Entity = entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData
                 {
-                    EntityType = part.EntityType, EntityName = part.EntityName,
+                    EntityType = part.EntityType,
+                    EntityName = part.EntityName,
                 }),
             };
         }
@@ -58,23 +67,30 @@ public static class QuotaChanges
     }
 
     /// <summary>Creates the response for a request that fails as a whole.</summary>
-    public static AlterClientQuotasResponse CreateErrorResponse(AlterClientQuotasRequest request, ErrorCode error, string? message) => new()
-    {
-        Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
+    public static AlterClientQuotasResponse CreateErrorResponse(AlterClientQuotasRequest request, ErrorCode error, string? message) =>
+        new()
         {
-            ErrorCode = error,
-            ErrorMessage = message,
-            Entity = entry.Entity.ConvertAll(
-                part => new AlterClientQuotasResponse.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
-        }),
-    };
+            Entries = request.Entries.ConvertAll(entry => new AlterClientQuotasResponse.EntryData
+            {
+                ErrorCode = error,
+                ErrorMessage = message,
+                Entity = entry.Entity.ConvertAll(part => new AlterClientQuotasResponse.EntityData
+                {
+                    EntityType = part.EntityType,
+                    EntityName = part.EntityName,
+                }),
+            }),
+        };
 
     private static void Add(SecurityImage security, Entity entity, Op op, Decision<MetadataRecord> decision)
     {
         var record = new ClientQuotaRecord
         {
-            Entity = entity.ConvertAll(
-                part => new ClientQuotaRecord.EntityData { EntityType = part.EntityType, EntityName = part.EntityName }),
+            Entity = entity.ConvertAll(part => new ClientQuotaRecord.EntityData
+            {
+                EntityType = part.EntityType,
+                EntityName = part.EntityName,
+            }),
             Key = op.Key,
             Value = op.Remove ? 0 : op.Value,
             Remove = op.Remove,

@@ -35,12 +35,8 @@ internal abstract class Group(string id)
     public abstract void AddTombstones(Decision<GroupRecord> decision);
 
     /// <summary>Starts the group's timers after the coordinator has loaded its partition.</summary>
-    public virtual void OnLoaded(GroupCoordinator coordinator)
-    {
-    }
+    public virtual void OnLoaded(GroupCoordinator coordinator) { }
 
     /// <summary>Cancels the group's timers and fails its parked requests with <paramref name="error"/>.</summary>
-    public virtual void OnUnloaded(ErrorCode error)
-    {
-    }
+    public virtual void OnUnloaded(ErrorCode error) { }
 }

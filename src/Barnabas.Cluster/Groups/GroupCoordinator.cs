@@ -38,8 +38,13 @@ public sealed class GroupCoordinator : IStateMachine<GroupRecord>
     /// <param name="background">A loop for long-running work. Defaults to the owning loop.</param>
     /// <param name="shareState">Reaches the share coordinators. By default, they are unavailable.</param>
     public GroupCoordinator(
-        GroupConfig config, Loop loop, Randomness random, Func<MetadataImage>? image = null, Loop? background = null,
-        ShareStateSender? shareState = null)
+        GroupConfig config,
+        Loop loop,
+        Randomness random,
+        Func<MetadataImage>? image = null,
+        Loop? background = null,
+        ShareStateSender? shareState = null
+    )
     {
         _image = image ?? (() => MetadataImage.Empty);
         Sessions = new MemberTimers(this);

@@ -77,7 +77,10 @@ internal static class PartitionLists
 
     /// <summary>Groups sorted items by the topic of their partition.</summary>
     public static List<TTopic> ByTopic<TPartition, TTopic>(
-        ImmutableArray<TPartition> partitions, Func<TPartition, TopicIdPartition> getPartition, Func<Uuid, List<int>, TTopic> topic)
+        ImmutableArray<TPartition> partitions,
+        Func<TPartition, TopicIdPartition> getPartition,
+        Func<Uuid, List<int>, TTopic> topic
+    )
     {
         var topics = new List<TTopic>();
         List<int>? numbers = null;

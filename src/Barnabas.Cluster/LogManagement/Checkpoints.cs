@@ -1,6 +1,7 @@
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
@@ -11,7 +12,10 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="getReplicas">Returns its replicas.</param>
 /// <param name="getUnopened">Returns its partitions that have no replica yet, and keep their entries from startup.</param>
 public sealed class Checkpoints(
-    LogDirectory directory, Func<IReadOnlyList<Replica>> getReplicas, Func<IEnumerable<TopicPartition>>? getUnopened = null)
+    LogDirectory directory,
+    Func<IReadOnlyList<Replica>> getReplicas,
+    Func<IEnumerable<TopicPartition>>? getUnopened = null
+)
 {
     private List<PartitionOffset>? _recoveryPoints;
     private List<PartitionOffset>? _logStarts;
@@ -30,17 +34,19 @@ public sealed class Checkpoints(
     /// restore a deleted segment.
     /// </summary>
     public void WriteLogStarts() => Write(ref _logStarts, directory.LogStarts, replica =>
-    {
-        var view = replica.View;
-        var impliedOffset = replica.State.Config.NeedsDurableLogStart ? 0 : view.FirstSegmentOffset;
-        return view.LogStartOffset > impliedOffset ? view.LogStartOffset : null;
-    });
+        {
+            var view = replica.View;
+            var impliedOffset = replica.State.Config.NeedsDurableLogStart ? 0 : view.FirstSegmentOffset;
+            return view.LogStartOffset > impliedOffset ? view.LogStartOffset : null;
+        });
 
     public void WriteHighWatermarks() => Write(ref _highWatermarks, directory.HighWatermarks, replica => replica.View.HighWatermark);
 
     /// <summary>Writes each log's first dirty offset.</summary>
-    public void WriteCleanerOffsets() => Write(
-        ref _cleanerOffsets, directory.CleanerOffsets, replica => replica.View.FirstDirtyOffset is >= 0 and var offset ? offset : null);
+    public void WriteCleanerOffsets() =>
+        Write(ref _cleanerOffsets, directory.CleanerOffsets, replica =>
+            replica.View.FirstDirtyOffset is >= 0 and var offset ? offset : null
+        );
 
     private void Write(ref List<PartitionOffset>? written, DirectoryCheckpoint file, Func<Replica, long?> getOffset)
     {

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Compaction;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The result of a compaction run.</summary>
@@ -45,8 +46,11 @@ internal sealed class CleanerThread
     private readonly ActionTimer _timer;
     private Replica? _replica; // the replica being compacted
     private CompactionJob? _job;
-    private bool _isStopping, _skipsBackoff;
-    private long _bytesCounted, _beganUs, _readyUs;
+    private bool _isStopping,
+        _skipsBackoff;
+    private long _bytesCounted,
+        _beganUs,
+        _readyUs;
 
     /// <summary>Creates an idle cleaner thread.</summary>
     /// <param name="loop">A dedicated loop that runs one task per turn, so that other loops run between steps.</param>
@@ -68,25 +72,30 @@ internal sealed class CleanerThread
     /// compacted. Call from any thread, after the previous run has ended.
     /// </summary>
     public void Begin(Replica replica, CompactionPlan plan, CompactionOptions order, bool skipsBackoff) => OnShard(replica, () =>
-    {
-        var job = IsOffline(replica) || !replica.Flushes.TryWriteBack() ? null : replica.Log.Compaction.Begin(plan, order);
-        _loop.Post(new ActionTask(() =>
         {
-            (_replica, _job, _bytesCounted, _skipsBackoff) = (replica, job, 0, skipsBackoff);
-            Resume(job is null ? Abort : Work);
-        }));
-    });
+            var job = IsOffline(replica) || !replica.Flushes.TryWriteBack() ? null : replica.Log.Compaction.Begin(plan, order);
+            _loop.Post(
+                new ActionTask(() =>
+                {
+                    (_replica, _job, _bytesCounted, _skipsBackoff) = (replica, job, 0, skipsBackoff);
+                    Resume(job is null ? Abort : Work);
+                })
+            );
+        });
 
     /// <summary>Aborts the current run after its next step, and all later runs immediately. Thread-safe.</summary>
-    public void Stop() => _loop.Post(new ActionTask(() =>
-    {
-        _isStopping = true;
-        if (_timer.IsSet)
-        {
-            _loop.Timers.Cancel(_timer);
-            Abort();
-        }
-    }));
+    public void Stop() =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                _isStopping = true;
+                if (_timer.IsSet)
+                {
+                    _loop.Timers.Cancel(_timer);
+                    Abort();
+                }
+            })
+        );
 
     /// <summary>Whether the replica is offline, or about to be because its disk failed. Thread-safe.</summary>
     internal static bool IsOffline(Replica replica) => replica.Failure is not null || replica.Shard.Health.Failure is not null;

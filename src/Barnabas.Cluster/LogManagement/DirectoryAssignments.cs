@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The log directory of a local replica.</summary>

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>A partition directory that is no longer wanted. Its log is abandoned.</summary>
@@ -101,12 +102,14 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         if (!_isScheduled && _queued.Count > 0)
         {
             _isScheduled = true;
-            dependencies.Loop.Post(new ActionTask(() =>
-            {
-                _isScheduled = false;
-                RunBatch();
-                Schedule();
-            }));
+            dependencies.Loop.Post(
+                new ActionTask(() =>
+                {
+                    _isScheduled = false;
+                    RunBatch();
+                    Schedule();
+                })
+            );
         }
     }
 
@@ -133,7 +136,8 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             {
                 dependencies.Report(
                     $"{unwanted.Partition} is not assigned to this node: its directory was renamed to {renamed}; "
-                    + "delete it if its data is not needed");
+                        + "delete it if its data is not needed"
+                );
             }
 
             done?.Invoke();
@@ -173,7 +177,8 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         {
             // Only this partition is affected. The next startup retries.
             dependencies.Report(
-                $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents");
+                $"{operation} failed: {e.Message}; give the broker's user write access to {directory.Files.Path} and its contents"
+            );
         }
         catch (IOException e) when (!DirectoryHealth.IsDiskFailure(e))
         {

@@ -29,8 +29,11 @@ public sealed class DirectoryFreeSpace
         var written = Interlocked.Add(ref _written, bytes);
 
         // Measure again after a quarter of the free space is used: rarely when space is ample, and often when it is low.
-        if (written > Volatile.Read(ref _availableBytes) / 4 && MeasureSoon is { } measure
-            && Interlocked.Exchange(ref _isMeasurementRequested, 1) == 0)
+        if (
+            written > Volatile.Read(ref _availableBytes) / 4
+            && MeasureSoon is { } measure
+            && Interlocked.Exchange(ref _isMeasurementRequested, 1) == 0
+        )
         {
             measure();
         }

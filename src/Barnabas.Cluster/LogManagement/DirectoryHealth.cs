@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>

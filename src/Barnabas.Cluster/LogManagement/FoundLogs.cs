@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>An open log that was found at startup.</summary>

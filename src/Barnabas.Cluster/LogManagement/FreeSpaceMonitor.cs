@@ -37,15 +37,23 @@ public sealed class FreeSpaceMonitor(LogDirectory files, DirectoryFreeSpace free
         // admit one more batch.
         var needed = _isRejecting || !hadSpace ? Math.Max(ResumeBytes, reserve + (reserve / 8)) : reserve;
         var isRejecting = free < needed;
-        freeSpace.OnMeasured(isRejecting ? 0 : reserve == 0 ? long.MaxValue : free - reserve, counted, isFull: free < ResumeBytes);
+        freeSpace.OnMeasured(
+            isRejecting ? 0
+                : reserve == 0 ? long.MaxValue
+                : free - reserve,
+            counted,
+            isFull: free < ResumeBytes
+        );
         if (isRejecting != _isRejecting)
         {
             _isRejecting = isRejecting;
             var resumeBytes = Math.Max(ResumeBytes, reserve + (reserve / 8));
-            report(isRejecting
-                ? $"{files.Path} has {free} bytes free and the reserve is {reserve} bytes (barnabas.disk.reserve.bytes): "
-                    + $"produce requests are rejected until {resumeBytes} bytes are free; reads, deletions and retention continue"
-                : $"{files.Path} has {free} bytes free: produce requests are accepted again");
+            report(
+                isRejecting
+                    ? $"{files.Path} has {free} bytes free and the reserve is {reserve} bytes (barnabas.disk.reserve.bytes): "
+                        + $"produce requests are rejected until {resumeBytes} bytes are free; reads, deletions and retention continue"
+                    : $"{files.Path} has {free} bytes free: produce requests are accepted again"
+            );
         }
     }
 }

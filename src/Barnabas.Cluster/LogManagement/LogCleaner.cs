@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The log cleaner settings. Immutable; each step uses the latest instance.</summary>
@@ -67,16 +68,19 @@ public sealed class LogCleaner
     /// <summary>
     /// Stops after the current steps, then runs <paramref name="done"/> on the cleaner's loop. Call once, from any thread.
     /// </summary>
-    public void Stop(Action done) => _loop.Post(new ActionTask(() =>
-    {
-        _loop.Timers.Cancel(_backoffTimer);
-        _stopped = done;
-        _threads.ForEach(thread => thread.Stop());
-        if (_busy == 0)
-        {
-            done();
-        }
-    }));
+    public void Stop(Action done) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                _loop.Timers.Cancel(_backoffTimer);
+                _stopped = done;
+                _threads.ForEach(thread => thread.Stop());
+                if (_busy == 0)
+                {
+                    done();
+                }
+            })
+        );
 
     private void ScheduleCleaning()
     {
@@ -103,7 +107,8 @@ public sealed class LogCleaner
         if (thread is null)
         {
             thread = new CleanerThread(_dependencies.NewLoop(), GetThreadSettings, (t, result, reason) =>
-                _loop.Post(new ActionTask(() => OnEnded(t, result, reason))));
+                _loop.Post(new ActionTask(() => OnEnded(t, result, reason)))
+            );
             _threads.Add(thread);
         }
 
@@ -150,12 +155,16 @@ public sealed class LogCleaner
         foreach (var replica in _table.Snapshot())
         {
             var config = replica.State.Config;
-            if (config.Cleanup.HasFlag(CleanupPolicy.Compact) && !CleanerThread.IsOffline(replica)
-                && !_uncleanable.Contains(replica) && !_skipped.Contains(replica)
+            if (
+                config.Cleanup.HasFlag(CleanupPolicy.Compact)
+                && !CleanerThread.IsOffline(replica)
+                && !_uncleanable.Contains(replica)
+                && !_skipped.Contains(replica)
                 && !_threads.Exists(thread => thread.Assigned == replica)
                 && Plan(replica, config, nowMs) is { } plan
                 && (plan.IsOverdue || plan.DirtyRatio > config.MinCleanableDirtyRatio)
-                && (best is null || plan.DirtyRatio > best.Value.Plan.DirtyRatio))
+                && (best is null || plan.DirtyRatio > best.Value.Plan.DirtyRatio)
+            )
             {
                 best = (replica, plan);
             }

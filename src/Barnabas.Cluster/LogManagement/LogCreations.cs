@@ -22,8 +22,12 @@ internal sealed record PlannedLog(ReplicaDirectory Directory, NewLog Log);
 /// <param name="plan">Returns where to create a partition's log, or null if none is to be created any more.</param>
 /// <param name="created">Receives the logs of a batch in one directory, or the error that prevented them all. Releases their names.</param>
 internal sealed class LogCreations(
-    LocalReplicasDependencies dependencies, BusyNames busy, DirectoryAssignments assignments, Func<Uuid, int, PlannedLog?> plan,
-    Action<PlannedLog[], PartitionLog[]?, IOException?> created)
+    LocalReplicasDependencies dependencies,
+    BusyNames busy,
+    DirectoryAssignments assignments,
+    Func<Uuid, int, PlannedLog?> plan,
+    Action<PlannedLog[], PartitionLog[]?, IOException?> created
+)
 {
     /// <summary>A change with more partitions is large. Small batches sync each file, and so do not wait for other data.</summary>
     private const int MaxSmallChange = 60;
@@ -90,17 +94,23 @@ internal sealed class LogCreations(
         lane.IsRunning = batch.Count > 0;
         if (lane.IsRunning)
         {
-            lane.Loop.Post(new ActionTask(() =>
-            {
-                var results = batch.GroupBy(entry => entry.Log.Directory, entry => entry.Log)
-                    .Select(logs => Create([.. logs], lane)).ToList();
-                dependencies.Loop.Post(new ActionTask(() =>
+            lane.Loop.Post(
+                new ActionTask(() =>
                 {
-                    results.ForEach(result => created(result.Planned, result.Logs, result.Error));
-                    batch.ForEach(entry => Finish(entry.Job));
-                    RunBatch(lane);
-                }));
-            }));
+                    var results = batch
+                        .GroupBy(entry => entry.Log.Directory, entry => entry.Log)
+                        .Select(logs => Create([.. logs], lane))
+                        .ToList();
+                    dependencies.Loop.Post(
+                        new ActionTask(() =>
+                        {
+                            results.ForEach(result => created(result.Planned, result.Logs, result.Error));
+                            batch.ForEach(entry => Finish(entry.Job));
+                            RunBatch(lane);
+                        })
+                    );
+                })
+            );
         }
 
         Notify();

@@ -4,6 +4,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Retention;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>The intervals of log maintenance tasks in milliseconds, with Kafka's keys and defaults.</summary>
@@ -36,8 +37,13 @@ public sealed record MaintenanceIntervals
 /// <param name="WriteCleanerOffsets">Writes the cleaner checkpoint.</param>
 /// <param name="Space">Measures free space, or null to disable measurement.</param>
 public sealed record MaintenanceDisk(
-    DirectoryHealth Health, Action WriteRecoveryPoints, Action WriteLogStarts, Action WriteHighWatermarks, Action WriteCleanerOffsets,
-    FreeSpaceMonitor? Space = null);
+    DirectoryHealth Health,
+    Action WriteRecoveryPoints,
+    Action WriteLogStarts,
+    Action WriteHighWatermarks,
+    Action WriteCleanerOffsets,
+    FreeSpaceMonitor? Space = null
+);
 
 /// <summary>
 /// Runs the slow work for one log directory: flushing rolled segments, retention and checkpoints. Shards submit self-contained jobs and
@@ -45,7 +51,8 @@ public sealed record MaintenanceDisk(
 /// </summary>
 public sealed class LogMaintenance
 {
-    private const long SpaceCheckUs = 5_000_000, FullCheckUs = 500_000;
+    private const long SpaceCheckUs = 5_000_000,
+        FullCheckUs = 500_000;
     private readonly Loop _loop;
     private readonly Func<IReadOnlyList<Replica>> _replicas;
     private readonly MaintenanceIntervals _intervals;
@@ -70,44 +77,48 @@ public sealed class LogMaintenance
     }
 
     /// <summary>Starts the timers. Call once, from any thread.</summary>
-    public void Start() => Post(() =>
-    {
-        _ages = new AgeClock(_loop.NowWallMs, _loop.NowUs);
-        SchedulePeriodic(_intervals.RetentionCheckMs, _intervals.InitialDelayMs, ApplyRetention);
-        SchedulePeriodic(_intervals.RecoveryCheckpointMs, _intervals.RecoveryCheckpointMs, () => Guard(_disk.WriteRecoveryPoints));
-        SchedulePeriodic(_intervals.LogStartCheckpointMs, _intervals.LogStartCheckpointMs, () => Guard(_disk.WriteLogStarts));
-        SchedulePeriodic(
-            _intervals.HighWatermarkCheckpointMs, _intervals.HighWatermarkCheckpointMs, () => Guard(_disk.WriteHighWatermarks));
-        SchedulePeriodic(_intervals.ProducerExpiryCheckMs, _intervals.ProducerExpiryCheckMs, ExpireProducers);
-        if (_disk.Space is { } space)
+    public void Start() =>
+        Post(() =>
         {
-            WatchSpace(space);
-        }
-    });
+            _ages = new AgeClock(_loop.NowWallMs, _loop.NowUs);
+            SchedulePeriodic(_intervals.RetentionCheckMs, _intervals.InitialDelayMs, ApplyRetention);
+            SchedulePeriodic(_intervals.RecoveryCheckpointMs, _intervals.RecoveryCheckpointMs, () => Guard(_disk.WriteRecoveryPoints));
+            SchedulePeriodic(_intervals.LogStartCheckpointMs, _intervals.LogStartCheckpointMs, () => Guard(_disk.WriteLogStarts));
+            SchedulePeriodic(_intervals.HighWatermarkCheckpointMs, _intervals.HighWatermarkCheckpointMs, () =>
+                Guard(_disk.WriteHighWatermarks)
+            );
+            SchedulePeriodic(_intervals.ProducerExpiryCheckMs, _intervals.ProducerExpiryCheckMs, ExpireProducers);
+            if (_disk.Space is { } space)
+            {
+                WatchSpace(space);
+            }
+        });
 
     /// <summary>
     /// Stops the timers and performs delayed deletions now, since no readers remain. <paramref name="done"/> runs on the owning loop
     /// afterwards. Call from any thread, after the replicas are offline.
     /// </summary>
-    public void Stop(Action done) => Post(() =>
-    {
-        _timers.ForEach(_loop.Timers.Cancel);
-        RemoveNow();
-        _jobs.End();
-        done();
-    });
+    public void Stop(Action done) =>
+        Post(() =>
+        {
+            _timers.ForEach(_loop.Timers.Cancel);
+            RemoveNow();
+            _jobs.End();
+            done();
+        });
 
     /// <summary>Stops jobs from waiting for free space, so that they do not block shutdown. Thread-safe.</summary>
-    public void StopWaitingForSpace() => Post(() =>
-    {
-        if (_jobs.IsWaiting)
+    public void StopWaitingForSpace() =>
+        Post(() =>
         {
-            // Run the delayed deletions first, because they may free enough space for the waiting jobs.
-            RemoveNow();
-        }
+            if (_jobs.IsWaiting)
+            {
+                // Run the delayed deletions first, because they may free enough space for the waiting jobs.
+                RemoveNow();
+            }
 
-        _jobs.End();
-    });
+            _jobs.End();
+        });
 
     /// <summary>Queues a flush of the replica's log. Call on the replica's shard.</summary>
     internal void Flush(Replica replica, bool includeActive)
@@ -140,39 +151,42 @@ public sealed class LogMaintenance
                 job.Run();
                 RemoveLater(replica, job.Remove, delayMs);
                 done();
-            });
+            }
+        );
     }
 
     /// <summary>
     /// Runs <paramref name="action"/> on the owning loop once no job or checkpoint refers to the abandoned log. Reusing the log's name any
     /// earlier would let the new log inherit its checkpointed offsets. Thread-safe.
     /// </summary>
-    internal void AfterLogRemoved(PartitionLog log, Action action) => Post(() =>
-    {
-        _jobs.Drop(log);
-        _removedLogCallbacks.Add(action);
-
-        // When many logs are removed together, write the checkpoints only once.
-        if (_removedLogCallbacks.Count == 1)
+    internal void AfterLogRemoved(PartitionLog log, Action action) =>
+        Post(() =>
         {
-            Post(CompleteLogRemovals);
-        }
-    });
+            _jobs.Drop(log);
+            _removedLogCallbacks.Add(action);
+
+            // When many logs are removed together, write the checkpoints only once.
+            if (_removedLogCallbacks.Count == 1)
+            {
+                Post(CompleteLogRemovals);
+            }
+        });
 
     /// <summary>Writes the recovery points before any job that is queued after this call. Thread-safe.</summary>
     public void WriteRecoveryPoints() => Post(() => Guard(_disk.WriteRecoveryPoints));
 
     /// <summary>Writes the log start offsets. <paramref name="done"/> receives whether that succeeded. Thread-safe.</summary>
-    internal void WriteLogStarts(Action<bool> done) => Post(() =>
-    {
-        var isWritten = false;
-        Guard(() =>
+    internal void WriteLogStarts(Action<bool> done) =>
+        Post(() =>
         {
-            _disk.WriteLogStarts();
-            isWritten = true;
+            var isWritten = false;
+            Guard(() =>
+            {
+                _disk.WriteLogStarts();
+                isWritten = true;
+            });
+            done(isWritten);
         });
-        done(isWritten);
-    });
 
     /// <summary>Schedules a write of the cleaner checkpoint. Thread-safe.</summary>
     public void WriteCleanerOffsets() => Post(() => Guard(_disk.WriteCleanerOffsets));
@@ -216,20 +230,22 @@ public sealed class LogMaintenance
         var replica = _replicas().FirstOrDefault(each => each.Log == log);
         if (replica is { Failure: null })
         {
-            replica.Shard.Loop.Post(new ActionTask(() =>
-            {
-                if (replica.Failure is null)
+            replica.Shard.Loop.Post(
+                new ActionTask(() =>
                 {
-                    replica.Shard.OnFailure(replica, error);
-                }
-                else
-                {
-                    // Another replica may have taken over the log meanwhile.
-                    OnJobFailed(log, error);
-                }
+                    if (replica.Failure is null)
+                    {
+                        replica.Shard.OnFailure(replica, error);
+                    }
+                    else
+                    {
+                        // Another replica may have taken over the log meanwhile.
+                        OnJobFailed(log, error);
+                    }
 
-                log.Fail();
-            }));
+                    log.Fail();
+                })
+            );
         }
         else if (replica is not null)
         {

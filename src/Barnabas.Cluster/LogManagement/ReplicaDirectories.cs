@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
@@ -11,8 +12,7 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="all">The opened directories, in the order of <c>log.dirs</c>. Never empty.</param>
 /// <param name="offlinePaths">The paths in <c>log.dirs</c> that could not be opened.</param>
 /// <param name="isCordoned">Returns whether the directory at a path is currently cordoned.</param>
-public sealed class ReplicaDirectories(
-    IReadOnlyList<ReplicaDirectory> all, IEnumerable<string> offlinePaths, Func<string, bool> isCordoned)
+public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnumerable<string> offlinePaths, Func<string, bool> isCordoned)
 {
     /// <summary>The opened directories, in the order of <c>log.dirs</c>.</summary>
     public IReadOnlyList<ReplicaDirectory> All => all;

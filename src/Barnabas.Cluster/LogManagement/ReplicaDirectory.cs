@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>

@@ -247,8 +247,14 @@ internal sealed class ReplicaOpener
     {
         List<MissingPartitions> missing =
         [
-            .. planned.Select(failed => failed.Log).GroupBy(log => log.TopicId).Select(logs =>
-                new MissingPartitions(logs.First().Partition.Topic, logs.Key, [.. logs.Select(log => log.Partition.Partition)])),
+            .. planned
+                .Select(failed => failed.Log)
+                .GroupBy(log => log.TopicId)
+                .Select(logs => new MissingPartitions(
+                    logs.First().Partition.Topic,
+                    logs.Key,
+                    [.. logs.Select(log => log.Partition.Partition)]
+                )),
         ];
         _dependencies.Loop.Timers.Set(new ActionTimer(() => Creations.Add(Image.EndOffset, missing)), _dependencies.Loop.NowUs + delayUs);
     }

@@ -46,7 +46,8 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         if (!dependencies.Directories.AreAllOnline)
         {
             dependencies.Report(
-                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored");
+                $"{name} is not in any usable log directory (assigned: {assigned}): it is offline until its directory is restored"
+            );
             return;
         }
 
@@ -55,7 +56,8 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         {
             dependencies.Report(
                 $"{name} is not in any usable log directory: it is offline until its directory is restored or another replica is elected. "
-                + $"If its records are lost, run 'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'");
+                    + $"If its records are lost, run 'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'"
+            );
         }
     }
 }

@@ -86,27 +86,29 @@ public sealed record BrokerImage
         return null;
     }
 
-    internal static BrokerImage From(RegisterBrokerRecord record) => new()
-    {
-        Id = record.BrokerId,
-        Epoch = record.BrokerEpoch,
-        IncarnationId = record.IncarnationId,
-        Endpoints = [.. record.EndPoints.ConvertAll(e => new NodeEndpoint(e.Name, e.Host, e.Port, e.SecurityProtocol))],
-        Features = [.. record.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
-        Rack = record.Rack,
-        IsFenced = record.Fenced,
-        IsInControlledShutdown = record.InControlledShutdown,
-        Directories = [.. record.LogDirs],
-        CordonedDirectories = record.CordonedLogDirs is { } cordoned ? [.. cordoned] : [],
-    };
+    internal static BrokerImage From(RegisterBrokerRecord record) =>
+        new()
+        {
+            Id = record.BrokerId,
+            Epoch = record.BrokerEpoch,
+            IncarnationId = record.IncarnationId,
+            Endpoints = [.. record.EndPoints.ConvertAll(e => new NodeEndpoint(e.Name, e.Host, e.Port, e.SecurityProtocol))],
+            Features = [.. record.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
+            Rack = record.Rack,
+            IsFenced = record.Fenced,
+            IsInControlledShutdown = record.InControlledShutdown,
+            Directories = [.. record.LogDirs],
+            CordonedDirectories = record.CordonedLogDirs is { } cordoned ? [.. cordoned] : [],
+        };
 
-    internal BrokerImage Apply(BrokerRegistrationChangeRecord change) => this with
-    {
-        IsFenced = change.Fenced == 0 ? IsFenced : change.Fenced > 0,
-        IsInControlledShutdown = IsInControlledShutdown || change.InControlledShutdown > 0,
-        Directories = change.LogDirs.Count > 0 ? [.. change.LogDirs] : Directories,
-        CordonedDirectories = change.CordonedLogDirs is { } cordoned ? [.. cordoned] : CordonedDirectories,
-    };
+    internal BrokerImage Apply(BrokerRegistrationChangeRecord change) =>
+        this with
+        {
+            IsFenced = change.Fenced == 0 ? IsFenced : change.Fenced > 0,
+            IsInControlledShutdown = IsInControlledShutdown || change.InControlledShutdown > 0,
+            Directories = change.LogDirs.Count > 0 ? [.. change.LogDirs] : Directories,
+            CordonedDirectories = change.CordonedLogDirs is { } cordoned ? [.. cordoned] : CordonedDirectories,
+        };
 
     internal MetadataRecord ToRecord(MetadataVersion metadataVersion)
     {
@@ -118,11 +120,16 @@ public sealed record BrokerImage
             BrokerEpoch = Epoch,
             EndPoints = Endpoints.ToList(e => new RegisterBrokerRecord.BrokerEndpoint
             {
-                Name = e.Name, Host = e.Host, Port = e.Port, SecurityProtocol = e.SecurityProtocol,
+                Name = e.Name,
+                Host = e.Host,
+                Port = e.Port,
+                SecurityProtocol = e.SecurityProtocol,
             }),
             Features = Features.ToList(f => new RegisterBrokerRecord.BrokerFeature
             {
-                Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
+                Name = f.Name,
+                MinSupportedVersion = f.Lowest,
+                MaxSupportedVersion = f.Highest,
             }),
             Rack = Rack,
             Fenced = IsFenced,
@@ -145,35 +152,47 @@ public sealed record ControllerImage
 
     public required ImmutableArray<FeatureRange> Features { get; init; }
 
-    internal static ControllerImage From(RegisterControllerRecord record) => new()
-    {
-        Id = record.ControllerId,
-        IncarnationId = record.IncarnationId,
-        Endpoints = [.. record.EndPoints.ConvertAll(e => new NodeEndpoint(e.Name, e.Host, e.Port, e.SecurityProtocol))],
-        Features = [.. record.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
-    };
-
-    internal static ControllerImage From(ControllerRegistrationRequest request) => new()
-    {
-        Id = request.ControllerId,
-        IncarnationId = request.IncarnationId,
-        Endpoints = [.. request.Listeners.ConvertAll(l => new NodeEndpoint(l.Name, l.Host, l.Port, l.SecurityProtocol))],
-        Features = [.. request.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
-    };
-
-    internal MetadataRecord ToRecord() => new(RegisterControllerRecord.RecordType, 0, new RegisterControllerRecord
-    {
-        ControllerId = Id,
-        IncarnationId = IncarnationId,
-        EndPoints = Endpoints.ToList(e => new RegisterControllerRecord.ControllerEndpoint
+    internal static ControllerImage From(RegisterControllerRecord record) =>
+        new()
         {
-            Name = e.Name, Host = e.Host, Port = e.Port, SecurityProtocol = e.SecurityProtocol,
-        }),
-        Features = Features.ToList(f => new RegisterControllerRecord.ControllerFeature
+            Id = record.ControllerId,
+            IncarnationId = record.IncarnationId,
+            Endpoints = [.. record.EndPoints.ConvertAll(e => new NodeEndpoint(e.Name, e.Host, e.Port, e.SecurityProtocol))],
+            Features = [.. record.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
+        };
+
+    internal static ControllerImage From(ControllerRegistrationRequest request) =>
+        new()
         {
-            Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
-        }),
-    });
+            Id = request.ControllerId,
+            IncarnationId = request.IncarnationId,
+            Endpoints = [.. request.Listeners.ConvertAll(l => new NodeEndpoint(l.Name, l.Host, l.Port, l.SecurityProtocol))],
+            Features = [.. request.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
+        };
+
+    internal MetadataRecord ToRecord() =>
+        new(
+            RegisterControllerRecord.RecordType,
+            0,
+            new RegisterControllerRecord
+            {
+                ControllerId = Id,
+                IncarnationId = IncarnationId,
+                EndPoints = Endpoints.ToList(e => new RegisterControllerRecord.ControllerEndpoint
+                {
+                    Name = e.Name,
+                    Host = e.Host,
+                    Port = e.Port,
+                    SecurityProtocol = e.SecurityProtocol,
+                }),
+                Features = Features.ToList(f => new RegisterControllerRecord.ControllerFeature
+                {
+                    Name = f.Name,
+                    MinSupportedVersion = f.Lowest,
+                    MaxSupportedVersion = f.Highest,
+                }),
+            }
+        );
 }
 
 /// <summary>Converts the immutable arrays of images to the lists of messages.</summary>

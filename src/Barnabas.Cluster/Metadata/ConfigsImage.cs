@@ -31,8 +31,11 @@ public sealed record ConfigImage(ConfigResource Resource, PersistentMap<string, 
 /// <summary>The dynamic configuration of all resources. Immutable; any thread may read it.</summary>
 public sealed class ConfigsImage
 {
-    public static readonly ConfigsImage Empty =
-        new(PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal), ScheduleIndex.Empty, TopicSettingBackups.Empty);
+    public static readonly ConfigsImage Empty = new(
+        PersistentMap<string, ConfigImage>.Empty(StringComparer.Ordinal),
+        ScheduleIndex.Empty,
+        TopicSettingBackups.Empty
+    );
 
     private static readonly PersistentMap<string, string> NoValues = PersistentMap<string, string>.Empty(StringComparer.Ordinal);
     private readonly PersistentMap<string, ConfigImage> _byResource;
@@ -79,10 +82,12 @@ public sealed class ConfigsImage
     /// Returns the resources whose configuration differs in <paramref name="after"/>, and the topics that became or ceased to be a target.
     /// </summary>
     internal IReadOnlyCollection<ConfigResource> ChangesTo(ConfigsImage after) =>
-    [
-        .. _byResource.ChangesTo(after._byResource).Select(change => (change.After ?? change.Before)!.Resource)
-            .Union(Schedules.GetChangedTargets(after.Schedules).Select(target => new ConfigResource(ConfigKind.Topic, target))),
-    ];
+        [
+            .. _byResource
+                .ChangesTo(after._byResource)
+                .Select(change => (change.After ?? change.Before)!.Resource)
+                .Union(Schedules.GetChangedTargets(after.Schedules).Select(target => new ConfigResource(ConfigKind.Topic, target))),
+        ];
 
     internal ConfigsImage With(ConfigResource resource, string key, string? value) =>
         With(resource, value is null ? GetValues(resource).Remove(key) : GetValues(resource).Set(key, value));
@@ -104,8 +109,10 @@ public sealed class ConfigsImage
 
     internal ConfigsImage Without(ConfigResource resource) => With(resource, NoValues);
 
-    private ConfigsImage With(ConfigResource resource, PersistentMap<string, string> values) => new(
-        values.Count == 0 ? _byResource.Remove(resource.Key) : _byResource.Set(resource.Key, new ConfigImage(resource, values)),
-        resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules,
-        Backups);
+    private ConfigsImage With(ConfigResource resource, PersistentMap<string, string> values) =>
+        new(
+            values.Count == 0 ? _byResource.Remove(resource.Key) : _byResource.Set(resource.Key, new ConfigImage(resource, values)),
+            resource.Kind == ConfigKind.Topic ? Schedules.With(resource.Name, GetValues(resource), values) : Schedules,
+            Backups
+        );
 }

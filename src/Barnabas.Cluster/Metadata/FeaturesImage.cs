@@ -1,4 +1,3 @@
-
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>A feature with a finalized level above 0.</summary>

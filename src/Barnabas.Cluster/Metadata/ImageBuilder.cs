@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>Applies metadata records to an image. Owned by one loop; any thread may read the images that it builds.</summary>
@@ -170,12 +171,15 @@ internal sealed class ImageBuilder
 
     private static void CheckLevel(FeatureLevelRecord feature)
     {
-        if (feature.Name == MetadataVersion.FeatureName
-            && (feature.FeatureLevel < MetadataVersion.Lowest.Level || feature.FeatureLevel > MetadataVersion.Highest.Level))
+        if (
+            feature.Name == MetadataVersion.FeatureName
+            && (feature.FeatureLevel < MetadataVersion.Lowest.Level || feature.FeatureLevel > MetadataVersion.Highest.Level)
+        )
         {
             throw new MalformedException(
                 $"the cluster uses metadata.version {feature.FeatureLevel}, but this version of Barnabas supports "
-                + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; install a release that supports it");
+                    + $"{MetadataVersion.Lowest.Level} to {MetadataVersion.Highest.Level}; install a release that supports it"
+            );
         }
     }
 

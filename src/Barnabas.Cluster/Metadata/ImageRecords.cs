@@ -52,10 +52,17 @@ public static class ImageRecords
 
     /// <summary>Creates the record that sets a key, or deletes it if <paramref name="value"/> is null.</summary>
     internal static MetadataRecord CreateConfig(ConfigResource resource, string key, string? value) =>
-        new(ConfigRecord.RecordType, 0, new ConfigRecord
-        {
-            ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name, Name = key, Value = value,
-        });
+        new(
+            ConfigRecord.RecordType,
+            0,
+            new ConfigRecord
+            {
+                ResourceType = (sbyte)resource.Kind,
+                ResourceName = resource.Name,
+                Name = key,
+                Value = value,
+            }
+        );
 
     /// <summary>Creates the record that sets the backup of a topic key, or deletes it if <paramref name="value"/> is null.</summary>
     internal static MetadataRecord CreateBackup(Uuid topicId, string key, string? value) =>
@@ -68,10 +75,16 @@ public static class ImageRecords
     {
         if (image.NextProducerId > 0)
         {
-            yield return new MetadataRecord(ProducerIdsRecord.RecordType, 0, new ProducerIdsRecord
-            {
-                BrokerId = -1, BrokerEpoch = -1, NextProducerId = image.NextProducerId,
-            });
+            yield return new MetadataRecord(
+                ProducerIdsRecord.RecordType,
+                0,
+                new ProducerIdsRecord
+                {
+                    BrokerId = -1,
+                    BrokerEpoch = -1,
+                    NextProducerId = image.NextProducerId,
+                }
+            );
         }
 
         foreach (var credential in image.Security.ScramCredentials)

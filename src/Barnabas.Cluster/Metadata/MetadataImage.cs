@@ -1,4 +1,3 @@
-
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>

@@ -78,8 +78,7 @@ internal sealed class MetadataImageReader(ImageHistory images, VoterHistory? quo
     {
         if (_applied is { } batch && _snapshot is not { EndOffset: 0 })
         {
-            images.StoreImage(
-                _snapshot?.EndOffset ?? batch.NextOffset, _snapshot?.Epoch ?? batch.PartitionLeaderEpoch, batch.MaxTimestamp);
+            images.StoreImage(_snapshot?.EndOffset ?? batch.NextOffset, _snapshot?.Epoch ?? batch.PartitionLeaderEpoch, batch.MaxTimestamp);
         }
 
         _applied = null;

@@ -13,12 +13,15 @@ public static class MetadataLineage
     /// <param name="snapshot">The leader's snapshot.</param>
     /// <param name="nodeId">This node's ID.</param>
     public static string? FindConflict(MetadataImage committed, MetadataImage latest, MetadataImage snapshot, int nodeId) =>
-        FindBrokerConflict(committed, snapshot) ?? FindPartitionConflict(committed, snapshot)
-        ?? (snapshot.Epoch < committed.Epoch ? $"its snapshot ends in epoch {snapshot.Epoch}, but epoch {committed.Epoch} is committed"
+        FindBrokerConflict(committed, snapshot)
+        ?? FindPartitionConflict(committed, snapshot)
+        ?? (
+            snapshot.Epoch < committed.Epoch ? $"its snapshot ends in epoch {snapshot.Epoch}, but epoch {committed.Epoch} is committed"
             : snapshot.NextProducerId < committed.NextProducerId ? "its snapshot lacks committed producer ids"
             : latest.Topics.Count > 0 && !AreRelated(latest, snapshot, nodeId)
                 ? $"its snapshot has neither this node's registration nor any of its topics, such as {latest.Topics.All.First().Name}"
-                : null);
+            : null
+        );
 
     // A broker epoch is the offset of the registration, so a committed image contains every registration below its end offset.
     private static string? FindBrokerConflict(MetadataImage committed, MetadataImage snapshot)
@@ -46,8 +49,11 @@ public static class MetadataLineage
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
                 var known = topic.Partitions[i];
-                if (other.Find(i) is not { } offered || offered.PartitionEpoch < known.PartitionEpoch
-                    || offered.LeaderEpoch < known.LeaderEpoch)
+                if (
+                    other.Find(i) is not { } offered
+                    || offered.PartitionEpoch < known.PartitionEpoch
+                    || offered.LeaderEpoch < known.LeaderEpoch
+                )
                 {
                     return $"its snapshot lacks committed changes of {topic.Name}-{i}";
                 }
@@ -61,9 +67,11 @@ public static class MetadataLineage
     // controller that has its cluster ID.
     private static bool AreRelated(MetadataImage local, MetadataImage snapshot, int nodeId) =>
         local.Topics.All.Any(topic => snapshot.Topics.Find(topic.Id) is not null)
-        || (local.Brokers.Find(nodeId) is { } localBroker
-            ? IsIn(snapshot, localBroker)
-            : local.Brokers.Values.Any(broker => IsIn(snapshot, broker)));
+        || (
+            local.Brokers.Find(nodeId) is { } localBroker
+                ? IsIn(snapshot, localBroker)
+                : local.Brokers.Values.Any(broker => IsIn(snapshot, broker))
+        );
 
     private static bool IsIn(MetadataImage image, BrokerImage broker) =>
         image.Brokers.Find(broker.Id) is { } other && (broker.Directories.IsEmpty || broker.Directories.Any(other.Directories.Contains));

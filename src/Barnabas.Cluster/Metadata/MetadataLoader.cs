@@ -52,8 +52,10 @@ public static class MetadataLoader
         // Rename corrupt snapshots only now that the log is known to contain their records.
         foreach (var corrupt in snapshots.Where(snapshot => snapshot.Id.EndOffset > last.EndOffset || complete is null))
         {
-            location.Report($"the snapshot {corrupt.Id.FileName} is corrupt and was renamed to {files.Quarantine(corrupt.Id)}; "
-                + "the metadata log still contains its records");
+            location.Report(
+                $"the snapshot {corrupt.Id.FileName} is corrupt and was renamed to {files.Quarantine(corrupt.Id)}; "
+                    + "the metadata log still contains its records"
+            );
         }
 
         var images = new ImageHistory(publisher);
@@ -79,8 +81,9 @@ public static class MetadataLoader
                 throw new IOException(
                     $"{Path.Join(location.LogDirectory, MetadataLog.DirectoryName)} has no records, "
                         + $"but {location.LogDirectory} contains partitions "
-                    + $"such as {entry.Name}: the metadata log is missing; restore it from a backup, "
-                    + $"or move the partitions away to start empty");
+                        + $"such as {entry.Name}: the metadata log is missing; restore it from a backup, "
+                        + $"or move the partitions away to start empty"
+                );
             }
         }
     }

@@ -40,50 +40,96 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
         return new MetadataRecord((short)type, (short)version, ReadBody((short)type, ref reader, (short)version));
     }
 
-    private static IMessage ReadBody(short type, ref ByteReader reader, short version) => type switch
-    {
-        RegisterBrokerRecord.RecordType => ReadMessage<RegisterBrokerRecord>(ref reader, version, RegisterBrokerRecord.HighestVersion),
-        UnregisterBrokerRecord.RecordType =>
-            ReadMessage<UnregisterBrokerRecord>(ref reader, version, UnregisterBrokerRecord.HighestVersion),
-        TopicRecord.RecordType => ReadMessage<TopicRecord>(ref reader, version, TopicRecord.HighestVersion),
-        PartitionRecord.RecordType => ReadMessage<PartitionRecord>(ref reader, version, PartitionRecord.HighestVersion),
-        ConfigRecord.RecordType => ReadMessage<ConfigRecord>(ref reader, version, ConfigRecord.HighestVersion),
-        PartitionChangeRecord.RecordType => ReadMessage<PartitionChangeRecord>(ref reader, version, PartitionChangeRecord.HighestVersion),
-        FenceBrokerRecord.RecordType => ReadMessage<FenceBrokerRecord>(ref reader, version, FenceBrokerRecord.HighestVersion),
-        UnfenceBrokerRecord.RecordType => ReadMessage<UnfenceBrokerRecord>(ref reader, version, UnfenceBrokerRecord.HighestVersion),
-        RemoveTopicRecord.RecordType => ReadMessage<RemoveTopicRecord>(ref reader, version, RemoveTopicRecord.HighestVersion),
-        DelegationTokenRecord.RecordType => ReadMessage<DelegationTokenRecord>(ref reader, version, DelegationTokenRecord.HighestVersion),
-        UserScramCredentialRecord.RecordType =>
-            ReadMessage<UserScramCredentialRecord>(ref reader, version, UserScramCredentialRecord.HighestVersion),
-        FeatureLevelRecord.RecordType => ReadMessage<FeatureLevelRecord>(ref reader, version, FeatureLevelRecord.HighestVersion),
-        ClientQuotaRecord.RecordType => ReadMessage<ClientQuotaRecord>(ref reader, version, ClientQuotaRecord.HighestVersion),
-        ProducerIdsRecord.RecordType => ReadMessage<ProducerIdsRecord>(ref reader, version, ProducerIdsRecord.HighestVersion),
-        BrokerRegistrationChangeRecord.RecordType =>
-            ReadMessage<BrokerRegistrationChangeRecord>(ref reader, version, BrokerRegistrationChangeRecord.HighestVersion),
-        AccessControlEntryRecord.RecordType =>
-            ReadMessage<AccessControlEntryRecord>(ref reader, version, AccessControlEntryRecord.HighestVersion),
-        RemoveAccessControlEntryRecord.RecordType =>
-            ReadMessage<RemoveAccessControlEntryRecord>(ref reader, version, RemoveAccessControlEntryRecord.HighestVersion),
-        NoOpRecord.RecordType => ReadMessage<NoOpRecord>(ref reader, version, NoOpRecord.HighestVersion),
-        ZkMigrationStateRecord.RecordType =>
-            ReadMessage<ZkMigrationStateRecord>(ref reader, version, ZkMigrationStateRecord.HighestVersion),
-        RemoveUserScramCredentialRecord.RecordType =>
-            ReadMessage<RemoveUserScramCredentialRecord>(ref reader, version, RemoveUserScramCredentialRecord.HighestVersion),
-        BeginTransactionRecord.RecordType =>
-            ReadMessage<BeginTransactionRecord>(ref reader, version, BeginTransactionRecord.HighestVersion),
-        EndTransactionRecord.RecordType => ReadMessage<EndTransactionRecord>(ref reader, version, EndTransactionRecord.HighestVersion),
-        AbortTransactionRecord.RecordType =>
-            ReadMessage<AbortTransactionRecord>(ref reader, version, AbortTransactionRecord.HighestVersion),
-        RemoveDelegationTokenRecord.RecordType =>
-            ReadMessage<RemoveDelegationTokenRecord>(ref reader, version, RemoveDelegationTokenRecord.HighestVersion),
-        RegisterControllerRecord.RecordType =>
-            ReadMessage<RegisterControllerRecord>(ref reader, version, RegisterControllerRecord.HighestVersion),
-        UnregisterControllerRecord.RecordType =>
-            ReadMessage<UnregisterControllerRecord>(ref reader, version, UnregisterControllerRecord.HighestVersion),
-        ClearElrRecord.RecordType => ReadMessage<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
-        _ => throw new MalformedException(
-            $"the metadata log contains a record of type {type}, which this version of Barnabas does not support; use a newer version"),
-    };
+    private static IMessage ReadBody(short type, ref ByteReader reader, short version) =>
+        type switch
+        {
+            RegisterBrokerRecord.RecordType => ReadMessage<RegisterBrokerRecord>(ref reader, version, RegisterBrokerRecord.HighestVersion),
+            UnregisterBrokerRecord.RecordType => ReadMessage<UnregisterBrokerRecord>(
+                ref reader,
+                version,
+                UnregisterBrokerRecord.HighestVersion
+            ),
+            TopicRecord.RecordType => ReadMessage<TopicRecord>(ref reader, version, TopicRecord.HighestVersion),
+            PartitionRecord.RecordType => ReadMessage<PartitionRecord>(ref reader, version, PartitionRecord.HighestVersion),
+            ConfigRecord.RecordType => ReadMessage<ConfigRecord>(ref reader, version, ConfigRecord.HighestVersion),
+            PartitionChangeRecord.RecordType => ReadMessage<PartitionChangeRecord>(
+                ref reader,
+                version,
+                PartitionChangeRecord.HighestVersion
+            ),
+            FenceBrokerRecord.RecordType => ReadMessage<FenceBrokerRecord>(ref reader, version, FenceBrokerRecord.HighestVersion),
+            UnfenceBrokerRecord.RecordType => ReadMessage<UnfenceBrokerRecord>(ref reader, version, UnfenceBrokerRecord.HighestVersion),
+            RemoveTopicRecord.RecordType => ReadMessage<RemoveTopicRecord>(ref reader, version, RemoveTopicRecord.HighestVersion),
+            DelegationTokenRecord.RecordType => ReadMessage<DelegationTokenRecord>(
+                ref reader,
+                version,
+                DelegationTokenRecord.HighestVersion
+            ),
+            UserScramCredentialRecord.RecordType => ReadMessage<UserScramCredentialRecord>(
+                ref reader,
+                version,
+                UserScramCredentialRecord.HighestVersion
+            ),
+            FeatureLevelRecord.RecordType => ReadMessage<FeatureLevelRecord>(ref reader, version, FeatureLevelRecord.HighestVersion),
+            ClientQuotaRecord.RecordType => ReadMessage<ClientQuotaRecord>(ref reader, version, ClientQuotaRecord.HighestVersion),
+            ProducerIdsRecord.RecordType => ReadMessage<ProducerIdsRecord>(ref reader, version, ProducerIdsRecord.HighestVersion),
+            BrokerRegistrationChangeRecord.RecordType => ReadMessage<BrokerRegistrationChangeRecord>(
+                ref reader,
+                version,
+                BrokerRegistrationChangeRecord.HighestVersion
+            ),
+            AccessControlEntryRecord.RecordType => ReadMessage<AccessControlEntryRecord>(
+                ref reader,
+                version,
+                AccessControlEntryRecord.HighestVersion
+            ),
+            RemoveAccessControlEntryRecord.RecordType => ReadMessage<RemoveAccessControlEntryRecord>(
+                ref reader,
+                version,
+                RemoveAccessControlEntryRecord.HighestVersion
+            ),
+            NoOpRecord.RecordType => ReadMessage<NoOpRecord>(ref reader, version, NoOpRecord.HighestVersion),
+            ZkMigrationStateRecord.RecordType => ReadMessage<ZkMigrationStateRecord>(
+                ref reader,
+                version,
+                ZkMigrationStateRecord.HighestVersion
+            ),
+            RemoveUserScramCredentialRecord.RecordType => ReadMessage<RemoveUserScramCredentialRecord>(
+                ref reader,
+                version,
+                RemoveUserScramCredentialRecord.HighestVersion
+            ),
+            BeginTransactionRecord.RecordType => ReadMessage<BeginTransactionRecord>(
+                ref reader,
+                version,
+                BeginTransactionRecord.HighestVersion
+            ),
+            EndTransactionRecord.RecordType => ReadMessage<EndTransactionRecord>(ref reader, version, EndTransactionRecord.HighestVersion),
+            AbortTransactionRecord.RecordType => ReadMessage<AbortTransactionRecord>(
+                ref reader,
+                version,
+                AbortTransactionRecord.HighestVersion
+            ),
+            RemoveDelegationTokenRecord.RecordType => ReadMessage<RemoveDelegationTokenRecord>(
+                ref reader,
+                version,
+                RemoveDelegationTokenRecord.HighestVersion
+            ),
+            RegisterControllerRecord.RecordType => ReadMessage<RegisterControllerRecord>(
+                ref reader,
+                version,
+                RegisterControllerRecord.HighestVersion
+            ),
+            UnregisterControllerRecord.RecordType => ReadMessage<UnregisterControllerRecord>(
+                ref reader,
+                version,
+                UnregisterControllerRecord.HighestVersion
+            ),
+            ClearElrRecord.RecordType => ReadMessage<ClearElrRecord>(ref reader, version, ClearElrRecord.HighestVersion),
+            _ => throw new MalformedException(
+                $"the metadata log contains a record of type {type}, which this version of Barnabas does not support; use a newer version"
+            ),
+        };
 
     private static T ReadMessage<T>(ref ByteReader reader, short version, short highest)
         where T : class, IMessage<T>
@@ -93,7 +139,8 @@ public sealed record MetadataRecord(short Type, short Version, IMessage Message)
             throw new MalformedException(
                 $"the metadata log contains a {typeof(T).Name} of version {version}, "
                     + $"but this version of Barnabas supports up to {highest}; "
-                + "use a newer version");
+                    + "use a newer version"
+            );
         }
 
         return T.Read(ref reader, version);

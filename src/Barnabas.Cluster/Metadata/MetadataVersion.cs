@@ -43,9 +43,20 @@ public readonly record struct MetadataVersion(short Level)
     /// <summary>Whether eligible leader replicas are supported (4.0-IV1).</summary>
     public bool HasElr => Level >= 23;
 
-    public short PartitionRecordVersion => (short)(HasElr ? 2 : HasDirectories ? 1 : 0);
+    public short PartitionRecordVersion =>
+        (short)(
+            HasElr ? 2
+            : HasDirectories ? 1
+            : 0
+        );
 
-    public short RegisterBrokerRecordVersion => (short)(Level >= 30 ? 4 : HasDirectories ? 3 : Level >= 8 ? 2 : 1);
+    public short RegisterBrokerRecordVersion =>
+        (short)(
+            Level >= 30 ? 4
+            : HasDirectories ? 3
+            : Level >= 8 ? 2
+            : 1
+        );
 
     /// <summary>Returns the release name that Kafka's tools use, or the number if the level is unknown.</summary>
     public override string ToString() => MetadataLevels.GetName(Level);

@@ -56,27 +56,30 @@ public sealed record PartitionImage
     /// </summary>
     public bool CanBeReplicatedTo(int brokerId) => !Isr.IsEmpty && !Isr.Contains(brokerId);
 
-    internal static PartitionImage From(PartitionRecord record) => new()
-    {
-        Replicas = [.. record.Replicas],
-        Directories = GetDirectories(record.Directories, record.Replicas.Count),
-        Isr = [.. record.Isr],
-        RemovingReplicas = [.. record.RemovingReplicas],
-        AddingReplicas = [.. record.AddingReplicas],
-        EligibleLeaderReplicas = OrEmpty(record.EligibleLeaderReplicas),
-        LastKnownElr = OrEmpty(record.LastKnownElr),
-        Leader = record.Leader,
-        LeaderEpoch = record.LeaderEpoch,
-        PartitionEpoch = record.PartitionEpoch,
-        IsRecovering = record.LeaderRecoveryState == 1,
-    };
+    internal static PartitionImage From(PartitionRecord record) =>
+        new()
+        {
+            Replicas = [.. record.Replicas],
+            Directories = GetDirectories(record.Directories, record.Replicas.Count),
+            Isr = [.. record.Isr],
+            RemovingReplicas = [.. record.RemovingReplicas],
+            AddingReplicas = [.. record.AddingReplicas],
+            EligibleLeaderReplicas = OrEmpty(record.EligibleLeaderReplicas),
+            LastKnownElr = OrEmpty(record.LastKnownElr),
+            Leader = record.Leader,
+            LeaderEpoch = record.LeaderEpoch,
+            PartitionEpoch = record.PartitionEpoch,
+            IsRecovering = record.LeaderRecoveryState == 1,
+        };
 
     /// <summary>Returns the partition after a change. Absent fields are unchanged, and setting the leader bumps the leader epoch.</summary>
     internal PartitionImage Apply(PartitionChangeRecord change)
     {
         var replicas = change.Replicas is null ? Replicas : [.. change.Replicas];
-        var directories = change.Directories is { Count: > 0 } given ? [.. given]
-            : change.Replicas is null ? Directories : GetDirectories(null, replicas.Length);
+        var directories =
+            change.Directories is { Count: > 0 } given ? [.. given]
+            : change.Replicas is null ? Directories
+            : GetDirectories(null, replicas.Length);
         var elects = change.Leader != LeaderUnchanged;
         return this with
         {

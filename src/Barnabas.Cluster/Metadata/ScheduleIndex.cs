@@ -6,7 +6,9 @@ namespace Barnabas.Cluster.Metadata;
 public sealed class ScheduleIndex
 {
     internal static readonly ScheduleIndex Empty = new(
-        PersistentMap<string, Sources>.Empty(StringComparer.Ordinal), PersistentMap<string, Sources>.Empty(StringComparer.Ordinal));
+        PersistentMap<string, Sources>.Empty(StringComparer.Ordinal),
+        PersistentMap<string, Sources>.Empty(StringComparer.Ordinal)
+    );
 
     private readonly PersistentMap<string, Sources> _byTarget;
     private readonly PersistentMap<string, Sources> _byCheckTopic;
@@ -27,15 +29,22 @@ public sealed class ScheduleIndex
     public IEnumerable<string> WithCheckTopic(string topic) => _byCheckTopic.Find(topic)?.Topics.Values ?? [];
 
     /// <summary>Returns the topics that are a target in only one of the two indexes.</summary>
-    internal IEnumerable<string> GetChangedTargets(ScheduleIndex after) => _byTarget.ChangesTo(after._byTarget)
-        .Where(change => change.Before is null || change.After is null).Select(change => (change.After ?? change.Before)!.Destination);
+    internal IEnumerable<string> GetChangedTargets(ScheduleIndex after) =>
+        _byTarget
+            .ChangesTo(after._byTarget)
+            .Where(change => change.Before is null || change.After is null)
+            .Select(change => (change.After ?? change.Before)!.Destination);
 
     /// <summary>Returns the index after a change to a topic's settings.</summary>
     internal ScheduleIndex With(string topic, PersistentMap<string, string> before, PersistentMap<string, string> after)
     {
         var byTarget = Move(_byTarget, topic, before.Find(ScheduleSettings.TargetKey), after.Find(ScheduleSettings.TargetKey));
-        var byCheckTopic =
-            Move(_byCheckTopic, topic, before.Find(ScheduleSettings.CheckTopicKey), after.Find(ScheduleSettings.CheckTopicKey));
+        var byCheckTopic = Move(
+            _byCheckTopic,
+            topic,
+            before.Find(ScheduleSettings.CheckTopicKey),
+            after.Find(ScheduleSettings.CheckTopicKey)
+        );
         return byTarget == _byTarget && byCheckTopic == _byCheckTopic ? this : new ScheduleIndex(byTarget, byCheckTopic);
     }
 

@@ -13,11 +13,12 @@ public sealed class SecurityImage
 
     public static readonly SecurityImage Empty = new();
 
-    private PersistentMap<string, IMessage> _quotas = None, _scram = None, _acls = None, _tokens = None;
+    private PersistentMap<string, IMessage> _quotas = None,
+        _scram = None,
+        _acls = None,
+        _tokens = None;
 
-    private SecurityImage()
-    {
-    }
+    private SecurityImage() { }
 
     /// <summary>One record per entity and quota key.</summary>
     public IEnumerable<ClientQuotaRecord> Quotas => _quotas.Values.Cast<ClientQuotaRecord>();
@@ -89,7 +90,13 @@ public sealed class SecurityImage
 
     private SecurityImage Change(Action<SecurityImage> change)
     {
-        var next = new SecurityImage { _quotas = _quotas, _scram = _scram, _acls = _acls, _tokens = _tokens };
+        var next = new SecurityImage
+        {
+            _quotas = _quotas,
+            _scram = _scram,
+            _acls = _acls,
+            _tokens = _tokens,
+        };
         change(next);
         return next;
     }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Barnabas.Base;
+
 namespace Barnabas.Cluster.Metadata;
 
 /// <summary>
@@ -9,15 +10,17 @@ namespace Barnabas.Cluster.Metadata;
 public sealed record TopicImage(string Name, Uuid Id, ImmutableArray<PartitionImage> Partitions)
 {
     /// <summary>Returns the partition, or null if the index is out of range.</summary>
-    public PartitionImage? Find(int partition) =>
-        (uint)partition < (uint)Partitions.Length ? Partitions[partition] : null;
+    public PartitionImage? Find(int partition) => (uint)partition < (uint)Partitions.Length ? Partitions[partition] : null;
 }
 
 /// <summary>All topics, indexed by ID and by name. Immutable; any thread may read it.</summary>
 public sealed class TopicsImage
 {
     public static readonly TopicsImage Empty = new(
-        PersistentMap<Uuid, TopicImage>.Empty(Comparer<Uuid>.Default), PersistentMap<string, TopicImage>.Empty(StringComparer.Ordinal), 0);
+        PersistentMap<Uuid, TopicImage>.Empty(Comparer<Uuid>.Default),
+        PersistentMap<string, TopicImage>.Empty(StringComparer.Ordinal),
+        0
+    );
 
     private readonly PersistentMap<Uuid, TopicImage> _byId;
     private readonly PersistentMap<string, TopicImage> _byName;

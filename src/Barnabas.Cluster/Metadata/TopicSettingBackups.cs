@@ -21,7 +21,8 @@ public sealed class TopicSettingBackups
 {
     internal static readonly TopicSettingBackups Empty = new(PersistentMap<string, TopicSettingBackup>.Empty(StringComparer.Ordinal));
 
-    private const string TopicKeyPrefix = "barnabas.", BrokerKeyPrefix = "barnabas.topic.";
+    private const string TopicKeyPrefix = "barnabas.",
+        BrokerKeyPrefix = "barnabas.topic.";
     private const int TopicIdLength = 22;
 
     private readonly PersistentMap<string, TopicSettingBackup> _byBrokerKey;
@@ -39,8 +40,11 @@ public sealed class TopicSettingBackups
 
     /// <summary>Returns the topic and topic key that a cluster-wide broker key backs up, or null for any other key.</summary>
     internal static (Uuid TopicId, string Key)? ParseBrokerKey(string key) =>
-        key.StartsWith(BrokerKeyPrefix, StringComparison.Ordinal) && key[BrokerKeyPrefix.Length..].Split('.', 2) is [var id, var name]
-        && id.Length == TopicIdLength && Uuid.TryParse(id, out var topicId) && $"{topicId}" == id
+        key.StartsWith(BrokerKeyPrefix, StringComparison.Ordinal)
+        && key[BrokerKeyPrefix.Length..].Split('.', 2) is [var id, var name]
+        && id.Length == TopicIdLength
+        && Uuid.TryParse(id, out var topicId)
+        && $"{topicId}" == id
             ? (topicId, TopicKeyPrefix + name)
             : null;
 
@@ -51,7 +55,10 @@ public sealed class TopicSettingBackups
     internal IEnumerable<TopicSettingBackup> FindAll(Uuid topicId) =>
         _byBrokerKey.ValuesFrom(GetBrokerKey(topicId, TopicKeyPrefix)).TakeWhile(backup => backup.TopicId == topicId);
 
-    internal TopicSettingBackups With(Uuid topicId, string topicKey, string? value) => new(value is null
-        ? _byBrokerKey.Remove(GetBrokerKey(topicId, topicKey))
-        : _byBrokerKey.Set(GetBrokerKey(topicId, topicKey), new TopicSettingBackup(topicId, topicKey, value)));
+    internal TopicSettingBackups With(Uuid topicId, string topicKey, string? value) =>
+        new(
+            value is null
+                ? _byBrokerKey.Remove(GetBrokerKey(topicId, topicKey))
+                : _byBrokerKey.Set(GetBrokerKey(topicId, topicKey), new TopicSettingBackup(topicId, topicKey, value))
+        );
 }

@@ -24,10 +24,16 @@ internal static class MirrorChanges
     /// <param name="before">The settings before the change.</param>
     /// <param name="after">The settings after the change. Each value is valid for its key.</param>
     public static ApiError Apply(
-        MetadataImage image, string clusterId, long nowMs, ConfigResource resource, PersistentMap<string, string> before,
-        Dictionary<string, string> after)
+        MetadataImage image,
+        string clusterId,
+        long nowMs,
+        ConfigResource resource,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
     {
-        var problem = resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, nowMs, resource.Name, before, after)
+        var problem =
+            resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, nowMs, resource.Name, before, after)
             : resource == ConfigResource.ClusterDefault ? CheckMirrors(image, clusterId, before, after)
             : null;
         return problem is null ? ApiError.None : new ApiError(ErrorCode.InvalidConfig, problem);
@@ -44,12 +50,18 @@ internal static class MirrorChanges
     /// <summary>Rejects new partitions while a topic's stored offsets must cover all partitions.</summary>
     public static ApiError CheckGrowth(MetadataImage image, string topic) =>
         image.Configs.FindMirrorTopic(topic) is { State: MirrorState.Promoting or MirrorState.Truncating } settings
-            ? new ApiError(ErrorCode.PolicyViolation,
-                $"The mirror topic '{topic}' is {FormatState(settings.State)}. Add partitions when that has finished.")
+            ? new ApiError(
+                ErrorCode.PolicyViolation,
+                $"The mirror topic '{topic}' is {FormatState(settings.State)}. Add partitions when that has finished."
+            )
             : ApiError.None;
 
     private static string? CheckMirrors(
-        MetadataImage image, string clusterId, PersistentMap<string, string> before, Dictionary<string, string> after)
+        MetadataImage image,
+        string clusterId,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
     {
         foreach (var (key, value) in after)
         {
@@ -61,9 +73,12 @@ internal static class MirrorChanges
 
         foreach (var (key, _) in before.Entries)
         {
-            if (!after.ContainsKey(key) && MirrorKeys.ParseBrokerKey(key) is (var mirror, MirrorKeys.BootstrapServers)
+            if (
+                !after.ContainsKey(key)
+                && MirrorKeys.ParseBrokerKey(key) is (var mirror, MirrorKeys.BootstrapServers)
                 && image.Configs.GetMirrorTopics().FirstOrDefault(found => found.Settings.Mirror == mirror && found.Settings.IsReadOnly)
-                    is { Topic: { } topic })
+                    is { Topic: { } topic }
+            )
             {
                 return $"The mirror '{mirror}' still has the topic '{topic}'. Promote or delete its topics first.";
             }
@@ -73,7 +88,12 @@ internal static class MirrorChanges
     }
 
     private static string? ApplyToTopic(
-        MetadataImage image, long nowMs, string topic, PersistentMap<string, string> before, Dictionary<string, string> after)
+        MetadataImage image,
+        long nowMs,
+        string topic,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
     {
         var (old, next) = (Read(before.Find), Read(after.GetValueOrDefault));
         if (old is not null && !Array.TrueForAll([NameKey, SourceKey, StateKey], after.ContainsKey))
@@ -90,9 +110,11 @@ internal static class MirrorChanges
 
         var existing = image.Topics.Find(topic);
         var isJoining = next.IsReadOnly && old is not { IsReadOnly: true };
-        var problem = existing is null ? (next.State == MirrorState.Mirroring ? null : "A new mirror topic must have the state mirroring.")
+        var problem = existing is null
+            ? (next.State == MirrorState.Mirroring ? null : "A new mirror topic must have the state mirroring.")
             : CheckTransition(topic, old?.State, next.State);
-        problem ??= isJoining ? CheckCanJoin(image, topic, next.Mirror)
+        problem ??=
+            isJoining ? CheckCanJoin(image, topic, next.Mirror)
             : (old!.Mirror, old.SourceClusterId, old.SourceTopicId) != (next.Mirror, next.SourceClusterId, next.SourceTopicId)
                 ? $"The mirror and the source of '{topic}' cannot be changed. Promote or resync the topic instead."
             : null;
@@ -148,46 +170,58 @@ internal static class MirrorChanges
             from key in MirrorKeys.OptionKeys
             let value = FindMirrorKey(image, mirror, key)
             where value is not null
-            select KeyValuePair.Create(key, value.Trim()));
+            select KeyValuePair.Create(key, value.Trim())
+        );
         if (options.Length <= MaxOptionsLength)
         {
             after[OptionsKey] = options;
         }
     }
 
-    private static string? CheckTransition(string topic, MirrorState? from, MirrorState to) => (from, to) switch
-    {
-        _ when from == to => null,
-        (null or MirrorState.Promoted, MirrorState.Paused) => null,
-        (MirrorState.Mirroring or MirrorState.Paused or MirrorState.Failed,
-            MirrorState.Mirroring or MirrorState.Paused or MirrorState.Failed or MirrorState.Promoting) => null,
-        (MirrorState.Paused, MirrorState.Truncating) => null,
-        (MirrorState.Truncating, MirrorState.Mirroring or MirrorState.Failed) => null,
-        (MirrorState.Promoting, MirrorState.Promoted) => null,
-        _ => $"The topic '{topic}' is {(from is { } state ? FormatState(state) : "not a mirror topic")}, "
-            + $"so its state cannot become {FormatState(to)}.",
-    };
+    private static string? CheckTransition(string topic, MirrorState? from, MirrorState to) =>
+        (from, to) switch
+        {
+            _ when from == to => null,
+            (null or MirrorState.Promoted, MirrorState.Paused) => null,
+            (
+                MirrorState.Mirroring
+                    or MirrorState.Paused
+                    or MirrorState.Failed,
+                MirrorState.Mirroring
+                    or MirrorState.Paused
+                    or MirrorState.Failed
+                    or MirrorState.Promoting
+            ) => null,
+            (MirrorState.Paused, MirrorState.Truncating) => null,
+            (MirrorState.Truncating, MirrorState.Mirroring or MirrorState.Failed) => null,
+            (MirrorState.Promoting, MirrorState.Promoted) => null,
+            _ => $"The topic '{topic}' is {(from is { } state ? FormatState(state) : "not a mirror topic")}, "
+                + $"so its state cannot become {FormatState(to)}.",
+        };
 
     private static string? CheckCanJoin(MetadataImage image, string topic, string mirror) =>
         TopicNames.IsInternal(topic) ? $"The internal topic '{topic}' cannot be a mirror topic."
-        : FindMirrorKey(image, mirror, MirrorKeys.BootstrapServers) is null
-            ? $"The mirror '{mirror}' does not exist. Create it first."
+        : FindMirrorKey(image, mirror, MirrorKeys.BootstrapServers) is null ? $"The mirror '{mirror}' does not exist. Create it first."
         : null;
 
-    private static bool IsKept(string key, MirrorState? from, MirrorState to) => key switch
-    {
-        ReasonKey => to is MirrorState.Failed or MirrorState.Promoting or MirrorState.Promoted,
-        ForcedKey => to is MirrorState.Promoting or MirrorState.Promoted,
+    private static bool IsKept(string key, MirrorState? from, MirrorState to) =>
+        key switch
+        {
+            ReasonKey => to is MirrorState.Failed or MirrorState.Promoting or MirrorState.Promoted,
+            ForcedKey => to is MirrorState.Promoting or MirrorState.Promoted,
 
-        // The leaders may fetch until they see the state promoting, so an end from the same request would be too low. An interrupted
-        // demotion needs the ends of the promotion.
-        EndsKey => to is MirrorState.Truncating or MirrorState.Promoted
-            || (from, to) is (MirrorState.Promoting, MirrorState.Promoting)
-                or (MirrorState.Promoted or MirrorState.Paused, MirrorState.Paused),
-        PromotedEndsKey or PromotedMsKey or OptionsKey => to is MirrorState.Promoted,
-        CaughtUpKey => to is not MirrorState.Promoted,
-        _ => true,
-    };
+            // The leaders may fetch until they see the state promoting, so an end from the same request would be too low. An interrupted
+            // demotion needs the ends of the promotion.
+            EndsKey => to is MirrorState.Truncating or MirrorState.Promoted
+                || (from, to)
+                    is
+                        (MirrorState.Promoting, MirrorState.Promoting)
+                        or
+                        (MirrorState.Promoted or MirrorState.Paused, MirrorState.Paused),
+            PromotedEndsKey or PromotedMsKey or OptionsKey => to is MirrorState.Promoted,
+            CaughtUpKey => to is not MirrorState.Promoted,
+            _ => true,
+        };
 
     private static string? CheckOffsets(string topic, int partitions, MirrorTopicSettings? old, MirrorTopicSettings next)
     {
@@ -196,7 +230,8 @@ internal static class MirrorChanges
             return null;
         }
 
-        var hasEnds = old is { Ends.Count: > 0, State: not MirrorState.Paused }
+        var hasEnds =
+            old is { Ends.Count: > 0, State: not MirrorState.Paused }
             && next.State is MirrorState.Truncating or MirrorState.Promoting or MirrorState.Promoted;
         if (hasEnds && (!next.Ends.SequenceEqual(old!.Ends) || (!old.IsReadOnly && !next.PromotedEnds.SequenceEqual(old.PromotedEnds))))
         {
@@ -208,9 +243,12 @@ internal static class MirrorChanges
             return $"{EndsKey} must be a comma-separated list with one offset for each of the {partitions} partitions of '{topic}'.";
         }
 
-        return next.State == MirrorState.Promoted && old!.IsReadOnly
-            && !(hasEnds && next.PromotedEnds.Count == partitions
-                && next.PromotedEnds.Zip(next.Ends).All(pair => pair.First >= pair.Second))
+        return
+            next.State == MirrorState.Promoted
+            && old!.IsReadOnly
+            && !(
+                hasEnds && next.PromotedEnds.Count == partitions && next.PromotedEnds.Zip(next.Ends).All(pair => pair.First >= pair.Second)
+            )
             ? $"The promotion of '{topic}' has not finished. The brokers set the state promoted when it has."
             : null;
     }

@@ -53,8 +53,10 @@ public sealed class MirrorLeader
     public static long GetCleanedOffset(Replica replica)
     {
         var (state, view) = (replica.State, replica.View);
-        var copiedEnd =
-            Math.Min(view.LogEndOffset, state.IsLeader && state.ReplicaCount == 1 ? replica.Term.CopiedEndOffset : long.MaxValue);
+        var copiedEnd = Math.Min(
+            view.LogEndOffset,
+            state.IsLeader && state.ReplicaCount == 1 ? replica.Term.CopiedEndOffset : long.MaxValue
+        );
         var isCompacted = state.Config.Cleanup.HasFlag(CleanupPolicy.Compact);
         return Math.Max(view.FirstDirtyOffset, isCompacted ? Math.Max(view.ActiveSegmentOffset, copiedEnd) : -1);
     }
@@ -91,8 +93,12 @@ public sealed class MirrorLeader
             CaughtUpAgeMs = GetAgeMs(progress.CaughtUpUs),
             OpenTransactions =
             [
-                .. FindOpenTransactions().Select(open =>
-                    new DescribeStatisticsResponse.Open { ProducerId = open.ProducerId, FirstOffset = open.TransactionFirstOffset }),
+                .. FindOpenTransactions()
+                    .Select(open => new DescribeStatisticsResponse.Open
+                    {
+                        ProducerId = open.ProducerId,
+                        FirstOffset = open.TransactionFirstOffset,
+                    }),
             ],
             IsFailed = progress.Failure is not null,
             Error = progress.Failure ?? progress.Error ?? (IsSettled(settings) ? null : FindWriteObstacle()) ?? "",
@@ -137,9 +143,13 @@ public sealed class MirrorLeader
         {
             // The coordinator of a transaction that was open at a failback would otherwise retry its marker forever.
             var isMarker = part.Origin is AppendOrigin.TransactionEnd or AppendOrigin.TransactionEndV2;
-            part.Reject(isMarker ? ErrorCode.None : ErrorCode.PolicyViolation, isMarker ? null
-                : $"The topic '{_replica.Partition.Topic}' is read-only, because it belongs to the mirror '{settings.Mirror}'. "
-                    + "Produce to the source cluster, or promote the topic.");
+            part.Reject(
+                isMarker ? ErrorCode.None : ErrorCode.PolicyViolation,
+                isMarker
+                    ? null
+                    : $"The topic '{_replica.Partition.Topic}' is read-only, because it belongs to the mirror '{settings.Mirror}'. "
+                        + "Produce to the source cluster, or promote the topic."
+            );
             return false;
         }
 
@@ -213,13 +223,15 @@ public sealed class MirrorLeader
     }
 
     // Below min.insync.replicas, an eligible leader outside the ISR may have a longer log, which it would keep if it were elected.
-    private bool IsSettled(MirrorTopicSettings settings) => _replica.IsReplicated && settings.State switch
-    {
-        MirrorState.Mirroring => false,
-        MirrorState.Promoting => _replica.State.HasMinIsr,
-        MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index) && _replica.State.HasMinIsr && _progress.Failure is null,
-        _ => true,
-    };
+    private bool IsSettled(MirrorTopicSettings settings) =>
+        _replica.IsReplicated
+        && settings.State switch
+        {
+            MirrorState.Mirroring => false,
+            MirrorState.Promoting => _replica.State.HasMinIsr,
+            MirrorState.Truncating => Log.LogEndOffset == settings.GetEnd(Index) && _replica.State.HasMinIsr && _progress.Failure is null,
+            _ => true,
+        };
 
     private IEnumerable<ProducerDescription> FindOpenTransactions() =>
         _replica.View is var view && view.LastStableOffset == view.LogEndOffset && view.LogStartOffset < view.LogEndOffset
@@ -256,8 +268,12 @@ public sealed class MirrorLeader
         foreach (var producer in FindOpenTransactions())
         {
             using var marker = MarkerBatch.Create(
-                producer.ProducerId, (short)producer.Epoch, isCommit: false, Math.Max(0, producer.CoordinatorEpoch),
-                _replica.Shard.Loop.NowWallMs);
+                producer.ProducerId,
+                (short)producer.Epoch,
+                isCommit: false,
+                Math.Max(0, producer.CoordinatorEpoch),
+                _replica.Shard.Loop.NowWallMs
+            );
             Write(marker.Written, Log.LogEndOffset);
         }
     }

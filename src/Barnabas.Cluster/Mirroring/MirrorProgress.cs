@@ -11,9 +11,16 @@ public sealed class MirrorProgress
     /// <summary>A healthy source responds at least twice a second.</summary>
     private const long MaxCurrentAgeUs = 1_500_000;
 
-    private long _sourceEnd = -1, _responseUs = -1, _confirmedUs = -1, _changedUs = -1, _caughtUpUs = -1, _lastTimestampMs = -1, _bytes;
+    private long _sourceEnd = -1,
+        _responseUs = -1,
+        _confirmedUs = -1,
+        _changedUs = -1,
+        _caughtUpUs = -1,
+        _lastTimestampMs = -1,
+        _bytes;
     private long _completeUs = -1;
-    private volatile string? _error, _failure;
+    private volatile string? _error,
+        _failure;
     private volatile bool _isFetching;
 
     /// <summary>The source's high watermark in its last response. Only a complete response lowers it.</summary>
@@ -35,13 +42,25 @@ public sealed class MirrorProgress
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Whether the fetcher has compared the log with the source's, and has not been interrupted since.</summary>
-    public bool IsFetching { get => _isFetching; set => _isFetching = value; }
+    public bool IsFetching
+    {
+        get => _isFetching;
+        set => _isFetching = value;
+    }
 
     /// <summary>Why the fetcher retries, or null.</summary>
-    public string? Error { get => _error; set => _error = value; }
+    public string? Error
+    {
+        get => _error;
+        set => _error = value;
+    }
 
     /// <summary>Why the partition cannot be mirrored any further, or null. The shard also sets it.</summary>
-    public string? Failure { get => _failure; set => _failure = value; }
+    public string? Failure
+    {
+        get => _failure;
+        set => _failure = value;
+    }
 
     /// <summary>Records a response that was applied to a log that now ends at <paramref name="logEnd"/>, and replaces the error.</summary>
     /// <remarks>A response is complete if its high watermark includes all that the source's earlier leaders committed.</remarks>
@@ -80,6 +99,10 @@ public sealed class MirrorProgress
     /// </summary>
     public long GetBehindMs(LogView view, long nowUs, long nowMs) =>
         CaughtUpUs is >= 0 and var caughtUpUs
-            ? view.LogEndOffset >= SourceEndOffset && nowUs - caughtUpUs < MaxCurrentAgeUs ? 0 : Math.Max(0, nowUs - caughtUpUs) / 1000
-            : Volatile.Read(ref _lastTimestampMs) is >= 0 and var timestampMs ? Math.Max(0, nowMs - timestampMs) : -1;
+            ? view.LogEndOffset >= SourceEndOffset && nowUs - caughtUpUs < MaxCurrentAgeUs
+                ? 0
+                : Math.Max(0, nowUs - caughtUpUs) / 1000
+            : Volatile.Read(ref _lastTimestampMs) is >= 0 and var timestampMs
+                ? Math.Max(0, nowMs - timestampMs)
+                : -1;
 }

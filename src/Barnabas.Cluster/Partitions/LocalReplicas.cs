@@ -72,30 +72,31 @@ public sealed class LocalReplicas
     /// Creates the replicas from the logs found at startup and the first image. <paramref name="done"/> runs on the owning loop. The image
     /// must assign the <paramref name="recovering"/> logs to this node, and no other directory may have their names.
     /// </summary>
-    public void Start(IReadOnlyList<FoundLog> logs, IReadOnlyList<RecoveringLog> recovering, MetadataImage image, Action done) => Post(() =>
-    {
-        foreach (var directory in _dependencies.Directories.All)
+    public void Start(IReadOnlyList<FoundLog> logs, IReadOnlyList<RecoveringLog> recovering, MetadataImage image, Action done) =>
+        Post(() =>
         {
-            foreach (var leftover in directory.Files.PendingDeletions)
+            foreach (var directory in _dependencies.Directories.All)
             {
-                _disposal.RemoveLater(directory, leftover, delayMs: 0);
+                foreach (var leftover in directory.Files.PendingDeletions)
+                {
+                    _disposal.RemoveLater(directory, leftover, delayMs: 0);
+                }
             }
-        }
 
-        _image = image;
-        KeepCheckpoints();
-        var round = _rounds.Begin(image.EndOffset);
-        _opener.Start(logs, recovering, () =>
-        {
-            Assignments.Flush();
-            Moves.Resume();
-            var startupDeltas = _startupDeltas!;
-            _startupDeltas = null;
-            startupDeltas.ForEach(Apply);
-            round.Done();
-            done();
+            _image = image;
+            KeepCheckpoints();
+            var round = _rounds.Begin(image.EndOffset);
+            _opener.Start(logs, recovering, () =>
+            {
+                Assignments.Flush();
+                Moves.Resume();
+                var startupDeltas = _startupDeltas!;
+                _startupDeltas = null;
+                startupDeltas.ForEach(Apply);
+                round.Done();
+                done();
+            });
         });
-    });
 
     /// <summary>
     /// Marks a partition directory that cannot be opened. The partition is not recreated, and this replica stays offline. Call from any
@@ -121,11 +122,12 @@ public sealed class LocalReplicas
     /// Stops applying changes. <paramref name="stopped"/> runs on the owning loop once no disk operation remains. Pending deletions and
     /// creations are left to the next startup. Stop the moves first.
     /// </summary>
-    public void Stop(Action stopped) => Post(() =>
-    {
-        _isStopping = true;
-        _opener.Creations.Stop(() => _rounds.WhenIdle(() => _disposal.Stop(stopped)));
-    });
+    public void Stop(Action stopped) =>
+        Post(() =>
+        {
+            _isStopping = true;
+            _opener.Creations.Stop(() => _rounds.WhenIdle(() => _disposal.Stop(stopped)));
+        });
 
     /// <summary>
     /// Moves a replica to another directory, or cancels its move. <paramref name="respond"/> runs on the owning loop when the request is
@@ -141,23 +143,31 @@ public sealed class LocalReplicas
     public void Post(Action action) => _dependencies.Loop.Post(new ActionTask(action));
 
     /// <summary>Takes every replica in a failed directory offline.</summary>
-    public void FailAll(DirectoryHealth directory, ReplicaFailure failure) => Post(() =>
-    {
-        foreach (var replica in Table.Snapshot(directory))
+    public void FailAll(DirectoryHealth directory, ReplicaFailure failure) =>
+        Post(() =>
         {
-            replica.Shard.Loop.Post(new ActionTask(() => replica.Fail(failure)));
-        }
-    });
+            foreach (var replica in Table.Snapshot(directory))
+            {
+                replica.Shard.Loop.Post(new ActionTask(() => replica.Fail(failure)));
+            }
+        });
 
     // Drop the checkpoint entries of deleted topics, because a topic may have been recreated with the same name while this node was down.
     private void KeepCheckpoints()
     {
         foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
         {
-            directory.Health.Guard(() => directory.Files.PruneCheckpoints(directory.Files.Partitions
-                .Where(found => _image.Topics.Find(found.Partition.Topic) is { } topic
-                    && (found.TopicId == topic.Id || (found.TopicId is null && found.Error is not null)))
-                .Select(found => found.Partition).ToHashSet()));
+            directory.Health.Guard(() =>
+                directory.Files.PruneCheckpoints(
+                    directory
+                        .Files.Partitions.Where(found =>
+                            _image.Topics.Find(found.Partition.Topic) is { } topic
+                            && (found.TopicId == topic.Id || (found.TopicId is null && found.Error is not null))
+                        )
+                        .Select(found => found.Partition)
+                        .ToHashSet()
+                )
+            );
         }
     }
 
@@ -259,8 +269,10 @@ public sealed class LocalReplicas
                             Placer.ReportDirectory(replica, topic.Partitions[i]);
                         }
                     }
-                    else if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
-                        && Placer.MayLackRecords(topic.Name, topic.Partitions[i]))
+                    else if (
+                        topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
+                        && Placer.MayLackRecords(topic.Name, topic.Partitions[i])
+                    )
                     {
                         indexes.Add(i);
                     }
@@ -315,11 +327,15 @@ public sealed class LocalReplicas
     {
         _dependencies.Loop.CheckOwned();
         round.Begin();
-        replica.Shard.Loop.Post(new ActionTask(() =>
-        {
-            replica.TryRun(() => replica.UpdateState(ReplicaState.From(partition, config ?? replica.State.Config, _dependencies.NodeId)));
-            round.Done();
-        }));
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                replica.TryRun(() =>
+                    replica.UpdateState(ReplicaState.From(partition, config ?? replica.State.Config, _dependencies.NodeId))
+                );
+                round.Done();
+            })
+        );
         Changed?.Invoke(replica, true);
     }
 
@@ -338,32 +354,34 @@ public sealed class LocalReplicas
         Changed?.Invoke(replica, false);
         _busy.Add(replica.Partition);
         round.Begin();
-        replica.Shard.Loop.Post(new ActionTask(() =>
-        {
-            // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
-            replica.Fail(reason);
-            replica.Log.Abandon();
-            DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
-        }));
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
+                replica.Fail(reason);
+                replica.Log.Abandon();
+                DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
+            })
+        );
     }
 
     /// <summary>Renames the directory of an abandoned log, then releases its name and ends one part of the round. Thread-safe.</summary>
     internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
-
         // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
         shard.AfterLogRemoved(log, () => Post(() =>
-        {
-            directory.PartitionCount--;
-            long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
-            var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
-
-            // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now offline.
-            _disposal.Add(unwanted, () => Moves.WhenEnded(log.Partition, () =>
             {
-                _busy.Release(log.Partition);
-                round.Done();
+                directory.PartitionCount--;
+                long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
+                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
+
+                // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
+                // offline.
+                _disposal.Add(unwanted, () => Moves.WhenEnded(log.Partition, () =>
+                    {
+                        _busy.Release(log.Partition);
+                        round.Done();
+                    }));
             }));
-        }));
 
     /// <summary>Returns whether the partition is assigned to this node.</summary>
     internal bool IsLocal(TopicImage topic, int index) => topic.Partitions[index].Replicas.Contains(_dependencies.NodeId);

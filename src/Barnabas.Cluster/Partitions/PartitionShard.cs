@@ -86,17 +86,20 @@ public sealed class PartitionShard
     /// Runs <paramref name="action"/> on any thread once no job, checkpoint or journal entry refers to an abandoned log of this shard, so
     /// that its directory can be renamed. Thread-safe.
     /// </summary>
-    internal void AfterLogRemoved(PartitionLog log, Action action) => Loop.Post(new ActionTask(() =>
-    {
-        if (log.IsInJournal)
-        {
-            Journal!.Shared.AfterDrain(() => Maintenance.AfterLogRemoved(log, action));
-        }
-        else
-        {
-            Maintenance.AfterLogRemoved(log, action);
-        }
-    }));
+    internal void AfterLogRemoved(PartitionLog log, Action action) =>
+        Loop.Post(
+            new ActionTask(() =>
+            {
+                if (log.IsInJournal)
+                {
+                    Journal!.Shared.AfterDrain(() => Maintenance.AfterLogRemoved(log, action));
+                }
+                else
+                {
+                    Maintenance.AfterLogRemoved(log, action);
+                }
+            })
+        );
 
     /// <summary>
     /// Takes a replica offline after an exception has interrupted a change to it. Its directory goes offline too only if the operating

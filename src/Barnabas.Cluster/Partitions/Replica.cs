@@ -42,7 +42,14 @@ public sealed class Replica
     /// other threads. A move or a rewind passes the offline replica that this one replaces.
     /// </summary>
     internal Replica(
-        PartitionShard shard, Uuid topicId, PartitionLog log, long highWatermark, int nodeId, ReplicaState state, Replica? replaced = null)
+        PartitionShard shard,
+        Uuid topicId,
+        PartitionLog log,
+        long highWatermark,
+        int nodeId,
+        ReplicaState state,
+        Replica? replaced = null
+    )
     {
         Shard = shard;
         TopicId = topicId;
@@ -64,7 +71,8 @@ public sealed class Replica
             _isHandingOver = replaced._isHandingOver;
         }
 
-        Term = !state.IsLeader ? LeaderTerm.None
+        Term =
+            !state.IsLeader ? LeaderTerm.None
             : replaced is null || LeaderTerm.Begins(replaced.State, state) ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset)
             : replaced.Term.Continue(log.LogEndOffset);
         StartEpoch(state);
@@ -131,9 +139,10 @@ public sealed class Replica
 
     // The offset below which acks=1 appends may be acknowledged. During a handover, the high watermark alone is not enough, because it does
     // not advance while the ISR is smaller than min.insync.replicas.
-    private long AckedEnd => _isHandingOver
-        ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
-        : Flushes.StoredEndOffset;
+    private long AckedEnd =>
+        _isHandingOver
+            ? Math.Max(_highWatermark, Followers.GetCommittedEnd(_nodeId, Flushes.StoredEndOffset, _state.Isr))
+            : Flushes.StoredEndOffset;
 
     /// <summary>
     /// Returns None if this replica is the leader; otherwise NotLeaderOrFollower, KafkaStorageError, FencedLeaderEpoch or
@@ -318,8 +327,10 @@ public sealed class Replica
         Shard.Loop.CheckOwned();
         PublishStaged();
         var error = CheckLeader(-1);
-        if (error == ErrorCode.None
-            && (!_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete) || _state.Config.Mirror is { IsReadOnly: true }))
+        if (
+            error == ErrorCode.None
+            && (!_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete) || _state.Config.Mirror is { IsReadOnly: true })
+        )
         {
             error = ErrorCode.PolicyViolation;
         }
@@ -417,17 +428,20 @@ public sealed class Replica
     /// The view that was read, if the reader retries. The error is ignored if that view is outdated, because a truncation shortens the file
     /// under its readers.
     /// </param>
-    public void ReadFailed(Exception error, LogView? view = null) => Shard.Loop.Post(new ActionTask(() =>
-    {
-        if (error is ResourceExhaustedException exhaustion)
-        {
-            Shard.Health.OnResourceExhausted(exhaustion);
-        }
-        else if (_failure is null && (view is null || View.ContainsAllSegments(view)))
-        {
-            Shard.OnReadFailure(this, error);
-        }
-    }));
+    public void ReadFailed(Exception error, LogView? view = null) =>
+        Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                if (error is ResourceExhaustedException exhaustion)
+                {
+                    Shard.Health.OnResourceExhausted(exhaustion);
+                }
+                else if (_failure is null && (view is null || View.ContainsAllSegments(view)))
+                {
+                    Shard.OnReadFailure(this, error);
+                }
+            })
+        );
 
     /// <summary>
     /// Runs an action that uses the log, and returns false if it throws. The replica is then offline. Call on the shard.
@@ -489,8 +503,11 @@ public sealed class Replica
         _parked.Flush(AckedEnd);
         CompleteHandOverIfReplicated();
         _deletions.CompleteReady();
-        if (view.HighWatermark != before.HighWatermark || view.LastStableOffset != before.LastStableOffset
-            || view.LogStartOffset != before.LogStartOffset)
+        if (
+            view.HighWatermark != before.HighWatermark
+            || view.LastStableOffset != before.LastStableOffset
+            || view.LogStartOffset != before.LogStartOffset
+        )
         {
             Waiters.WakeAll();
         }
@@ -683,8 +700,10 @@ public sealed class Replica
     private bool CanJoinTransaction(PartitionAppend part)
     {
         part.IsHeld = false;
-        if (part.Check == TransactionCheck.None
-            || TransactionGuard.Create(this, part.Header.ProducerId, part.Header.ProducerEpoch) is not { } guard)
+        if (
+            part.Check == TransactionCheck.None
+            || TransactionGuard.Create(this, part.Header.ProducerId, part.Header.ProducerEpoch) is not { } guard
+        )
         {
             return true;
         }
@@ -714,13 +733,14 @@ public sealed class Replica
         return true;
     }
 
-    private Action<IOException> CreateReadListener(LogGeneration generation) => error =>
-    {
-        if (error is not CorruptLogException || !generation.HasEnded)
+    private Action<IOException> CreateReadListener(LogGeneration generation) =>
+        error =>
         {
-            ReadFailed(error);
-        }
-    };
+            if (error is not CorruptLogException || !generation.HasEnded)
+            {
+                ReadFailed(error);
+            }
+        };
 
     // Unlike a coordinator, a scheduler is attached together with the configuration, because it must validate the very first batch.
     private void AttachSchedulerIfNeeded() => StateMachine ??= _state.Config.Schedule is null ? null : Shard.CreateScheduler?.Invoke(this);

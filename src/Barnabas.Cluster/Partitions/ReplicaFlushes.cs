@@ -15,9 +15,11 @@ internal sealed class ReplicaFlushes(Replica replica)
     // A check at every sync of the journal would add the system call per partition that the journal exists to save.
     private const long DirectoryCheckUs = 1_000_000;
 
-    private bool _isRunning, _isCounted;
+    private bool _isRunning,
+        _isCounted;
     private int _journalSyncs;
-    private long _journalSyncEnd, _nextDirectoryCheckUs;
+    private long _journalSyncEnd,
+        _nextDirectoryCheckUs;
     private int _deletes;
     private bool _isDue;
     private ActionTimer? _timer;

@@ -14,7 +14,14 @@ namespace Barnabas.Cluster.Partitions;
 /// <param name="IsLeader">Whether this node is the leader.</param>
 /// <param name="Config">The topic's effective configuration.</param>
 public sealed record ReplicaState(
-    int LeaderId, int LeaderEpoch, int PartitionEpoch, int[] Isr, int ReplicaCount, bool IsLeader, LogConfig Config)
+    int LeaderId,
+    int LeaderEpoch,
+    int PartitionEpoch,
+    int[] Isr,
+    int ReplicaCount,
+    bool IsLeader,
+    LogConfig Config
+)
 {
     /// <summary>
     /// Whether the ISR satisfies min.insync.replicas. The minimum is capped at the replica count; otherwise the partition could never be
@@ -22,12 +29,14 @@ public sealed record ReplicaState(
     /// </summary>
     public bool HasMinIsr => Isr.Length >= Math.Min(Config.MinInsyncReplicas, ReplicaCount);
 
-    internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) => new(
-        partition.Leader,
-        partition.LeaderEpoch,
-        partition.PartitionEpoch,
-        [.. partition.Isr],
-        partition.Replicas.Length,
-        partition.Leader == nodeId,
-        config);
+    internal static ReplicaState From(PartitionImage partition, LogConfig config, int nodeId) =>
+        new(
+            partition.Leader,
+            partition.LeaderEpoch,
+            partition.PartitionEpoch,
+            [.. partition.Isr],
+            partition.Replicas.Length,
+            partition.Leader == nodeId,
+            config
+        );
 }

@@ -18,17 +18,11 @@ public abstract class ReplicaStateMachine
     public virtual bool Admit(PartitionAppend part) => true;
 
     /// <summary>Called when the leader has staged a batch that is not a duplicate. The batch has its offsets.</summary>
-    public virtual void OnAppended(ReadOnlySpan<byte> batch)
-    {
-    }
+    public virtual void OnAppended(ReadOnlySpan<byte> batch) { }
 
     /// <summary>Called when a transaction marker is appended at <paramref name="offset"/>.</summary>
-    public virtual void OnTransactionEnded(long producerId, bool isCommit, long offset)
-    {
-    }
+    public virtual void OnTransactionEnded(long producerId, bool isCommit, long offset) { }
 
     /// <summary>Called when a coordinator's partition is removed from this node.</summary>
-    public virtual void OnRemoved()
-    {
-    }
+    public virtual void OnRemoved() { }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Cluster.LogManagement;
+
 namespace Barnabas.Cluster.Partitions;
 
 /// <summary>
@@ -90,8 +91,7 @@ public sealed class ReplicaTable
         return false;
     }
 
-    public Replica? Find(string name, int partition) =>
-        TryFind(Encoding.UTF8.GetBytes(name), out var topic) ? topic.Find(partition) : null;
+    public Replica? Find(string name, int partition) => TryFind(Encoding.UTF8.GetBytes(name), out var topic) ? topic.Find(partition) : null;
 
     public Replica? Find(Uuid topicId, int partition) => TryFind(topicId, out var topic) ? topic.Find(partition) : null;
 
@@ -102,8 +102,11 @@ public sealed class ReplicaTable
     public IReadOnlyList<Replica> Snapshot(DirectoryHealth directory)
     {
         var snapshots = Volatile.Read(ref _snapshots);
-        return (snapshots.ByDirectory ??= GetAll(snapshots).GroupBy(replica => replica.Shard.Health)
-            .ToDictionary(replicas => replicas.Key, replicas => replicas.ToArray())).GetValueOrDefault(directory, []);
+        return (
+            snapshots.ByDirectory ??= GetAll(snapshots)
+                .GroupBy(replica => replica.Shard.Health)
+                .ToDictionary(replicas => replicas.Key, replicas => replicas.ToArray())
+        ).GetValueOrDefault(directory, []);
     }
 
     internal void Add(Replica replica)
@@ -141,11 +144,15 @@ public sealed class ReplicaTable
         Volatile.Write(ref _snapshots, new Snapshots());
     }
 
-    private Replica[] GetAll(Snapshots snapshots) => snapshots.All ??=
-    [
-        .. Enumerable.Range(0, Buckets).SelectMany(bucket => Volatile.Read(ref _byId[bucket]) ?? []).Select(entry => entry.Topic)
-            .OrderBy(topic => topic.Name, StringComparer.Ordinal).SelectMany(topic => topic.All),
-    ];
+    private Replica[] GetAll(Snapshots snapshots) =>
+        snapshots.All ??= [
+            .. Enumerable
+                .Range(0, Buckets)
+                .SelectMany(bucket => Volatile.Read(ref _byId[bucket]) ?? [])
+                .Select(entry => entry.Topic)
+                .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+                .SelectMany(topic => topic.All),
+        ];
 
     // Newest first, so that a recreated topic is found before the remains of the deleted topic.
     private static void AddToBucket(Entry[]?[] buckets, uint hash, TopicReplicas topic) =>

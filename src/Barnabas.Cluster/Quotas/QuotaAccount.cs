@@ -8,7 +8,9 @@ namespace Barnabas.Cluster.Quotas;
 public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, RateLimiter limiter)
 {
     private long _paidUntilUs = RateLimiter.InitialState;
-    private long _total, _waits, _waitedUs;
+    private long _total,
+        _waits,
+        _waitedUs;
     private bool _isExpired;
 
     public QuotaKind Kind => kind;
@@ -35,7 +37,7 @@ public sealed class QuotaAccount(QuotaKind kind, QuotaRule rule, RateLimiter lim
     public long Charge(long amount, long nowUs)
     {
         Interlocked.Add(ref _total, amount);
-        for (var before = Volatile.Read(ref _paidUntilUs); ;)
+        for (var before = Volatile.Read(ref _paidUntilUs); ; )
         {
             var after = limiter.Charge(before, amount, nowUs);
             var seen = Interlocked.CompareExchange(ref _paidUntilUs, after, before);

@@ -23,7 +23,13 @@ public enum QuotaKind
 public static class QuotaKeys
 {
     private static readonly string[] Names =
-        ["producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate", "connection_creation_rate"];
+    [
+        "producer_byte_rate",
+        "consumer_byte_rate",
+        "request_percentage",
+        "controller_mutation_rate",
+        "connection_creation_rate",
+    ];
 
     /// <summary>All keys, in the order of <see cref="QuotaKind"/>.</summary>
     public static IReadOnlyList<string> All => Names;

@@ -15,7 +15,9 @@ public readonly record struct QuotaRule(double PerSecond, string? User, string? 
 /// </summary>
 public sealed class QuotaRules
 {
-    private const string UserType = "user", ClientIdType = "client-id", IpType = "ip";
+    private const string UserType = "user",
+        ClientIdType = "client-id",
+        IpType = "ip";
 
     // The key of the default user or client ID. A client that really has this name gets the default quota, so the collision is harmless.
     private const string Default = "\0";
@@ -33,7 +35,9 @@ public sealed class QuotaRules
                 continue;
             }
 
-            string? user = null, clientId = null, address = null;
+            string? user = null,
+                clientId = null,
+                address = null;
             foreach (var part in record.Entity)
             {
                 var name = part.EntityName ?? Default;

@@ -19,7 +19,9 @@ public readonly record struct RateLimiter(double PerSecond, long MaxBurstUs, lon
         var costUs = Math.Round(amount * 1_000_000 / PerSecond);
 
         // NaN results from a zero amount at a zero rate, and costs nothing.
-        return costUs < nowUs + MaxDebtUs - from ? from + (long)costUs : double.IsNaN(costUs) ? from : nowUs + MaxDebtUs;
+        return costUs < nowUs + MaxDebtUs - from ? from + (long)costUs
+            : double.IsNaN(costUs) ? from
+            : nowUs + MaxDebtUs;
     }
 
     /// <summary>Returns the throttle time in microseconds, or 0 if the client is within its quota.</summary>

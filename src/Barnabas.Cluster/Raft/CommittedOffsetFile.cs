@@ -18,10 +18,14 @@ public sealed class CommittedOffsetFile(IDisk disk, string directory)
     /// another log: Kafka may have changed the log without updating the file.
     /// </summary>
     public long Load(MetadataLog log) =>
-        disk.FileExists(_path) && Encoding.UTF8.GetString(SmallFile.Read(disk, _path)).Split('\n') is ["0", var first, var second, ""]
+        disk.FileExists(_path)
+        && Encoding.UTF8.GetString(SmallFile.Read(disk, _path)).Split('\n') is ["0", var first, var second, ""]
         && long.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
         && int.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out var epoch)
-        && offset <= log.EndOffset && log.View.Epochs.GetEpochAt(offset - 1) == epoch ? offset : 0;
+        && offset <= log.EndOffset
+        && log.View.Epochs.GetEpochAt(offset - 1) == epoch
+            ? offset
+            : 0;
 
     /// <summary>
     /// Records that the log is committed below <paramref name="offset"/>, and that the last committed record has <paramref name="epoch"/>.

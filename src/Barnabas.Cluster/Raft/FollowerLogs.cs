@@ -32,7 +32,8 @@ public sealed class FollowerLogs
 
         // If the replica has reached the end offset that the leader had at its previous fetch, it was caught up at the time of that fetch,
         // however fast the log grows.
-        var caughtUpMs = offset >= leaderEndOffset ? nowMs
+        var caughtUpMs =
+            offset >= leaderEndOffset ? nowMs
             : before is not null && offset >= before.LeaderEndOffset ? before.FetchedMs
             : before?.CaughtUpMs ?? -1;
         _logs[key] = new FollowerLog(key, offset, leaderEndOffset, nowMs, caughtUpMs);

@@ -12,7 +12,9 @@ namespace Barnabas.Cluster.Raft;
 internal sealed class LeaderRole : RaftRole
 {
     private readonly IReadOnlySet<int> _electedBy;
-    private long _epochStart, _sinceMs, _nextAnnouncementMs;
+    private long _epochStart,
+        _sinceMs,
+        _nextAnnouncementMs;
     private bool _needsVoterUpdate;
 
     public LeaderRole(RaftNode node, IReadOnlySet<int> electedBy)
@@ -80,8 +82,13 @@ internal sealed class LeaderRole : RaftRole
     public void Resign()
     {
         var others = Node.Voters.Voters.Select(voter => voter.Key).Where(key => key.Id != Node.SelfId);
-        Node.Broadcast(new EndEpochMessage(
-            Node.State.Epoch, Node.Settings.Self.Key, [.. others.OrderByDescending(key => Followers.Find(key)?.EndOffset ?? -1)]));
+        Node.Broadcast(
+            new EndEpochMessage(
+                Node.State.Epoch,
+                Node.Settings.Self.Key,
+                [.. others.OrderByDescending(key => Followers.Find(key)?.EndOffset ?? -1)]
+            )
+        );
     }
 
     /// <summary>Appends a new voter set, which takes effect immediately, and sends BeginQuorumEpoch to any new voter.</summary>
@@ -174,9 +181,9 @@ internal sealed class LeaderRole : RaftRole
     private void AnnounceLeadership(long nowMs)
     {
         var lateMs = Node.Settings.Timeouts.AnnouncementIntervalMs;
-        Node.Broadcast(
-            new BeginEpochMessage(Node.State.Epoch, Node.Settings.Self.Key),
-            voter => nowMs - (Followers.Find(voter.Key)?.FetchedMs ?? nowMs - lateMs) >= lateMs);
+        Node.Broadcast(new BeginEpochMessage(Node.State.Epoch, Node.Settings.Self.Key), voter =>
+            nowMs - (Followers.Find(voter.Key)?.FetchedMs ?? nowMs - lateMs) >= lateMs
+        );
         _nextAnnouncementMs = Node.Voters.Voters.Length > 1 ? nowMs + lateMs : long.MaxValue;
     }
 

@@ -19,9 +19,7 @@ internal interface IMetadataReader
     void KRaftVersion(short version, long offset);
 
     /// <summary>Called for every control record.</summary>
-    void Control(ControlRecordType type)
-    {
-    }
+    void Control(ControlRecordType type) { }
 
     /// <summary>False to receive only batch headers and control record types.</summary>
     bool WantsRecords => true;
@@ -50,7 +48,14 @@ internal static class MetadataBatches
     public static int WriteControl(ByteWriter output, long baseOffset, int epoch, Action<RecordBatchBuilder> addRecords)
     {
         using var batch = new RecordBatchBuilder(output);
-        batch.Begin(new BatchOptions { BaseOffset = baseOffset, PartitionLeaderEpoch = epoch, IsControl = true });
+        batch.Begin(
+            new BatchOptions
+            {
+                BaseOffset = baseOffset,
+                PartitionLeaderEpoch = epoch,
+                IsControl = true,
+            }
+        );
         addRecords(batch);
         var count = batch.Count;
         batch.End();

@@ -22,7 +22,8 @@ public sealed record MetadataLogConfig(
     long SnapshotAfterBytes = 20 << 20,
     long SnapshotAfterMs = 3_600_000,
     long RetentionBytes = 100 << 20,
-    long RetentionMs = 604_800_000);
+    long RetentionMs = 604_800_000
+);
 
 /// <summary>
 /// The <c>__cluster_metadata-0</c> log. A disk failure throws <see cref="IOException"/> and stops the node, unless it is a
@@ -83,24 +84,32 @@ public sealed class MetadataLog
     /// </summary>
     /// <exception cref="IOException">The disk failed, or records that no snapshot covers are corrupt or missing.</exception>
     public static MetadataLog Open(
-        IDisk disk, string directory, MetadataLogConfig config, SnapshotId snapshot, long coveredOffset, long nowMs)
+        IDisk disk,
+        string directory,
+        MetadataLogConfig config,
+        SnapshotId snapshot,
+        long coveredOffset,
+        long nowMs
+    )
     {
-        var opened = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = disk,
-            DirectoryPath = directory,
-            Partition = new TopicPartition(TopicNames.ClusterMetadata, 0),
-            Config = new LogConfig
+        var opened = PartitionLog.Open(
+            new LogOpenRequest
             {
-                SegmentBytes = config.SegmentBytes,
-                SegmentMs = config.SegmentMs,
-                MaxMessageBytes = int.MaxValue,
-                Cleanup = CleanupPolicy.None,
-            },
-            NowMs = nowMs,
-            LogStartOffset = 0,
-            HighWatermark = snapshot.EndOffset,
-        });
+                Disk = disk,
+                DirectoryPath = directory,
+                Partition = new TopicPartition(TopicNames.ClusterMetadata, 0),
+                Config = new LogConfig
+                {
+                    SegmentBytes = config.SegmentBytes,
+                    SegmentMs = config.SegmentMs,
+                    MaxMessageBytes = int.MaxValue,
+                    Cleanup = CleanupPolicy.None,
+                },
+                NowMs = nowMs,
+                LogStartOffset = 0,
+                HighWatermark = snapshot.EndOffset,
+            }
+        );
         var log = opened.Log;
         if (Validate(opened, directory, snapshot, coveredOffset) is { } error)
         {
@@ -124,7 +133,7 @@ public sealed class MetadataLog
     {
         var view = _log.View;
         byte[] buffer = [];
-        for (var offset = Math.Max(fromOffset, view.LogStartOffset); offset < view.LogEndOffset;)
+        for (var offset = Math.Max(fromOffset, view.LogStartOffset); offset < view.LogEndOffset; )
         {
             var slice = view.Slice(offset, ReadBytes, ReadLimit.LogEnd, minOneBatch: true);
             if (slice.ErrorCode != ErrorCode.None || slice.Bytes.IsEmpty)
@@ -153,8 +162,10 @@ public sealed class MetadataLog
     public RecordBatchHeader? ReadLastHeader()
     {
         var view = _log.View;
-        if (view.LogEndOffset <= view.LogStartOffset
-            || view.Slice(view.LogEndOffset - 1, 1, ReadLimit.LogEnd, minOneBatch: true).Bytes is not { IsEmpty: false } batch)
+        if (
+            view.LogEndOffset <= view.LogStartOffset
+            || view.Slice(view.LogEndOffset - 1, 1, ReadLimit.LogEnd, minOneBatch: true).Bytes is not { IsEmpty: false } batch
+        )
         {
             return null;
         }
@@ -209,9 +220,13 @@ public sealed class MetadataLog
     public int CountContinuing(ReadOnlySpan<byte> bytes)
     {
         var (position, offset) = (0, EndOffset);
-        while (RecordBatchHeader.TryRead(bytes[position..], out var header) && header.SizeBytes <= bytes.Length - position
-            && header.BaseOffset == offset && header.LastOffsetDelta >= 0
-            && header.Crc == BatchStamp.ComputeCrc(bytes.Slice(position, (int)header.SizeBytes)))
+        while (
+            RecordBatchHeader.TryRead(bytes[position..], out var header)
+            && header.SizeBytes <= bytes.Length - position
+            && header.BaseOffset == offset
+            && header.LastOffsetDelta >= 0
+            && header.Crc == BatchStamp.ComputeCrc(bytes.Slice(position, (int)header.SizeBytes))
+        )
         {
             position += (int)header.SizeBytes;
             offset = header.NextOffset;
@@ -227,9 +242,9 @@ public sealed class MetadataLog
     public long FindDivergence(int epoch, long endOffset)
     {
         var local = _log.View.Epochs.GetEndOffset(epoch, EndOffset);
-        return local.StartOffset < 0
-            ? Math.Min(endOffset, EndOffset)
-            : local.Epoch == epoch ? Math.Min(local.StartOffset, endOffset) : local.StartOffset;
+        return local.StartOffset < 0 ? Math.Min(endOffset, EndOffset)
+            : local.Epoch == epoch ? Math.Min(local.StartOffset, endOffset)
+            : local.StartOffset;
     }
 
     /// <summary>Truncates uncommitted records that diverge from the leader's log. Blocks.</summary>
@@ -325,10 +340,13 @@ public sealed class MetadataLog
 
     private static bool IsContiguous(ReadOnlySpan<byte> batches, long offset)
     {
-        for (var position = 0; position < batches.Length;)
+        for (var position = 0; position < batches.Length; )
         {
-            if (!RecordBatchHeader.TryRead(batches[position..], out var header) || header.BaseOffset != offset
-                || header.LastOffsetDelta < 0)
+            if (
+                !RecordBatchHeader.TryRead(batches[position..], out var header)
+                || header.BaseOffset != offset
+                || header.LastOffsetDelta < 0
+            )
             {
                 return false;
             }
@@ -343,8 +361,11 @@ public sealed class MetadataLog
     private static long NextOffset(ReadOnlySpan<byte> batches)
     {
         var next = 0L;
-        for (var position = 0; position < batches.Length
-            && RecordBatchHeader.TryRead(batches[position..], out var header); position += (int)header.SizeBytes)
+        for (
+            var position = 0;
+            position < batches.Length && RecordBatchHeader.TryRead(batches[position..], out var header);
+            position += (int)header.SizeBytes
+        )
         {
             next = header.NextOffset;
         }

@@ -72,8 +72,10 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
         var votedId = GetNumber(fields, "votedId", -1);
         var directory = Uuid.TryParse(fields.GetValueOrDefault("votedDirectoryId", ""), out var id) ? id : Uuid.Zero;
         return new QuorumState(
-            GetNumber(fields, "leaderEpoch", null), GetNumber(fields, "leaderId", -1),
-            votedId < 0 ? null : new ReplicaKey(votedId, directory));
+            GetNumber(fields, "leaderEpoch", null),
+            GetNumber(fields, "leaderId", -1),
+            votedId < 0 ? null : new ReplicaKey(votedId, directory)
+        );
     }
 
     /// <summary>Parses the voter IDs, which only version 0 stores in the file.</summary>
@@ -88,9 +90,11 @@ public sealed record QuorumState(int Epoch, int LeaderId, ReplicaKey? Voted)
             {
                 if (reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals("voterId"u8) && reader.Read())
                 {
-                    voters.Add(reader.TryGetInt32(out var id)
-                        ? id
-                        : throw new MalformedException("quorum-state has a voterId that is not a number"));
+                    voters.Add(
+                        reader.TryGetInt32(out var id)
+                            ? id
+                            : throw new MalformedException("quorum-state has a voterId that is not a number")
+                    );
                 }
             }
         }

@@ -51,7 +51,8 @@ public sealed class QuorumStateFile(IDisk disk, string directory)
         catch (MalformedException e)
         {
             throw new MalformedException(
-                $"{_path} is corrupt ({e.Message}); restore it from a backup: without it, this node could vote twice in one epoch");
+                $"{_path} is corrupt ({e.Message}); restore it from a backup: without it, this node could vote twice in one epoch"
+            );
         }
     }
 

@@ -226,7 +226,8 @@ public sealed class RaftNode
     public void HandleRequest(RaftMessage message, ReplicaKey to, Action<RaftReply> respond, long nowMs)
     {
         var isGranted = false;
-        var error = !message.IsValid ? ErrorCode.InvalidRequest
+        var error =
+            !message.IsValid ? ErrorCode.InvalidRequest
             : message.Epoch < State.Epoch ? ErrorCode.FencedLeaderEpoch
             : !(to with { Id = to.Id < 0 ? SelfId : to.Id }).Matches(Settings.Self.Key) ? ErrorCode.InvalidVoterKey
             : ErrorCode.None;

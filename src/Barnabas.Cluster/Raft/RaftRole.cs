@@ -17,27 +17,17 @@ internal abstract class RaftRole(RaftNode node)
     public abstract void Enter(long nowMs);
 
     /// <summary>Called when the node leaves the role, immediately before it enters the next.</summary>
-    public virtual void Leave()
-    {
-    }
+    public virtual void Leave() { }
 
     /// <summary>Called when the role's timeout elapses.</summary>
-    public virtual void OnTimeout(long nowMs)
-    {
-    }
+    public virtual void OnTimeout(long nowMs) { }
 
     /// <summary>Called when the quorum state is durable.</summary>
-    public virtual void OnStateStored(long nowMs)
-    {
-    }
+    public virtual void OnStateStored(long nowMs) { }
 
     /// <summary>Called when more of the log is durable.</summary>
-    public virtual void OnLogStored(long nowMs)
-    {
-    }
+    public virtual void OnLogStored(long nowMs) { }
 
     /// <summary>Called when a voter responds to a vote request of this epoch.</summary>
-    public virtual void OnVoteResponse(VoteMessage vote, ReplicaKey from, bool isGranted, long nowMs)
-    {
-    }
+    public virtual void OnVoteResponse(VoteMessage vote, ReplicaKey from, bool isGranted, long nowMs) { }
 }

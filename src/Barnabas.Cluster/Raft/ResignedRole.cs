@@ -5,7 +5,5 @@ internal sealed class ResignedRole(RaftNode node) : RaftRole(node)
 {
     public override string Name => "resigned";
 
-    public override void Enter(long nowMs)
-    {
-    }
+    public override void Enter(long nowMs) { }
 }

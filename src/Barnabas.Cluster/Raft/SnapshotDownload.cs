@@ -12,7 +12,8 @@ namespace Barnabas.Cluster.Raft;
 public sealed class SnapshotDownload : IDisposable
 {
     private readonly IDisk _disk;
-    private readonly string _directory, _part;
+    private readonly string _directory,
+        _part;
     private readonly IDiskFile _file;
     private long _sizeBytes;
 
@@ -52,8 +53,14 @@ public sealed class SnapshotDownload : IDisposable
     {
         Check.That(!IsDone);
         var bytes = chunk.UnalignedRecords ?? [];
-        if (chunk.SnapshotId.EndOffset != Id.EndOffset || chunk.SnapshotId.Epoch != Id.Epoch || chunk.Position != Position
-            || (Position > 0 && chunk.Size != _sizeBytes) || bytes.Length == 0 || bytes.Length > chunk.Size - Position)
+        if (
+            chunk.SnapshotId.EndOffset != Id.EndOffset
+            || chunk.SnapshotId.Epoch != Id.Epoch
+            || chunk.Position != Position
+            || (Position > 0 && chunk.Size != _sizeBytes)
+            || bytes.Length == 0
+            || bytes.Length > chunk.Size - Position
+        )
         {
             throw new MalformedException($"the leader's response does not continue the snapshot {Id.FileName} at byte {Position}");
         }
@@ -91,7 +98,11 @@ public sealed class SnapshotDownload : IDisposable
             throw new IOException(e.Message, e);
         }
 
-        return images.Latest with { EndOffset = Id.EndOffset, Epoch = Id.Epoch };
+        return images.Latest with
+        {
+            EndOffset = Id.EndOffset,
+            Epoch = Id.Epoch,
+        };
     }
 
     private void Finish()

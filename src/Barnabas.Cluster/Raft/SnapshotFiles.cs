@@ -16,7 +16,8 @@ public sealed record SnapshotFile(SnapshotId Id, long SizeBytes, long WrittenMs)
 /// </summary>
 public sealed class SnapshotFiles(IDisk disk, string directory)
 {
-    private const string DeletedSuffix = ".deleted", CorruptSuffix = ".damaged";
+    private const string DeletedSuffix = ".deleted",
+        CorruptSuffix = ".damaged";
     private const int ReadBytes = 1 << 20;
 
     /// <summary>Deletes partial snapshots left by a crash. Call only at startup, when none is being written.</summary>
@@ -126,7 +127,8 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
     /// <summary>Checks that a snapshot has a header and a footer. Owned by its reader and used once.</summary>
     private sealed class SnapshotFrame : IMetadataReader
     {
-        private bool _hasHeader, _hasFooter;
+        private bool _hasHeader,
+            _hasFooter;
 
         public bool IsComplete => _hasHeader && _hasFooter;
 
@@ -140,16 +142,10 @@ public sealed class SnapshotFiles(IDisk disk, string directory)
             _hasFooter = type == ControlRecordType.SnapshotFooter;
         }
 
-        public void Record(MetadataRecord record, long offset)
-        {
-        }
+        public void Record(MetadataRecord record, long offset) { }
 
-        public void Voters(VoterSet voters, long offset)
-        {
-        }
+        public void Voters(VoterSet voters, long offset) { }
 
-        public void KRaftVersion(short version, long offset)
-        {
-        }
+        public void KRaftVersion(short version, long offset) { }
     }
 }

@@ -47,7 +47,13 @@ public sealed class SnapshotWriter : IDisposable
 
     /// <summary>Like <see cref="Write"/>, with any file name. <c>bootstrap.checkpoint</c> is also a snapshot.</summary>
     public static void WriteFile(
-        IDisk disk, string directory, string name, SnapshotId id, SnapshotHead head, IEnumerable<MetadataRecord> records)
+        IDisk disk,
+        string directory,
+        string name,
+        SnapshotId id,
+        SnapshotHead head,
+        IEnumerable<MetadataRecord> records
+    )
     {
         var part = Path.Join(directory, name + PartSuffix);
         FaultPoint.Here("snapshot.before-write");
@@ -143,7 +149,14 @@ public sealed class SnapshotWriter : IDisposable
 
     private void Begin(bool isControl)
     {
-        _batch.Begin(new BatchOptions { BaseOffset = _nextOffset, PartitionLeaderEpoch = _id.Epoch, IsControl = isControl });
+        _batch.Begin(
+            new BatchOptions
+            {
+                BaseOffset = _nextOffset,
+                PartitionLeaderEpoch = _id.Epoch,
+                IsControl = isControl,
+            }
+        );
         _open = true;
     }
 

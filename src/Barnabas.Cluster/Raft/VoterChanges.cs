@@ -19,7 +19,9 @@ public sealed class VoterChanges
         ValidateCanChange() is { IsNone: false } error ? error
         : _node.Voters.Voters.Any(voter => voter.Key.Id == key.Id)
             ? new ApiError(
-                ErrorCode.DuplicateVoter, $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first")
+                ErrorCode.DuplicateVoter,
+                $"Node {key.Id} is already a voter; to change its directory, remove the existing voter first"
+            )
         : ApiError.None;
 
     /// <summary>Adds a voter that has recently caught up.</summary>
@@ -39,8 +41,10 @@ public sealed class VoterChanges
         if (_node.Followers!.Find(voter.Key) is not { } log || nowMs - log.CaughtUpMs > _node.Settings.Timeouts.CheckQuorumMs)
         {
             return new ApiError(
-                ErrorCode.RequestTimedOut, $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
-                + "or has not caught up; start it first");
+                ErrorCode.RequestTimedOut,
+                $"Node {voter.Key.Id} with directory {voter.Key.DirectoryId} is not fetching from the quorum, "
+                    + "or has not caught up; start it first"
+            );
         }
 
         Write(_node.Voters.Add(voter), nowMs);
@@ -87,8 +91,13 @@ public sealed class VoterChanges
     }
 
     /// <summary>Validates the upgrade to kraft.version 1.</summary>
-    public ApiError ValidateKRaftUpgrade() => ResolveVoters() is not null ? ApiError.None
-        : new ApiError(ErrorCode.InvalidUpdateVersion, "Every voter must be fetching from the leader, so that its directory ID is known.");
+    public ApiError ValidateKRaftUpgrade() =>
+        ResolveVoters() is not null
+            ? ApiError.None
+            : new ApiError(
+                ErrorCode.InvalidUpdateVersion,
+                "Every voter must be fetching from the leader, so that its directory ID is known."
+            );
 
     /// <summary>Upgrades to kraft.version 1 by writing the configured voters to the log, where they can change.</summary>
     public ApiError UpgradeKRaftVersion(long nowMs)
@@ -108,8 +117,11 @@ public sealed class VoterChanges
     private VoterSet? ResolveVoters()
     {
         var self = _node.Settings.Self;
-        var voters = _node.Voters.Voters.Select(voter =>
-            voter.Key.Id == self.Key.Id ? self : voter with { Key = _node.Followers!.Find(voter.Key)?.Key ?? default }).ToList();
+        var voters = _node
+            .Voters.Voters.Select(voter =>
+                voter.Key.Id == self.Key.Id ? self : voter with { Key = _node.Followers!.Find(voter.Key)?.Key ?? default }
+            )
+            .ToList();
         return _leader.HasCommitted && voters.TrueForAll(voter => voter.Key.DirectoryId != Uuid.Zero) ? new VoterSet([.. voters]) : null;
     }
 
@@ -117,15 +129,18 @@ public sealed class VoterChanges
         new(ErrorCode.VoterNotFound, $"Node {key.Id} with directory {key.DirectoryId} is not a voter");
 
     private ApiError ValidateVersions(Voter voter) =>
-        voter.KRaftLowest <= _node.KRaftVersion && _node.KRaftVersion <= voter.KRaftHighest ? ApiError.None
-        : new ApiError(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
+        voter.KRaftLowest <= _node.KRaftVersion && _node.KRaftVersion <= voter.KRaftHighest
+            ? ApiError.None
+            : new ApiError(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
 
     private ApiError ValidateCanChange() =>
         !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
-        : _node.KRaftVersion == 0 ? new ApiError(
-            ErrorCode.UnsupportedVersion,
-            "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; "
-            + "upgrade kraft.version to 1 first")
+        : _node.KRaftVersion == 0
+            ? new ApiError(
+                ErrorCode.UnsupportedVersion,
+                "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; "
+                    + "upgrade kraft.version to 1 first"
+            )
         : _node.HasUncommittedVoterChange
             ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
         : ApiError.None;

@@ -24,8 +24,10 @@ public sealed record Voter(ReplicaKey Key, ImmutableArray<VoterEndpoint> Endpoin
 {
     /// <summary>Whether both voters have the same key, endpoints and supported versions.</summary>
     public bool IsEquivalentTo(Voter other) =>
-        Key == other.Key && Endpoints.SequenceEqual(other.Endpoints)
-        && KRaftLowest == other.KRaftLowest && KRaftHighest == other.KRaftHighest;
+        Key == other.Key
+        && Endpoints.SequenceEqual(other.Endpoints)
+        && KRaftLowest == other.KRaftLowest
+        && KRaftHighest == other.KRaftHighest;
 }
 
 /// <summary>The voters of the quorum. Immutable; any thread may read it.</summary>
@@ -57,12 +59,11 @@ public sealed class VoterSet
     }
 
     /// <summary>Returns a node's endpoint for a listener, or null if it is unknown.</summary>
-    public VoterEndpoint? FindEndpoint(int nodeId, string listener) => Voters.FirstOrDefault(voter => voter.Key.Id == nodeId)?
-        .Endpoints.FirstOrDefault(endpoint => endpoint.Listener == listener);
+    public VoterEndpoint? FindEndpoint(int nodeId, string listener) =>
+        Voters.FirstOrDefault(voter => voter.Key.Id == nodeId)?.Endpoints.FirstOrDefault(endpoint => endpoint.Listener == listener);
 
     /// <summary>Returns the set with the voter of the same node ID replaced.</summary>
-    public VoterSet With(Voter voter) =>
-        new([.. Voters.Select(before => before.Key.Id == voter.Key.Id ? voter : before)]);
+    public VoterSet With(Voter voter) => new([.. Voters.Select(before => before.Key.Id == voter.Key.Id ? voter : before)]);
 
     /// <summary>Returns the set with a voter added.</summary>
     public VoterSet Add(Voter voter) => new(Voters.Add(voter));
@@ -70,11 +71,15 @@ public sealed class VoterSet
     /// <summary>Returns the set with a voter removed.</summary>
     public VoterSet Without(Voter voter) => new(Voters.Remove(voter));
 
-    public static VoterSet From(VotersRecord record) => new([.. record.Voters.ConvertAll(voter => new Voter(
-        new ReplicaKey(voter.VoterId, voter.VoterDirectoryId),
-        [.. voter.Endpoints.ConvertAll(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))],
-        voter.KRaftVersionFeature.MinSupportedVersion,
-        voter.KRaftVersionFeature.MaxSupportedVersion))]);
+    public static VoterSet From(VotersRecord record) =>
+        new([
+            .. record.Voters.ConvertAll(voter => new Voter(
+                new ReplicaKey(voter.VoterId, voter.VoterDirectoryId),
+                [.. voter.Endpoints.ConvertAll(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port))],
+                voter.KRaftVersionFeature.MinSupportedVersion,
+                voter.KRaftVersionFeature.MaxSupportedVersion
+            )),
+        ]);
 
     public VotersRecord ToRecord()
     {
@@ -86,7 +91,14 @@ public sealed class VoterSet
             written.KRaftVersionFeature.MaxSupportedVersion = voter.KRaftHighest;
             foreach (var endpoint in voter.Endpoints)
             {
-                written.Endpoints.Add(new VotersRecord.Endpoint { Name = endpoint.Listener, Host = endpoint.Host, Port = endpoint.Port });
+                written.Endpoints.Add(
+                    new VotersRecord.Endpoint
+                    {
+                        Name = endpoint.Listener,
+                        Host = endpoint.Host,
+                        Port = endpoint.Port,
+                    }
+                );
             }
 
             record.Voters.Add(written);

@@ -19,7 +19,11 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
     {
         var (state, view) = (replica.State, replica.View);
         return new FollowerPosition(
-            state.LeaderEpoch, view.LogEndOffset, view.Epochs.GetEpochAt(view.LogEndOffset - 1), view.LogStartOffset);
+            state.LeaderEpoch,
+            view.LogEndOffset,
+            view.Epochs.GetEpochAt(view.LogEndOffset - 1),
+            view.LogStartOffset
+        );
     }
 }
 
@@ -69,9 +73,15 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public override void Run()
     {
         var response = new LeaderResponse(
-            Requested.LeaderEpoch, Requested.EndOffset, Requested.LastEpoch, PartitionLog.TrimToCompleteBatches(Records), HighWatermark,
-            LogStartOffset);
-        Error = ResetsLog ? replica.Following.ResetToLeaderStart(response)
+            Requested.LeaderEpoch,
+            Requested.EndOffset,
+            Requested.LastEpoch,
+            PartitionLog.TrimToCompleteBatches(Records),
+            HighWatermark,
+            LogStartOffset
+        );
+        Error =
+            ResetsLog ? replica.Following.ResetToLeaderStart(response)
             : Diverging is { } diverging ? replica.Following.Truncate(response, diverging)
             : replica.Following.Append(response);
 

@@ -46,8 +46,11 @@ internal sealed class FollowerAppender(Replica replica)
             return error == ErrorCode.None ? ErrorCode.OffsetOutOfRange : error;
         }
 
-        if (error == ErrorCode.None && response.Batches.Length > 0
-            && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start)
+        if (
+            error == ErrorCode.None
+            && response.Batches.Length > 0
+            && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start
+        )
         {
             error = Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
         }
@@ -83,8 +86,9 @@ internal sealed class FollowerAppender(Replica replica)
         var leaderStartOffset = response.LogStartOffset;
 
         // A failback truncates committed records, for which this replica's cleaner may already have removed earlier ones.
-        var isCleanedBeyondEnd = replica.Mirror?.CleanedOffset > end && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > end
-            || replica.State.Config.Mirror?.State == MirrorState.Truncating);
+        var isCleanedBeyondEnd =
+            replica.Mirror?.CleanedOffset > end
+            && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > end || replica.State.Config.Mirror?.State == MirrorState.Truncating);
         return Change(response, log =>
         {
             if (end <= leaderStartOffset || isCleanedBeyondEnd)
@@ -144,8 +148,8 @@ internal sealed class FollowerAppender(Replica replica)
 
         // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
         // A mirror topic has the gaps of its source before they are committed, but only up to its promoted end.
-        var isMirrored = config.Mirror is { } mirror
-            && (mirror.IsReadOnly || response.FetchOffset < mirror.GetPromotedEnd(replica.Partition.Partition));
+        var isMirrored =
+            config.Mirror is { } mirror && (mirror.IsReadOnly || response.FetchOffset < mirror.GetPromotedEnd(replica.Partition.Partition));
         var lacksCommitted = response.FetchOffset < response.HighWatermark || (hasGap && !isMirrored);
         return mayBeCompacted && lacksCommitted ? committed : null;
     }
@@ -186,4 +190,10 @@ internal sealed class FollowerAppender(Replica replica)
 /// <param name="HighWatermark">The leader's high watermark.</param>
 /// <param name="LogStartOffset">The leader's log start offset, which the follower adopts.</param>
 internal readonly record struct LeaderResponse(
-    int LeaderEpoch, long FetchOffset, int LastEpoch, BytePiece Batches, long HighWatermark, long LogStartOffset);
+    int LeaderEpoch,
+    long FetchOffset,
+    int LastEpoch,
+    BytePiece Batches,
+    long HighWatermark,
+    long LogStartOffset
+);

@@ -45,8 +45,8 @@ public sealed class FollowerFetchState
 /// <param name="follower">The follower's broker ID and broker epoch.</param>
 /// <param name="onOutOfSyncFetch">Called on the shard for each partition whose ISR excludes the follower, which may have caught up.</param>
 /// <param name="done">Runs on the shard after all positions are applied.</param>
-public sealed class FollowerFetchTask(
-    PartitionShard shard, (int Id, long Epoch) follower, Action<Replica> onOutOfSyncFetch, Action done) : LoopTask
+public sealed class FollowerFetchTask(PartitionShard shard, (int Id, long Epoch) follower, Action<Replica> onOutOfSyncFetch, Action done)
+    : LoopTask
 {
     private FollowerFetchState? _first;
 
@@ -67,7 +67,13 @@ public sealed class FollowerFetchTask(
         {
             var (replica, position) = (state.Replica!, state.Position);
             (state.Error, state.Diverging) = replica.Followers.OnFetch(
-                follower.Id, position.LeaderEpoch, position.EndOffset, position.LastEpoch, position.StartOffset, follower.Epoch);
+                follower.Id,
+                position.LeaderEpoch,
+                position.EndOffset,
+                position.LastEpoch,
+                position.StartOffset,
+                follower.Epoch
+            );
             if (state.Error == ErrorCode.None && state.Diverging is null && Array.IndexOf(replica.State.Isr, follower.Id) < 0)
             {
                 onOutOfSyncFetch(replica);

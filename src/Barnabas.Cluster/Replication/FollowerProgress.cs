@@ -48,7 +48,13 @@ internal sealed class FollowerProgress(Replica replica)
     /// <param name="followerStartOffset">The follower's log start offset.</param>
     /// <param name="followerEpoch">The follower's broker epoch, or -1 if unknown.</param>
     public FollowerFetchResult OnFetch(
-        int followerId, int leaderEpoch, long fetchOffset, int lastEpoch, long followerStartOffset, long followerEpoch = -1)
+        int followerId,
+        int leaderEpoch,
+        long fetchOffset,
+        int lastEpoch,
+        long followerStartOffset,
+        long followerEpoch = -1
+    )
     {
         replica.Shard.Loop.CheckOwned();
         var error = replica.CheckLeader(leaderEpoch);
@@ -174,10 +180,13 @@ internal sealed class FollowerProgress(Replica replica)
 
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
         var staying = state.Isr.Except(lagging).Select(id => (id, GetBrokerEpoch(id)));
-        return lagging.Count + _joining.Length == 0 ? null : new IsrProposal(
-            state.LeaderEpoch,
-            state.PartitionEpoch,
-            [.. staying, .. _joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]);
+        return lagging.Count + _joining.Length == 0
+            ? null
+            : new IsrProposal(
+                state.LeaderEpoch,
+                state.PartitionEpoch,
+                [.. staying, .. _joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]
+            );
     }
 
     /// <summary>
@@ -208,8 +217,12 @@ internal sealed class FollowerProgress(Replica replica)
         var nowUs = replica.Shard.Loop.NowUs;
         foreach (var follower in _followers)
         {
-            if (follower.End < least && Array.IndexOf(isr, follower.Id) < 0 && nowUs - follower.LastFetchUs < MaxSilenceUs
-                && nowUs - follower.CaughtUpUs < replica.Shard.MaxLagMs * 1000)
+            if (
+                follower.End < least
+                && Array.IndexOf(isr, follower.Id) < 0
+                && nowUs - follower.LastFetchUs < MaxSilenceUs
+                && nowUs - follower.CaughtUpUs < replica.Shard.MaxLagMs * 1000
+            )
             {
                 least = follower.End;
             }
@@ -265,7 +278,8 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
     private sealed class Follower(int id)
     {
-        private long _end = -1, _start = -1;
+        private long _end = -1,
+            _start = -1;
         private long _leaderEndOffset = long.MaxValue;
         private long _behindUs;
 
@@ -290,9 +304,10 @@ internal sealed class FollowerProgress(Replica replica)
         public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
         {
             Epoch = epoch;
-            CaughtUpUs = fetchOffset >= leaderEndOffset
-                ? nowUs
-                : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs) : CaughtUpUs;
+            CaughtUpUs =
+                fetchOffset >= leaderEndOffset ? nowUs
+                : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs)
+                : CaughtUpUs;
             (LastFetchUs, _leaderEndOffset) = (nowUs, leaderEndOffset);
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);

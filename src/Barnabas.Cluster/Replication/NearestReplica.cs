@@ -26,9 +26,13 @@ public static class NearestReplica
         var (nearest, longest) = ((int?)null, -1L);
         foreach (var id in state.Isr)
         {
-            if (image.Brokers.Find(id) is { IsFenced: false } broker && broker.Rack == location.Rack
+            if (
+                image.Brokers.Find(id) is { IsFenced: false } broker
+                && broker.Rack == location.Rack
                 && broker.FindEndpoint(location.Listener) is not null
-                && replica.Followers.GetEndOffsetIfContains(id, offset) is var end && end > longest)
+                && replica.Followers.GetEndOffsetIfContains(id, offset) is var end
+                && end > longest
+            )
             {
                 (nearest, longest) = (id, end);
             }

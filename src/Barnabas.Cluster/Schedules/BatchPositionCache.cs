@@ -9,7 +9,8 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class BatchPositionCache
 {
-    private const int MaxEntries = 32_768, OffsetsPerEntry = 64;
+    private const int MaxEntries = 32_768,
+        OffsetsPerEntry = 64;
 
     private readonly Dictionary<(long Term, long Range), (FileSlice Bytes, RecordBatchHeader Header)> _batches = [];
     private long _lastTerm;

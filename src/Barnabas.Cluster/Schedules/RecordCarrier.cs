@@ -19,36 +19,43 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
 
     /// <summary>Starts to copy records of the state, unless the previous copy failed just now. Returns whether it started.</summary>
     public bool TryCopy(ScheduleEntry[] entries, bool parks) => TryRead(entries, (state, records) => leader.Journal.TryAppend(writer =>
-    {
-        foreach (var record in records)
-        {
-            // The record may have been cancelled or committed while it was read, and the clock may have jumped.
-            if (state.TryFind(record.Entry.OriginalOffset, out var entry) && entry.Location == record.Entry.Location
-                && CanCopy(state, record) && (parks ? entry.Traits == record.Entry.Traits : !leader.Clock.IsInDoubt))
             {
-                Write(writer, state, record, parks ? Park(entry) : entry);
-            }
-        }
-    }));
+                foreach (var record in records)
+                {
+                    // The record may have been cancelled or committed while it was read, and the clock may have jumped.
+                    if (
+                        state.TryFind(record.Entry.OriginalOffset, out var entry)
+                        && entry.Location == record.Entry.Location
+                        && CanCopy(state, record)
+                        && (parks ? entry.Traits == record.Entry.Traits : !leader.Clock.IsInDoubt)
+                    )
+                    {
+                        Write(writer, state, record, parks ? Park(entry) : entry);
+                    }
+                }
+            }));
 
     /// <summary>Starts to park the records of a release that the target has rejected. One batch parks them and ends the release.</summary>
     public void ParkRejected(ScheduleRelease release)
     {
         ScheduleEntry[] entries = [.. release];
-        TryRead(entries, (state, records) => records.TrueForAll(record => CanCopy(state, record)) && leader.Journal.TryAppend(writer =>
-        {
-            records.ForEach(record => Write(writer, state, record, Park(record.Entry)));
-            writer.AppendDone(ReleaseOutcome.Rejected);
-        }));
+        TryRead(entries, (state, records) => records.TrueForAll(record => CanCopy(state, record))
+            && leader.Journal.TryAppend(writer =>
+            {
+                records.ForEach(record => Write(writer, state, record, Park(record.Entry)));
+                writer.AppendDone(ReleaseOutcome.Rejected);
+            }));
     }
 
-    private static ScheduleEntry Park(in ScheduleEntry entry) => entry with
-    {
-        // The action of a record with invalid headers has had no effect, so that record may be a half message without being held.
-        Traits = (entry.Traits & (ScheduleTraits.Held | ScheduleTraits.Undeliverable)) == 0
-            ? ScheduleTraits.Parked | ScheduleTraits.Decided
-            : ScheduleTraits.Parked,
-    };
+    private static ScheduleEntry Park(in ScheduleEntry entry) =>
+        entry with
+        {
+            // The action of a record with invalid headers has had no effect, so that record may be a half message without being held.
+            Traits =
+                (entry.Traits & (ScheduleTraits.Held | ScheduleTraits.Undeliverable)) == 0
+                    ? ScheduleTraits.Parked | ScheduleTraits.Decided
+                    : ScheduleTraits.Parked,
+        };
 
     /// <summary>
     /// Returns false if an uncommitted action names the record. Its copy would follow that action in the log, and a replay that starts
@@ -62,13 +69,20 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
         var parsed = ScheduleRecord.Parse(record.Parse());
         var isCopy = entry.Location.Offset != entry.OriginalOffset;
         var leadMs = leader.Clock.IsInDoubt ? 0 : leader.Clock.GetLeadMs(entry.OriginalOffset);
-        var appendMs = isCopy && ScheduleJournal.TryReadCarry(parsed.Journal.Span, out var earlier)
-            ? earlier.AppendMs
-            : record.AppendMs - leadMs;
+        var appendMs =
+            isCopy && ScheduleJournal.TryReadCarry(parsed.Journal.Span, out var earlier) ? earlier.AppendMs : record.AppendMs - leadMs;
         var isDueByHeaders = parsed.Error is null && parsed.GetDueMs(appendMs, state.Settings.DelayMs) >= entry.DueMs;
-        writer.AppendCarried(record.Parse(), new CarriedRecord(
-            entry.OriginalOffset, appendMs, isDueByHeaders ? appendMs : entry.DueMs,
-            entry is { AwaitsOutcome: true, IsParked: false } ? entry.TimeMs : 0, entry.Attempts, entry.Traits));
+        writer.AppendCarried(
+            record.Parse(),
+            new CarriedRecord(
+                entry.OriginalOffset,
+                appendMs,
+                isDueByHeaders ? appendMs : entry.DueMs,
+                entry is { AwaitsOutcome: true, IsParked: false } ? entry.TimeMs : 0,
+                entry.Attempts,
+                entry.Traits
+            )
+        );
     }
 
     /// <summary>Reads the records in the background, and passes them to <paramref name="tryAppend"/> on the shard.</summary>
@@ -109,7 +123,8 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
                 }
 
                 bytes.Dispose();
-            });
+            }
+        );
         return true;
     }
 

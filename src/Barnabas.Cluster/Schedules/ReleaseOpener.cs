@@ -14,12 +14,19 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier, bool isCheck)
 {
-    private const int MaxPostponed = 16_384, PostponedRecordsPerMs = 256;
-    private const long PollMs = 100, ReportAfterMs = 10_000, MaxPauseMs = 5_000;
+    private const int MaxPostponed = 16_384,
+        PostponedRecordsPerMs = 256;
+    private const long PollMs = 100,
+        ReportAfterMs = 10_000,
+        MaxPauseMs = 5_000;
 
-    private readonly List<ScheduleEntry> _due = [], _undeliverable = [], _postponed = [];
-    private long _producerId = -1, _scanAtUs = long.MinValue;
-    private long _resumeAtUs = long.MinValue, _pauseMs;
+    private readonly List<ScheduleEntry> _due = [],
+        _undeliverable = [],
+        _postponed = [];
+    private long _producerId = -1,
+        _scanAtUs = long.MinValue;
+    private long _resumeAtUs = long.MinValue,
+        _pauseMs;
     private int _nextSequence;
     private (Uuid TopicId, int Partition) _producerDestination;
     private bool _isAllocating;
@@ -166,8 +173,13 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         _due.Clear();
         _undeliverable.Clear();
         _postponed.Clear();
-        while (index.Count > 0 && index.First is var entry && entry.TimeMs <= nowMs
-            && _due.Count + _undeliverable.Count < ScheduleRelease.MaxRecords && _postponed.Count < MaxPostponed)
+        while (
+            index.Count > 0
+            && index.First is var entry
+            && entry.TimeMs <= nowMs
+            && _due.Count + _undeliverable.Count < ScheduleRelease.MaxRecords
+            && _postponed.Count < MaxPostponed
+        )
         {
             if (MustWait(state, entry, limits))
             {
@@ -185,7 +197,8 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         }
     }
 
-    private bool IsDeliverable(in ScheduleEntry entry, in DestinationLimits limits) => (entry.Traits & ScheduleTraits.Undeliverable) == 0
+    private bool IsDeliverable(in ScheduleEntry entry, in DestinationLimits limits) =>
+        (entry.Traits & ScheduleTraits.Undeliverable) == 0
         && limits.Accepts(entry.PayloadBytes, (entry.Traits & ScheduleTraits.HasKey) != 0)
         && !(isCheck && entry.Attempts >= leader.Settings.CheckAttempts);
 
@@ -204,8 +217,10 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
 
         if (_postponed.Count == 0)
         {
-            leader.ReportStalled($"topic {Topic} does not accept them, and there is no memory to park more records. Restore that topic's "
-                + "max.message.bytes or cleanup.policy, resolve the parked records, or raise barnabas.schedule.memory.bytes");
+            leader.ReportStalled(
+                $"topic {Topic} does not accept them, and there is no memory to park more records. Restore that topic's "
+                    + "max.message.bytes or cleanup.policy, resolve the parked records, or raise barnabas.schedule.memory.bytes"
+            );
         }
 
         return true;
@@ -216,7 +231,8 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
         Check.That(_producerId >= 0 && _due.Count is > 0 and <= ScheduleRelease.MaxRecords);
         var identity = new ReleaseIdentity(isCheck, partition, _producerId, _nextSequence);
         var isAppended = leader.Journal.TryAppend(writer =>
-            writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due)));
+            writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due))
+        );
         _nextSequence = (_nextSequence + (isAppended ? _due.Count : 0)) & int.MaxValue;
         return isAppended;
     }

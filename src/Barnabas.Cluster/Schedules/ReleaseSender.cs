@@ -13,11 +13,15 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier, ReleaseOpener releases, ReleaseOpener checks)
 {
-    private const long MinBackoffMs = 10, MaxBackoffMs = 1_000, CheckTimeoutMs = 2_500;
+    private const long MinBackoffMs = 10,
+        MaxBackoffMs = 1_000,
+        CheckTimeoutMs = 2_500;
     private const int ReportAfterFailures = 12;
 
     private readonly SourceReleases _source = new(leader);
-    private long _releaseOffset = -1, _retryAtUs, _timeoutUs;
+    private long _releaseOffset = -1,
+        _retryAtUs,
+        _timeoutUs;
     private int _failures;
     private ErrorCode _error;
 
@@ -41,8 +45,11 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     /// <summary>Abandons a check that gets no response while records are due.</summary>
     public void AbandonSlowCheck(ScheduleState state)
     {
-        if (_sending is { Identity.IsCheck: true } check && leader.Loop.NowUs >= _timeoutUs
-            && state.Waiting.FirstKey.TimeMs <= leader.Clock.NowMs)
+        if (
+            _sending is { Identity.IsCheck: true } check
+            && leader.Loop.NowUs >= _timeoutUs
+            && state.Waiting.FirstKey.TimeMs <= leader.Clock.NowMs
+        )
         {
             _sending = null;
             OnFailed(check, $"topic {checks.Topic} does not respond");
@@ -123,9 +130,9 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
                 count = BuildBatch(reader, release, omitted, destination, nowMs, bytes);
                 if (count > 0 && !leader.IsStopped)
                 {
-                    leader.Dependencies.Send(
-                        destination, release.Identity.Partition, bytes.WrittenMemory,
-                        error => leader.Post(() => OnResponse(release, destination, count, error)));
+                    leader.Dependencies.Send(destination, release.Identity.Partition, bytes.WrittenMemory, error =>
+                        leader.Post(() => OnResponse(release, destination, count, error))
+                    );
                 }
             },
             isRead =>
@@ -138,28 +145,38 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
                 {
                     End(release, ReleaseOutcome.Abandoned, sentCount: 0);
                 }
-            });
+            }
+        );
     }
 
     /// <summary>Builds the batch in the background, without the omitted and the deleted records, and returns its record count.</summary>
     private int BuildBatch(
-        ScheduledRecordReader reader, ScheduleRelease release, IReadOnlySet<ScheduleKey> omitted, ScheduleDestination destination,
-        long nowMs, ByteWriter bytes)
+        ScheduledRecordReader reader,
+        ScheduleRelease release,
+        IReadOnlySet<ScheduleKey> omitted,
+        ScheduleDestination destination,
+        long nowMs,
+        ByteWriter bytes
+    )
     {
         using var batch = new RecordBatchBuilder(bytes);
         using var writer = new ScheduledRecordWriter(batch, leader.Replica.Partition.Topic, leader.Replica.Partition.Partition, nowMs);
-        batch.Begin(new BatchOptions
-        {
-            ProducerId = release.Identity.ProducerId,
-            ProducerEpoch = 0,
-            BaseSequence = release.Identity.BaseSequence,
-            Compression = destination.Compression,
-            CompressionLevel = destination.Config.StoredCompressionLevel,
-        });
+        batch.Begin(
+            new BatchOptions
+            {
+                ProducerId = release.Identity.ProducerId,
+                ProducerEpoch = 0,
+                BaseSequence = release.Identity.BaseSequence,
+                Compression = destination.Compression,
+                CompressionLevel = destination.Config.StoredCompressionLevel,
+            }
+        );
         foreach (var entry in release)
         {
-            if (!omitted.Contains(new ScheduleKey(entry.DueMs, entry.OriginalOffset))
-                && reader.Read(entry.Location) is { IsEmpty: false } record)
+            if (
+                !omitted.Contains(new ScheduleKey(entry.DueMs, entry.OriginalOffset))
+                && reader.Read(entry.Location) is { IsEmpty: false } record
+            )
             {
                 writer.AppendReleased(ScheduledRecordReader.Parse(record), entry, release.Identity.IsCheck);
             }
@@ -191,9 +208,14 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         if (IsRejected || (IsSequenceLost && !release.Identity.IsCheck))
         {
             GetOpener(release).DropProducerId();
-            leader.Dependencies.Report($"{response} to {count} records of {leader.Replica.Partition}; " + (IsRejected
-                ? "the records are parked"
-                : "one of the two partitions has lost data. The records are sent again, and may be duplicated"));
+            leader.Dependencies.Report(
+                $"{response} to {count} records of {leader.Replica.Partition}; "
+                    + (
+                        IsRejected
+                            ? "the records are parked"
+                            : "one of the two partitions has lost data. The records are sent again, and may be duplicated"
+                    )
+            );
         }
         else
         {

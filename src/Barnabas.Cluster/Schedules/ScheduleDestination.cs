@@ -28,9 +28,11 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
             Topic.Name,
             Compression == CompressionType.None ? maxBytes : Math.Min(maxBytes, Config.MaxDecompressedMessageBytes),
             (Config.Cleanup & CleanupPolicy.Compact) != 0,
-            isCheck)
+            isCheck
+        )
         {
-            Codec = Compression, CodecLevel = Config.StoredCompressionLevel,
+            Codec = Compression,
+            CodecLevel = Config.StoredCompressionLevel,
         };
     }
 }

@@ -11,7 +11,8 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ScheduleLeader
 {
-    private const long MaxSleepMs = 1_000, ReportIntervalUs = 60_000_000;
+    private const long MaxSleepMs = 1_000,
+        ReportIntervalUs = 60_000_000;
 
     private readonly LoopTimer _timer;
     private readonly ActionTask _run;
@@ -20,7 +21,8 @@ internal sealed class ScheduleLeader
     private readonly RecordCarrier _carrier;
     private readonly ScheduleTrimmer _trimmer;
     private readonly Func<ScheduleState, bool>[] _starters;
-    private int _isWakeQueued, _nextStarter;
+    private int _isWakeQueued,
+        _nextStarter;
     private long _nextReportUs = long.MinValue;
     private bool _isStopped;
 
@@ -65,7 +67,8 @@ internal sealed class ScheduleLeader
 
     public void Configure(ScheduleSettings settings)
     {
-        var changesTimes = (settings.DelayMs, settings.CheckAfterMs, settings.CheckIntervalMs)
+        var changesTimes =
+            (settings.DelayMs, settings.CheckAfterMs, settings.CheckIntervalMs)
             != (Settings.DelayMs, Settings.CheckAfterMs, Settings.CheckIntervalMs);
         Settings = settings;
         if (changesTimes)
@@ -97,14 +100,17 @@ internal sealed class ScheduleLeader
     public void RetryNow() => Post(_sender.EndBackoff);
 
     /// <summary>Runs an action on the shard and then wakes the leader, unless the term has ended by then.</summary>
-    public void Post(Action action) => Loop.Post(new ActionTask(() =>
-    {
-        if (!_isStopped)
-        {
-            action();
-            Wake();
-        }
-    }));
+    public void Post(Action action) =>
+        Loop.Post(
+            new ActionTask(() =>
+            {
+                if (!_isStopped)
+                {
+                    action();
+                    Wake();
+                }
+            })
+        );
 
     /// <summary>Reports a lasting problem, at most once a minute.</summary>
     public void ReportStalled(string problem)
@@ -191,10 +197,15 @@ internal sealed class ScheduleLeader
         var releasing = state.OpenRelease is { Identity.IsCheck: false } release ? release : null;
         var firstMs = Math.Min(
             Math.Min(state.Waiting.FirstKey.TimeMs, releasing?.FirstDueMs ?? long.MaxValue),
-            state.Held.Count > 0 ? state.Held.First.TimeMs : long.MaxValue);
+            state.Held.Count > 0 ? state.Held.First.TimeMs : long.MaxValue
+        );
         var nowMs = Clock.NowMs;
         return new ScheduleStatus(
-            state.Waiting.Count + (releasing?.Count ?? 0), state.Held.Count - state.ParkedCount, state.ParkedCount,
-            nowMs - Math.Min(nowMs, firstMs), Scheduler.ReleasedCount);
+            state.Waiting.Count + (releasing?.Count ?? 0),
+            state.Held.Count - state.ParkedCount,
+            state.ParkedCount,
+            nowMs - Math.Min(nowMs, firstMs),
+            Scheduler.ReleasedCount
+        );
     }
 }

@@ -15,7 +15,9 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
 
     private ScheduleMemory.Account? _current;
     private Replay? _replay;
-    private long _logStartOffset = -1, _retryAtUs = long.MinValue, _unloadedSinceUs = leader.Loop.NowUs;
+    private long _logStartOffset = -1,
+        _retryAtUs = long.MinValue,
+        _unloadedSinceUs = leader.Loop.NowUs;
     private int _refillCount;
 
     public ScheduleState? State => _current?.State;
@@ -48,8 +50,10 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         }
 
         _current?.Update();
-        if (State?.Waiting is not { } waiting
-            || (!waiting.IsComplete && waiting.Next.Count <= Math.Min(_refillCount, waiting.CountAtHorizon / 4)))
+        if (
+            State?.Waiting is not { } waiting
+            || (!waiting.IsComplete && waiting.Next.Count <= Math.Min(_refillCount, waiting.CountAtHorizon / 4))
+        )
         {
             StartReplay();
         }
@@ -63,10 +67,11 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
             return;
         }
 
-        var state = State?.Continue(_logStartOffset) ?? new ScheduleState(leader.Settings, _logStartOffset, leader.Dependencies.NameSeed)
-        {
-            GetClockLeadMs = leader.Clock.GetLeadMs,
-        };
+        var state = State?.Continue(_logStartOffset)
+            ?? new ScheduleState(leader.Settings, _logStartOffset, leader.Dependencies.NameSeed)
+            {
+                GetClockLeadMs = leader.Clock.GetLeadMs,
+            };
         _replay = new Replay(new ScheduleMemory.Account(leader.Dependencies.Memory, state));
         if (State is null && _logStartOffset == leader.Replica.Log.LogEndOffset)
         {
@@ -88,17 +93,20 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
     }
 
     // Each chunk is a separate task, so that the replays of different partitions take turns.
-    private void ReadInBackground(Replay replay) => leader.Dependencies.Replays.Post(new ActionTask(() =>
-    {
-        if (!replay.IsAbandoned && TryApplyChunk(replay, mayBlock: true))
-        {
-            ReadInBackground(replay);
-        }
-        else
-        {
-            leader.Loop.Post(new ActionTask(() => CatchUp(replay)));
-        }
-    }));
+    private void ReadInBackground(Replay replay) =>
+        leader.Dependencies.Replays.Post(
+            new ActionTask(() =>
+            {
+                if (!replay.IsAbandoned && TryApplyChunk(replay, mayBlock: true))
+                {
+                    ReadInBackground(replay);
+                }
+                else
+                {
+                    leader.Loop.Post(new ActionTask(() => CatchUp(replay)));
+                }
+            })
+        );
 
     private bool TryApplyChunk(Replay replay, bool mayBlock)
     {

@@ -10,7 +10,9 @@ namespace Barnabas.Cluster.Schedules;
 /// <param name="getBudgetBytes">Returns the current budget.</param>
 public sealed class ScheduleMemory(Func<long> getBudgetBytes)
 {
-    private long _waiting, _pinned, _replayPinned;
+    private long _waiting,
+        _pinned,
+        _replayPinned;
     private int _accounts;
 
     /// <summary>Whether new held and transactional records are rejected.</summary>
@@ -32,7 +34,9 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
     internal sealed class Account : IDisposable
     {
         private readonly ScheduleMemory _memory;
-        private long _waiting, _pinned, _replayPinned;
+        private long _waiting,
+            _pinned,
+            _replayPinned;
 
         public Account(ScheduleMemory memory, ScheduleState state)
         {

@@ -31,8 +31,7 @@ internal static class ScheduleReplay
             {
                 return false;
             }
-        }
-        while (slice.IsStale);
+        } while (slice.IsStale);
 
         if (slice.ErrorCode != ErrorCode.None)
         {
@@ -62,8 +61,11 @@ internal static class ScheduleReplay
     {
         while (!bytes.IsEmpty)
         {
-            if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes > bytes.Length
-                || BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc)
+            if (
+                !RecordBatchHeader.TryRead(bytes, out var header)
+                || header.SizeBytes > bytes.Length
+                || BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc
+            )
             {
                 throw new MalformedException($"the batch at offset {account.State.NextOffset} is corrupt");
             }

@@ -12,7 +12,9 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
 {
     // The original offsets of the records to copy, in descending order.
     private readonly List<long> _survivors = [];
-    private long _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), _plannedEndOffset = -1, _plannedExpiredOffset;
+    private long _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs),
+        _plannedEndOffset = -1,
+        _plannedExpiredOffset;
     private ScheduleState? _plannedState;
     private Deletion? _deletion;
     private bool _hasCopied;
@@ -130,16 +132,21 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
     {
         leader.Clock.WasCorrected = false;
         _survivors.Clear();
-        _survivors.AddRange(TrimPlan.ListEntries(state, long.MaxValue)
-            .Where(entry => entry is { AwaitsOutcome: true, IsParked: false } || leader.Clock.GetLeadMs(entry.Location.Offset) > 0)
-            .Select(entry => entry.OriginalOffset).OrderDescending());
+        _survivors.AddRange(
+            TrimPlan
+                .ListEntries(state, long.MaxValue)
+                .Where(entry => entry is { AwaitsOutcome: true, IsParked: false } || leader.Clock.GetLeadMs(entry.Location.Offset) > 0)
+                .Select(entry => entry.OriginalOffset)
+                .OrderDescending()
+        );
     }
 
     /// <summary>
     /// Returns whether an incomplete state knows too little about the start of the log: all that it covers has been deleted, or many
     /// records that are not in memory may have been cancelled.
     /// </summary>
-    private bool NeedsReplay(ScheduleState state, long logStartOffset) => state.Waiting.CompleteBelowOffset != long.MaxValue
+    private bool NeedsReplay(ScheduleState state, long logStartOffset) =>
+        state.Waiting.CompleteBelowOffset != long.MaxValue
         && (logStartOffset >= state.Waiting.CompleteBelowOffset || state.CancelCount - loader.CancelCountAtLoad > state.Waiting.Limit / 8);
 
     /// <summary>A new log start offset, and the offsets that the high watermark and the recovery point must reach first.</summary>

@@ -16,16 +16,21 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache positions, long term) : IDisposable
 {
-    private const int MinReadBytes = 256, MaxReadBytes = 64 * 1024, MaxLengthBytes = 5;
+    private const int MinReadBytes = 256,
+        MaxReadBytes = 64 * 1024,
+        MaxLengthBytes = 5;
 
     // No leader lists more in one release. A release that a client has stored through a Kafka leader could exhaust the memory.
     private const long MaxTotalBytes = 2L * ScheduleState.MaxDecompressedBytes;
 
-    private readonly ByteWriter _window = new(), _decompressed = new();
+    private readonly ByteWriter _window = new(),
+        _decompressed = new();
     private FileSlice _slice;
     private long _totalBytes;
     private RecordBatchHeader _batch;
-    private int _batchPosition, _windowPosition, _readBytes = MinReadBytes;
+    private int _batchPosition,
+        _windowPosition,
+        _readBytes = MinReadBytes;
 
     /// <summary>The append time of the batch that contains the last record read.</summary>
     public long AppendMs => _batch.MaxTimestamp;
@@ -36,29 +41,31 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
     /// Runs <paramref name="read"/> in the background, and then <paramref name="done"/> on the shard, with false if a read failed.
     /// </summary>
     public static void Run(ScheduleLeader leader, Action<ScheduledRecordReader> read, Action<bool> done) =>
-        leader.Dependencies.Reads.Post(new ActionTask(() =>
-        {
-            using var reader = new ScheduledRecordReader(leader.Replica, leader.Dependencies.BatchPositions, leader.Term);
-            try
+        leader.Dependencies.Reads.Post(
+            new ActionTask(() =>
             {
-                read(reader);
-                leader.Post(() => done(true));
-            }
-            catch (Exception e) when (e is IOException or MalformedException)
-            {
-                // After the term has ended, the log may be truncated under the reader. The error is then expected, and is not posted.
-                leader.Post(() =>
+                using var reader = new ScheduledRecordReader(leader.Replica, leader.Dependencies.BatchPositions, leader.Term);
+                try
                 {
-                    leader.ReportStalled($"a record cannot be read: {e.Message}. Move the leadership to another replica");
-                    if (e is IOException diskError)
+                    read(reader);
+                    leader.Post(() => done(true));
+                }
+                catch (Exception e) when (e is IOException or MalformedException)
+                {
+                    // After the term has ended, the log may be truncated under the reader. The error is then expected, and is not posted.
+                    leader.Post(() =>
                     {
-                        leader.Replica.ReadFailed(diskError);
-                    }
+                        leader.ReportStalled($"a record cannot be read: {e.Message}. Move the leadership to another replica");
+                        if (e is IOException diskError)
+                        {
+                            leader.Replica.ReadFailed(diskError);
+                        }
 
-                    done(false);
-                });
-            }
-        }));
+                        done(false);
+                    });
+                }
+            })
+        );
 
     /// <summary>Parses bytes that <see cref="Read"/> returned.</summary>
     public static Record Parse(ReadOnlySpan<byte> bytes)
@@ -100,8 +107,13 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
         }
 
         // Small adjacent batches are usually in the window already, which saves the lookups in the log.
-        while (!_slice.IsEmpty && offset > _batch.LastOffset && _batchPosition + _batch.SizeBytes is var next
-            && next >= _windowPosition && next + RecordBatchHeader.HeaderBytes <= Math.Min(_windowPosition + _window.Length, SliceEnd))
+        while (
+            !_slice.IsEmpty
+            && offset > _batch.LastOffset
+            && _batchPosition + _batch.SizeBytes is var next
+            && next >= _windowPosition
+            && next + RecordBatchHeader.HeaderBytes <= Math.Min(_windowPosition + _window.Length, SliceEnd)
+        )
         {
             ReadHeader((int)next);
         }
@@ -135,8 +147,7 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
         do
         {
             found = replica.View.Slice(offset, int.MaxValue, ReadLimit.LogEnd, minOneBatch: true);
-        }
-        while (found.IsStale);
+        } while (found.IsStale);
 
         if (found.Bytes.IsEmpty)
         {

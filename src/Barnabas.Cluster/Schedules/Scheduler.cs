@@ -12,7 +12,8 @@ namespace Barnabas.Cluster.Schedules;
 /// </summary>
 public sealed class Scheduler(Replica replica, SchedulerDependencies dependencies) : ReplicaStateMachine
 {
-    private const string MemoryIsPinned = "Held, parked and uncommitted records use half of barnabas.schedule.memory.bytes. "
+    private const string MemoryIsPinned =
+        "Held, parked and uncommitted records use half of barnabas.schedule.memory.bytes. "
         + "Commit, roll back or cancel some of them, or raise that limit.";
 
     private ScheduleLeader? _leader;
@@ -39,8 +40,8 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
     public override void OnStateChanged(ReplicaState state)
     {
         // The source of a mirror topic writes its journal.
-        var leads = state is { IsLeader: true, Config: { Schedule: not null, Mirror: not { IsReadOnly: true } } }
-            && replica.Failure is null;
+        var leads =
+            state is { IsLeader: true, Config: { Schedule: not null, Mirror: not { IsReadOnly: true } } } && replica.Failure is null;
 
         // After a gap in the epochs, another broker may have led and truncated this log.
         if (!leads || state.LeaderEpoch > _leaderEpoch + 1)
@@ -107,16 +108,22 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
         }
 
         var result = ScheduleBatchCheck.Check(
-            new RecordReader(part.Batch.Span, header), settings, nowMs, FindLimits(settings.Target, isCheck: false),
-            FindLimits(settings.CheckTopic, isCheck: true));
+            new RecordReader(part.Batch.Span, header),
+            settings,
+            nowMs,
+            FindLimits(settings.Target, isCheck: false),
+            FindLimits(settings.CheckTopic, isCheck: true)
+        );
         if (result.Errors is { } errors)
         {
             part.Reject(errors.Code, errors.Summary);
             part.RecordErrors = errors;
         }
-        else if (result.HasHold || (header.IsTransactional && result.HasDeliverable)
-            ? dependencies.Memory.IsHalfPinned
-            : header.IsTransactional && dependencies.Memory.IsFullyPinned)
+        else if (
+            result.HasHold || (header.IsTransactional && result.HasDeliverable)
+                ? dependencies.Memory.IsHalfPinned
+                : header.IsTransactional && dependencies.Memory.IsFullyPinned
+        )
         {
             part.Reject(ErrorCode.PolicyViolation, MemoryIsPinned);
         }

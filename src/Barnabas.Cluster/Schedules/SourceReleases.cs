@@ -41,14 +41,14 @@ internal sealed class SourceReleases(ScheduleLeader leader)
     {
         var sinceMs = FindFirstDueMs(release, target)!.Value;
         leader.Dependencies.FindMirroredReleases(target, release.Identity.Partition, sinceMs, found => leader.Post(() =>
-        {
-            if (found is not null)
             {
-                (_found, _targetId, _sinceMs) = (found, target.Topic.Id, sinceMs);
-            }
+                if (found is not null)
+                {
+                    (_found, _targetId, _sinceMs) = (found, target.Topic.Id, sinceMs);
+                }
 
-            done(found is not null);
-        }));
+                done(found is not null);
+            }));
     }
 
     // Returns the earliest due time of the records that the source may have released, or null if there are none.

@@ -32,7 +32,9 @@ public sealed class Caller(Principal principal, IPAddress address)
         }
 
         var bytes = address.GetAddressBytes();
-        return string.Join(':',
-            Enumerable.Range(0, 8).Select(i => ((bytes[2 * i] << 8) | bytes[(2 * i) + 1]).ToString("x", CultureInfo.InvariantCulture)));
+        return string.Join(
+            ':',
+            Enumerable.Range(0, 8).Select(i => ((bytes[2 * i] << 8) | bytes[(2 * i) + 1]).ToString("x", CultureInfo.InvariantCulture))
+        );
     }
 }

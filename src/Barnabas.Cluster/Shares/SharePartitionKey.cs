@@ -15,8 +15,11 @@ public readonly record struct SharePartitionKey(string GroupId, Uuid TopicId, in
     public static bool TryParse(string text, out SharePartitionKey key)
     {
         key = default;
-        if (text.Split(':') is not [_, .., var topic, var partition] || !Uuid.TryParse(topic, out var topicId)
-            || !int.TryParse(partition, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var index))
+        if (
+            text.Split(':') is not [_, .., var topic, var partition]
+            || !Uuid.TryParse(topic, out var topicId)
+            || !int.TryParse(partition, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var index)
+        )
         {
             return false;
         }

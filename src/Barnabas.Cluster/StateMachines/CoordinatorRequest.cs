@@ -24,9 +24,7 @@ public abstract class InternalCoordinatorOperation<TStateMachine, TRecord, TConf
     public sealed override bool IsInternal => true;
 
     /// <summary>Does nothing. If the write failed, the next timer or the next coordinator retries the work.</summary>
-    protected override void OnCompleted(ErrorCode error)
-    {
-    }
+    protected override void OnCompleted(ErrorCode error) { }
 }
 
 /// <summary>
@@ -50,9 +48,7 @@ public abstract class CoordinatorRequest<TStateMachine, TRecord, TConfig, TRespo
     protected virtual ErrorCode Translate(ErrorCode error) => CoordinatorErrors.FromLogError(error);
 
     /// <summary>Called when the records are committed, before the response is sent.</summary>
-    protected virtual void OnCommitted()
-    {
-    }
+    protected virtual void OnCommitted() { }
 
     /// <summary>
     /// Creates the response after the commit, if the decision did not set one. Returns null if another operation continues the request.
@@ -60,9 +56,7 @@ public abstract class CoordinatorRequest<TStateMachine, TRecord, TConfig, TRespo
     protected virtual TResponse? CreateResponseAfterCommit() => null;
 
     /// <summary>Called before the error response, if the records could not be written or the coordinator was unloaded.</summary>
-    protected virtual void OnWriteFailed(ErrorCode error)
-    {
-    }
+    protected virtual void OnWriteFailed(ErrorCode error) { }
 
     /// <summary>Sets an error response, which is sent once the state that it depends on is committed.</summary>
     protected void Reject(ErrorCode error) => Response = CreateErrorResponse(error);

@@ -62,8 +62,12 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         var next = offset;
         while (!bytes.IsEmpty)
         {
-            if (!RecordBatchHeader.TryRead(bytes, out var header) || header.SizeBytes > bytes.Length || header.NextOffset <= next
-                || BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc)
+            if (
+                !RecordBatchHeader.TryRead(bytes, out var header)
+                || header.SizeBytes > bytes.Length
+                || header.NextOffset <= next
+                || BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc
+            )
             {
                 throw new MalformedException($"{replica.Partition} has an invalid batch at offset {next}");
             }
@@ -86,7 +90,11 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
 
         using var decompressed = new ByteWriter(batch.Length * 4);
         var error = RecordCompression.Decompress(
-            header.Compression, batch[RecordBatchHeader.HeaderBytes..], decompressed, MaxDecompressedBytes);
+            header.Compression,
+            batch[RecordBatchHeader.HeaderBytes..],
+            decompressed,
+            MaxDecompressedBytes
+        );
         if (error != ErrorCode.None)
         {
             throw new MalformedException($"{replica.Partition}: cannot decompress the batch at offset {header.BaseOffset}: {error}");

@@ -16,7 +16,8 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     where TRecord : class
 {
     private const int ChunkBytes = 512 * 1024;
-    private const long ProgressIntervalUs = 5_000_000, RetryUs = 500_000;
+    private const long ProgressIntervalUs = 5_000_000,
+        RetryUs = 500_000;
 
     private readonly Replica _replica;
     private readonly PartitionJournal<TRecord> _journal;
@@ -26,15 +27,21 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     private readonly Action<string> _report;
     private int _leaderEpoch = -1;
     private int _load;
-    private long _loadBeganUs, _progressDueUs;
+    private long _loadBeganUs,
+        _progressDueUs;
 
     /// <summary>
     /// Creates an unloaded state machine; <see cref="OnStateChanged"/> starts the load. <paramref name="background"/> is a loop that may
     /// block on the disk. <paramref name="report"/> is called on the shard if the log cannot be replayed.
     /// </summary>
     public PartitionStateMachine(
-        Replica replica, TStateMachine stateMachine, RecordCodec<TRecord> codec, StateMachineErrors errors, Loop background,
-        Action<string> report)
+        Replica replica,
+        TStateMachine stateMachine,
+        RecordCodec<TRecord> codec,
+        StateMachineErrors errors,
+        Loop background,
+        Action<string> report
+    )
     {
         _replica = replica;
         _background = background;
@@ -141,29 +148,35 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     private void ReportFailure(Exception cause) =>
         _replica.Shard.Health.Failures.Report(FailureKind.Coordinator, $"{_replica.Partition}", cause);
 
-    private void ReadChunk(int load, long offset) => _background.Post(new ActionTask(() =>
-    {
-        try
-        {
-            var chunk = _replay.Read(offset);
-            Loop.Post(new ActionTask(() => ReplayChunk(load, chunk)));
-        }
-        catch (ResourceExhaustedException e)
-        {
-            _replica.ReadFailed(e);
-            _background.Post(new ActionTask(() => _background.Timers.Set(
-                new ActionTimer(() => ReadChunk(load, offset)), _background.NowUs + RetryUs)));
-        }
-        catch (Exception e) when (ContainedFailures.CanContain(e))
-        {
-            if (DirectoryHealth.IsDiskFailure(e))
+    private void ReadChunk(int load, long offset) =>
+        _background.Post(
+            new ActionTask(() =>
             {
-                _replica.ReadFailed(e);
-            }
+                try
+                {
+                    var chunk = _replay.Read(offset);
+                    Loop.Post(new ActionTask(() => ReplayChunk(load, chunk)));
+                }
+                catch (ResourceExhaustedException e)
+                {
+                    _replica.ReadFailed(e);
+                    _background.Post(
+                        new ActionTask(() =>
+                            _background.Timers.Set(new ActionTimer(() => ReadChunk(load, offset)), _background.NowUs + RetryUs)
+                        )
+                    );
+                }
+                catch (Exception e) when (ContainedFailures.CanContain(e))
+                {
+                    if (DirectoryHealth.IsDiskFailure(e))
+                    {
+                        _replica.ReadFailed(e);
+                    }
 
-            Loop.Post(new ActionTask(() => FailLoad(load, e)));
-        }
-    }));
+                    Loop.Post(new ActionTask(() => FailLoad(load, e)));
+                }
+            })
+        );
 
     private void ReplayChunk(int load, ReplayedChunk<TRecord> chunk)
     {

@@ -186,12 +186,13 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         _deciding = false;
     }
 
-    private ErrorCode GetAdmissionError(Operation<TStateMachine, TRecord> operation) => State switch
-    {
-        StateMachineStatus.Unloaded => _errors.Unloaded,
-        StateMachineStatus.Loading => _errors.Loading,
-        _ => _parked.Count >= _errors.MaxParked && !operation.IsInternal ? _errors.Overloaded : ErrorCode.None,
-    };
+    private ErrorCode GetAdmissionError(Operation<TStateMachine, TRecord> operation) =>
+        State switch
+        {
+            StateMachineStatus.Unloaded => _errors.Unloaded,
+            StateMachineStatus.Loading => _errors.Loading,
+            _ => _parked.Count >= _errors.MaxParked && !operation.IsInternal ? _errors.Overloaded : ErrorCode.None,
+        };
 
     private JournalAppend AppendAndReplay(Operation<TStateMachine, TRecord> operation, long nowMs)
     {

@@ -5,8 +5,11 @@ namespace Barnabas.Cluster.Transactions;
 /// </summary>
 internal sealed class IdleTransactionalIds
 {
-    private readonly SortedSet<(long LastUpdateMs, string Id)> _ids = new(Comparer<(long LastUpdateMs, string Id)>.Create((a, b) =>
-        a.LastUpdateMs.CompareTo(b.LastUpdateMs) is var byTime and not 0 ? byTime : string.CompareOrdinal(a.Id, b.Id)));
+    private readonly SortedSet<(long LastUpdateMs, string Id)> _ids = new(
+        Comparer<(long LastUpdateMs, string Id)>.Create(
+            (a, b) => a.LastUpdateMs.CompareTo(b.LastUpdateMs) is var byTime and not 0 ? byTime : string.CompareOrdinal(a.Id, b.Id)
+        )
+    );
 
     public void Add(Transaction transaction) => _ids.Add((transaction.Value.LastUpdateMs, transaction.Id));
 

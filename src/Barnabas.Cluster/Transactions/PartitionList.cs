@@ -7,8 +7,9 @@ public sealed class PartitionList
 {
     public static readonly PartitionList Empty = new([]);
 
-    private static readonly Comparer<TopicPartition> Order = Comparer<TopicPartition>.Create((a, b) =>
-        string.CompareOrdinal(a.Topic, b.Topic) is var byTopic and not 0 ? byTopic : a.Partition.CompareTo(b.Partition));
+    private static readonly Comparer<TopicPartition> Order = Comparer<TopicPartition>.Create(
+        (a, b) => string.CompareOrdinal(a.Topic, b.Topic) is var byTopic and not 0 ? byTopic : a.Partition.CompareTo(b.Partition)
+    );
 
     private readonly TopicPartition[] _sorted;
 

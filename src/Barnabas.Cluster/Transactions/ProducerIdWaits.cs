@@ -22,24 +22,29 @@ internal sealed class ProducerIdWaits
         where TOperation : Operation<TransactionCoordinator, TransactionRecord>, INeedsProducerId
     {
         _waiting.Add(operation);
-        coordinator.Dependencies.NewProducerId((error, id) => coordinator.Loop.Post(new ActionTask(() =>
-        {
-            _waiting.Remove(operation);
-            if (operation.IsFinished)
-            {
-                return;
-            }
+        coordinator.Dependencies.NewProducerId(
+            (error, id) =>
+                coordinator.Loop.Post(
+                    new ActionTask(() =>
+                    {
+                        _waiting.Remove(operation);
+                        if (operation.IsFinished)
+                        {
+                            return;
+                        }
 
-            operation.AllocatedProducerId = id;
-            if (error == ErrorCode.None)
-            {
-                coordinator.Dependencies.Submit(operation);
-            }
-            else
-            {
-                operation.Finish(error);
-            }
-        })));
+                        operation.AllocatedProducerId = id;
+                        if (error == ErrorCode.None)
+                        {
+                            coordinator.Dependencies.Submit(operation);
+                        }
+                        else
+                        {
+                            operation.Finish(error);
+                        }
+                    })
+                )
+        );
     }
 
     /// <summary>Fails all waiting requests.</summary>

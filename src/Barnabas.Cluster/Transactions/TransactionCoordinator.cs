@@ -16,7 +16,8 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
     private readonly Dictionary<string, Transaction> _transactions = [];
     private readonly Dictionary<string, MarkerRound> _rounds = [];
     private readonly SortedSet<string> _ongoing = new(StringComparer.Ordinal);
-    private readonly LoopTimer _timeouts, _expiry;
+    private readonly LoopTimer _timeouts,
+        _expiry;
     private TransactionDependencies? _dependencies;
     private AgeClock? _ages;
 
@@ -170,13 +171,16 @@ public sealed class TransactionCoordinator : IStateMachine<TransactionRecord>
     }
 
     /// <summary>Submits an internal operation in a separate turn.</summary>
-    internal void SubmitLater(Operation<TransactionCoordinator, TransactionRecord> operation) => Loop.Post(new ActionTask(() =>
-    {
-        if (!operation.IsFinished)
-        {
-            Submit(operation);
-        }
-    }));
+    internal void SubmitLater(Operation<TransactionCoordinator, TransactionRecord> operation) =>
+        Loop.Post(
+            new ActionTask(() =>
+            {
+                if (!operation.IsFinished)
+                {
+                    Submit(operation);
+                }
+            })
+        );
 
     /// <summary>Schedules the next check for expired transactional IDs.</summary>
     internal void ScheduleExpiry() => _expiry.Set(Config.ExpirationCheckIntervalMs);

@@ -32,14 +32,12 @@ public enum TransactionState : byte
 public static class TransactionStates
 {
     /// <summary>Whether markers are being written, during which no other change is allowed.</summary>
-    public static bool IsPreparing(this TransactionState state) =>
-        state is TransactionState.PrepareCommit or TransactionState.PrepareAbort;
+    public static bool IsPreparing(this TransactionState state) => state is TransactionState.PrepareCommit or TransactionState.PrepareAbort;
 
     /// <summary>Whether the ID may expire.</summary>
     public static bool IsIdle(this TransactionState state) =>
         state is TransactionState.Empty or TransactionState.CompleteCommit or TransactionState.CompleteAbort;
 
     /// <summary>Finds a state by its case-sensitive name.</summary>
-    public static bool TryFind(string name, out TransactionState state) =>
-        Enum.TryParse(name, out state) && state.ToString() == name;
+    public static bool TryFind(string name, out TransactionState state) => Enum.TryParse(name, out state) && state.ToString() == name;
 }

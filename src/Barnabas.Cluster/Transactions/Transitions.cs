@@ -9,38 +9,47 @@ internal static class Transitions
     public const short EpochPerTransaction = 2;
 
     /// <summary>Returns the state of a new transactional ID.</summary>
-    public static TransactionValue Created(long producerId, int timeoutMs, long nowMs) => new()
-    {
-        ProducerId = producerId,
-        PreviousProducerId = producerId,
-        Epoch = 0,
-        TimeoutMs = timeoutMs,
-        State = TransactionState.Empty,
-        LastUpdateMs = nowMs,
-    };
+    public static TransactionValue Created(long producerId, int timeoutMs, long nowMs) =>
+        new()
+        {
+            ProducerId = producerId,
+            PreviousProducerId = producerId,
+            Epoch = 0,
+            TimeoutMs = timeoutMs,
+            State = TransactionState.Empty,
+            LastUpdateMs = nowMs,
+        };
 
     /// <summary>Returns the state after InitProducerId, which bumps the epoch unless the request is a retry.</summary>
     public static TransactionValue Initialized(TransactionValue value, short epoch, short lastEpoch, int timeoutMs, long nowMs) =>
         value with
-    {
-        PreviousProducerId = value.ProducerId,
-        NextProducerId = -1,
-        Epoch = epoch,
-        LastEpoch = lastEpoch,
-        TimeoutMs = timeoutMs,
-        State = TransactionState.Empty,
-        Partitions = PartitionList.Empty,
-        StartMs = -1,
-        LastUpdateMs = nowMs,
-    };
+        {
+            PreviousProducerId = value.ProducerId,
+            NextProducerId = -1,
+            Epoch = epoch,
+            LastEpoch = lastEpoch,
+            TimeoutMs = timeoutMs,
+            State = TransactionState.Empty,
+            Partitions = PartitionList.Empty,
+            StartMs = -1,
+            LastUpdateMs = nowMs,
+        };
 
     /// <summary>Returns the state after InitProducerId with an exhausted epoch, which assigns a new producer ID.</summary>
     public static TransactionValue Rotated(TransactionValue value, long producerId, bool isKnown, int timeoutMs, long nowMs) =>
-        Initialized(value, 0, isKnown ? value.Epoch : (short)-1, timeoutMs, nowMs) with { ProducerId = producerId };
+        Initialized(value, 0, isKnown ? value.Epoch : (short)-1, timeoutMs, nowMs) with
+        {
+            ProducerId = producerId,
+        };
 
     /// <summary>Returns the state after adding partitions. The first partitions start the transaction.</summary>
     public static TransactionValue WithPartitions(
-        TransactionValue value, IReadOnlyCollection<TopicPartition> partitions, short clientVersion, long nowMs) => value with
+        TransactionValue value,
+        IReadOnlyCollection<TopicPartition> partitions,
+        short clientVersion,
+        long nowMs
+    ) =>
+        value with
         {
             PreviousProducerId = value.ProducerId,
             State = TransactionState.Ongoing,
@@ -56,8 +65,7 @@ internal static class Transitions
     /// <param name="clientVersion">From 2, the epoch is bumped, so that a delayed batch cannot enter the next transaction.</param>
     /// <param name="nextProducerId">The new producer ID if the epoch is exhausted; otherwise -1.</param>
     /// <param name="nowMs">The wall-clock time in milliseconds.</param>
-    public static TransactionValue Prepared(
-        TransactionValue value, bool isCommit, short clientVersion, long nextProducerId, long nowMs)
+    public static TransactionValue Prepared(TransactionValue value, bool isCommit, short clientVersion, long nextProducerId, long nowMs)
     {
         var bumpsEpoch = clientVersion >= EpochPerTransaction;
         return value with
@@ -86,7 +94,11 @@ internal static class Transitions
             return Prepared(value, isCommit: false, EpochPerTransaction, -1, nowMs);
         }
 
-        return Prepared(value, isCommit: false, 0, -1, nowMs) with { Epoch = BumpEpoch(value.Epoch), LastEpoch = -1 };
+        return Prepared(value, isCommit: false, 0, -1, nowMs) with
+        {
+            Epoch = BumpEpoch(value.Epoch),
+            LastEpoch = -1,
+        };
     }
 
     /// <summary>Returns the state after every partition has its marker.</summary>

@@ -15,9 +15,13 @@ internal struct JournalPolicy
     /// <summary>The number of small writes in one turn from which one journal write is cheaper.</summary>
     public const int MinWritesPerTurn = 3;
 
-    private const int MinWritesPerSecond = 32, MinSampleEntries = 256, MinEntriesPerWriteBack = 2;
-    private const long WindowUs = 1_000_000, PauseUs = 30_000_000;
-    private long _windowEndUs, _pauseEndUs;
+    private const int MinWritesPerSecond = 32,
+        MinSampleEntries = 256,
+        MinEntriesPerWriteBack = 2;
+    private const long WindowUs = 1_000_000,
+        PauseUs = 30_000_000;
+    private long _windowEndUs,
+        _pauseEndUs;
     private int _writes;
 
     /// <summary>Counts the small writes of a turn. Returns true once in each second that has enough of them to justify a journal.</summary>

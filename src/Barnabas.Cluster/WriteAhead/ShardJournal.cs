@@ -44,7 +44,10 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         }
 
         var isForced = mode == JournalMode.On;
-        var maxUnflushedBytes = isForced ? JournalPolicy.MaxBytes : _policy.IsPaused(Loop.NowUs) ? 0 : JournalPolicy.SmallBytes;
+        var maxUnflushedBytes =
+            isForced ? JournalPolicy.MaxBytes
+            : _policy.IsPaused(Loop.NowUs) ? 0
+            : JournalPolicy.SmallBytes;
         var maxDurableBytes = isForced || journal.SharesSyncs ? JournalPolicy.MaxBytes : 0;
         var hasFrame = false;
         try
@@ -55,7 +58,10 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
                 var isDurable = log.Config.MaxUnflushedRecords != long.MaxValue;
 
                 // A direct write would first write the cached bytes back, so a log that has some stays in the journal.
-                var maxBytes = isDurable ? maxDurableBytes : isForced || isBatching || log.HasCachedBytes ? maxUnflushedBytes : 0;
+                var maxBytes =
+                    isDurable ? maxDurableBytes
+                    : isForced || isBatching || log.HasCachedBytes ? maxUnflushedBytes
+                    : 0;
                 if (bytes > 0 && bytes <= maxBytes)
                 {
                     hasFrame |= Add(replica, bytes, isDurable, file);

@@ -15,7 +15,13 @@ namespace Barnabas.Cluster.WriteAhead;
 /// <param name="Deletions">A loop for the slow end of a checkpoint, which must not delay those syncs.</param>
 /// <param name="Randomness">Generates the salts of the files.</param>
 public sealed record JournalDependencies(
-    JournalSettings Settings, LogDirectory Files, DirectoryHealth Health, Loop Loop, Loop Deletions, Randomness Randomness)
+    JournalSettings Settings,
+    LogDirectory Files,
+    DirectoryHealth Health,
+    Loop Loop,
+    Loop Deletions,
+    Randomness Randomness
+)
 {
     /// <summary>Returns the number of partitions in the directory, on any thread.</summary>
     public Func<int> CountPartitions { get; init; } = static () => 0;
@@ -42,11 +48,22 @@ public sealed class SharedJournal
     private readonly List<JournalSync> _syncs = [];
     private readonly ActionTimer _timer;
     private List<Action> _drainCallbacks = [];
-    private JournalFile? _file, _retiring;
+    private JournalFile? _file,
+        _retiring;
     private Action? _stopped;
-    private long _lastNumber, _fullNumber, _syncCount, _reservedBytes;
-    private int _isRequested, _isDrainRequested, _flushCount;
-    private bool _isCheckpointing, _sharesSyncs, _hasSharedSyncs, _isEnding, _hasReserveFile, _hasLeftFile;
+    private long _lastNumber,
+        _fullNumber,
+        _syncCount,
+        _reservedBytes;
+    private int _isRequested,
+        _isDrainRequested,
+        _flushCount;
+    private bool _isCheckpointing,
+        _sharesSyncs,
+        _hasSharedSyncs,
+        _isEnding,
+        _hasReserveFile,
+        _hasLeftFile;
 
     /// <summary>Creates the journal and attaches it to the directory's shards. Call before the first replica is created.</summary>
     public SharedJournal(JournalDependencies dependencies, IEnumerable<PartitionShard> shards)
@@ -85,34 +102,41 @@ public sealed class SharedJournal
     /// Moves everything to the segments and deletes the journal, unless the directory fails. <paramref name="done"/> runs on any thread.
     /// Call from any thread, after the replicas are offline.
     /// </summary>
-    public void Stop(Action done) => Post(() =>
-    {
-        StopWaitingForSpace();
-        _stopped = done;
-        Continue();
-    });
+    public void Stop(Action done) =>
+        Post(() =>
+        {
+            StopWaitingForSpace();
+            _stopped = done;
+            Continue();
+        });
 
     /// <summary>
     /// Returns the file for new frames, or null. The caller may use it until the end of its turn. A nearly full disk has none, because the
     /// cache must still fit in the segments. Thread-safe.
     /// </summary>
-    internal JournalFile? GetWritableFile() => Volatile.Read(ref _file) is { } file && file.SizeBytes < 2 * Settings.FileBytes
-        && Volatile.Read(ref _reservedBytes) > 0 && Health.FreeSpace.Has(Settings.CacheBytes) ? file : null;
+    internal JournalFile? GetWritableFile() =>
+        Volatile.Read(ref _file) is { } file
+        && file.SizeBytes < 2 * Settings.FileBytes
+        && Volatile.Read(ref _reservedBytes) > 0
+        && Health.FreeSpace.Has(Settings.CacheBytes)
+            ? file
+            : null;
 
     /// <summary>
     /// Frees the reserved space during a checkpoint that has found the disk full, and runs <paramref name="released"/> on the journal's
     /// loop. The journal then takes no more frames until a later checkpoint has reserved the space again. Thread-safe.
     /// </summary>
-    internal void UseReserve(Action released) => Post(() =>
-    {
-        if (ReleaseReserve())
+    internal void UseReserve(Action released) =>
+        Post(() =>
         {
-            // Shards may already have cached bytes for the next file.
-            RequestDrain();
-        }
+            if (ReleaseReserve())
+            {
+                // Shards may already have cached bytes for the next file.
+                RequestDrain();
+            }
 
-        released();
-    });
+            released();
+        });
 
     /// <summary>Opens the journal, or keeps it open past the next checkpoint. Thread-safe.</summary>
     internal void Request()
@@ -145,11 +169,12 @@ public sealed class SharedJournal
     /// Runs <paramref name="drained"/> on the journal's loop once every entry so far is in its segment and deleted from the journal, or the
     /// directory has failed. Thread-safe.
     /// </summary>
-    internal void AfterDrain(Action drained) => Post(() =>
-    {
-        _drainCallbacks.Add(drained);
-        Continue();
-    });
+    internal void AfterDrain(Action drained) =>
+        Post(() =>
+        {
+            _drainCallbacks.Add(drained);
+            Continue();
+        });
 
     /// <summary>
     /// Counts the flushes of single logs that acknowledgments wait for: 1 at the start of one, -1 at its end. Thread-safe.
@@ -295,12 +320,14 @@ public sealed class SharedJournal
         Interlocked.Exchange(ref _file, staysOpen ? TryCreateFile() : null);
         var durable = new List<IDiskFile>?[_shards.Length];
         OnShards(
-            (shard, done) => shard.WriteBackAll(files =>
-            {
-                durable[Array.IndexOf(_shards, shard)] = files;
-                done();
-            }),
-            () => Post(() => Retire(old, [.. durable.SelectMany(files => files ?? [])], drained)));
+            (shard, done) =>
+                shard.WriteBackAll(files =>
+                {
+                    durable[Array.IndexOf(_shards, shard)] = files;
+                    done();
+                }),
+            () => Post(() => Retire(old, [.. durable.SelectMany(files => files ?? [])], drained))
+        );
     }
 
     private void Retire(JournalFile old, List<IDiskFile> durable, List<Action> drained)
@@ -357,18 +384,23 @@ public sealed class SharedJournal
         return callbacks;
     }
 
-    private void OnShards(Action<ShardJournal> action, Action done) => OnShards(
-        (shard, ended) =>
-        {
-            action(shard);
-            ended();
-        },
-        done);
+    private void OnShards(Action<ShardJournal> action, Action done) =>
+        OnShards(
+            (shard, ended) =>
+            {
+                action(shard);
+                ended();
+            },
+            done
+        );
 
-    private void OnShards(Action<ShardJournal, Action> step, Action done) => AsyncSteps.RunConcurrently(
-        _shards.Where(shard => shard.IsInUse)
-            .Select<ShardJournal, Action<Action>>(shard => ended => shard.Loop.Post(new ActionTask(() => step(shard, ended)))),
-        done);
+    private void OnShards(Action<ShardJournal, Action> step, Action done) =>
+        AsyncSteps.RunConcurrently(
+            _shards
+                .Where(shard => shard.IsInUse)
+                .Select<ShardJournal, Action<Action>>(shard => ended => shard.Loop.Post(new ActionTask(() => step(shard, ended)))),
+            done
+        );
 
     private void Post(Action action) => Loop.Post(new ActionTask(action));
 }

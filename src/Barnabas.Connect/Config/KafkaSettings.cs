@@ -6,13 +6,23 @@ namespace Barnabas.Connect.Config;
 internal static class KafkaSettings
 {
     /// <summary>The defaults of the group, with which a standby takes over about 11 seconds after the active instance has died.</summary>
-    public const int SessionTimeoutMs = 10_000, HeartbeatMs = 1000;
+    public const int SessionTimeoutMs = 10_000,
+        HeartbeatMs = 1000;
 
     // The exactly-once guarantee and the election depend on these settings.
     private static readonly string[] Reserved =
     [
-        "transactional.id", "group.id", "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy",
-        "isolation.level", "enable.auto.commit", "auto.offset.reset", "partitioner", "partitioner.class",
+        "transactional.id",
+        "group.id",
+        "group.instance.id",
+        "group.protocol",
+        "group.remote.assignor",
+        "partition.assignment.strategy",
+        "isolation.level",
+        "enable.auto.commit",
+        "auto.offset.reset",
+        "partitioner",
+        "partitioner.class",
     ];
 
     /// <summary>Returns the settings that have a prefix such as <c>kafka.</c>, without that prefix.</summary>
@@ -21,7 +31,12 @@ internal static class KafkaSettings
     {
         Dictionary<string, string> settings = new() { ["bootstrap.servers"] = "localhost:9092" };
         var producer = new ProducerOptions { TransactionalId = kind.Noun, BootstrapServers = settings["bootstrap.servers"] };
-        var consumer = new ConsumerOptions { GroupId = kind.Noun, SessionTimeoutMs = SessionTimeoutMs, HeartbeatIntervalMs = HeartbeatMs };
+        var consumer = new ConsumerOptions
+        {
+            GroupId = kind.Noun,
+            SessionTimeoutMs = SessionTimeoutMs,
+            HeartbeatIntervalMs = HeartbeatMs,
+        };
         foreach (var key in values.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal)))
         {
             var name = key[prefix.Length..];
@@ -30,7 +45,8 @@ internal static class KafkaSettings
                 throw values.Invalid(key, $"the {kind.Noun} controls this setting; remove it");
             }
 
-            ClientOptions options = producer.IsKnownKey(name) ? producer
+            ClientOptions options =
+                producer.IsKnownKey(name) ? producer
                 : consumer.IsKnownKey(name) ? consumer
                 : throw values.Invalid(key, producer.Keys.DescribeUnknown(name));
             var value = settings[name] = values.Find(key) ?? "";

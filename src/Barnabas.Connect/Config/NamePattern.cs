@@ -66,13 +66,18 @@ internal sealed class NamePattern
     {
         try
         {
-            return _expression?.IsMatch(name) ?? Text.Equals(
-                name, _options.HasFlag(RegexOptions.IgnoreCase) ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal);
+            return _expression?.IsMatch(name)
+                ?? Text.Equals(
+                    name,
+                    _options.HasFlag(RegexOptions.IgnoreCase) ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal
+                );
         }
         catch (RegexMatchTimeoutException slow)
         {
             throw new ConnectException(
-                $"The expression {Text} of {_key} takes too long to match {name}. Remove its lookarounds and backreferences.", slow);
+                $"The expression {Text} of {_key} takes too long to match {name}. Remove its lookarounds and backreferences.",
+                slow
+            );
         }
     }
 
@@ -81,9 +86,13 @@ internal sealed class NamePattern
     {
         var text = $" {Text} ";
         bool IsBoundary(int index) => !char.IsLetterOrDigit(text[index]) && text[index] != '_';
-        return Enumerable.Range(1, Math.Max(Text.Length - name.Length + 1, 0)).Any(start =>
-            text.AsSpan(start).StartsWith(name, StringComparison.OrdinalIgnoreCase) && IsBoundary(start - 1)
-            && IsBoundary(start + name.Length));
+        return Enumerable
+            .Range(1, Math.Max(Text.Length - name.Length + 1, 0))
+            .Any(start =>
+                text.AsSpan(start).StartsWith(name, StringComparison.OrdinalIgnoreCase)
+                && IsBoundary(start - 1)
+                && IsBoundary(start + name.Length)
+            );
     }
 
     // Matching takes linear time. Only the backtracking engine supports lookarounds and backreferences, so it gets a time limit.

@@ -25,14 +25,14 @@ internal static class SecretResolver
         }
 
         return Placeholders.Replace(value, placeholder => (placeholder.Provider, SplitPath(placeholder)) switch
-        {
-            ("env", _) when placeholder.Path == "" =>
-                environment(placeholder.Key) ?? throw new FormatException($"the environment variable {placeholder.Key} is not set"),
-            ("file", (var path, null)) => ReadText(Path.Combine(directory, path)),
-            ("file", (var path, { } key)) => ReadKey(Path.Combine(directory, path), key),
-            ("dir" or "directory", (var path, { } file)) => ReadText(Path.Combine(directory, path, file)),
-            _ => throw CreateUnknownError(),
-        });
+            {
+                ("env", _) when placeholder.Path == "" => environment(placeholder.Key)
+                    ?? throw new FormatException($"the environment variable {placeholder.Key} is not set"),
+                ("file", (var path, null)) => ReadText(Path.Combine(directory, path)),
+                ("file", (var path, { } key)) => ReadKey(Path.Combine(directory, path), key),
+                ("dir" or "directory", (var path, { } file)) => ReadText(Path.Combine(directory, path, file)),
+                _ => throw CreateUnknownError(),
+            });
     }
 
     private static FormatException CreateUnknownError() =>
@@ -53,12 +53,14 @@ internal static class SecretResolver
 
     // An editor ends a file with a line break, which is not part of a password.
     private static string ReadText(string path) => Read(path, () =>
-    {
-        using var reader = new StreamReader(path);
-        var text = new char[MaxFileBytes];
-        var length = reader.ReadBlock(text);
-        return length < text.Length ? new string(text, 0, length).TrimEnd('\r', '\n') : throw new IOException("The file exceeds 1 MiB.");
-    })!;
+        {
+            using var reader = new StreamReader(path);
+            var text = new char[MaxFileBytes];
+            var length = reader.ReadBlock(text);
+            return length < text.Length
+                ? new string(text, 0, length).TrimEnd('\r', '\n')
+                : throw new IOException("The file exceeds 1 MiB.");
+        })!;
 
     private static string? Read(string path, Func<string?> read)
     {

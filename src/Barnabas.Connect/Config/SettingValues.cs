@@ -33,23 +33,32 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
             throw new ConnectException(
-                failure is FileNotFoundException or DirectoryNotFoundException ? $"{file} does not exist" : failure.Message, failure);
+                failure is FileNotFoundException or DirectoryNotFoundException ? $"{file} does not exist" : failure.Message,
+                failure
+            );
         }
     }
 
     /// <summary>Returns a value with its placeholders resolved, or null if the key is missing or empty.</summary>
-    public string? Find(string key) => entries.TryGetValue(key, out var entry)
-        && Convert(key, () => SecretResolver.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value ? value : null;
+    public string? Find(string key) =>
+        entries.TryGetValue(key, out var entry)
+        && Convert(key, () => SecretResolver.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value
+            ? value
+            : null;
 
     public string Require(string key, string example) =>
         Find(key) ?? throw new ConnectException($"{path}: {key} is missing or empty; add a line such as {key}={example}");
 
     /// <summary>Returns the key <c>name</c>, which becomes a part of the names of a topic and a group.</summary>
-    public string RequireName(string example) => Require("name", example) is { Length: <= MaxNameLength } name
-        && char.IsAsciiLetterOrDigit(name[0]) && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-')
-        ? name
-        : throw Invalid(
-            "name", $"write at most {MaxNameLength} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit");
+    public string RequireName(string example) =>
+        Require("name", example) is { Length: <= MaxNameLength } name
+        && char.IsAsciiLetterOrDigit(name[0])
+        && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-')
+            ? name
+            : throw Invalid(
+                "name",
+                $"write at most {MaxNameLength} ASCII letters, digits, '.', '_' and '-', starting with a letter or a digit"
+            );
 
     /// <summary>Returns an address to listen on. A port alone means the loopback address.</summary>
     public IPEndPoint? FindEndPoint(string key) => Find(key) is { } text ? Convert(key, () => ParseEndPoint(text)) : null;
@@ -70,7 +79,8 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
 
     public bool? FindFlag(string key) => Choose(key, ("true", true), ("false", false));
 
-    public long? FindNumber(string key, long min, long max) => Find(key) is not { } text ? null
+    public long? FindNumber(string key, long min, long max) =>
+        Find(key) is not { } text ? null
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max ? number
         : throw Invalid(key, $"'{text}' is not a number from {min} to {max}");
 
@@ -87,13 +97,13 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
         }
     }
 
-    public ConnectException Invalid(string key, string problem) => new(entries.TryGetValue(key, out var entry)
-        ? $"{path}, line {entry.Line}: {entry.Key}: {problem}"
-        : $"{path}: {key}: {problem}");
+    public ConnectException Invalid(string key, string problem) =>
+        new(entries.TryGetValue(key, out var entry) ? $"{path}, line {entry.Line}: {entry.Key}: {problem}" : $"{path}: {key}: {problem}");
 
     private static IPEndPoint ParseEndPoint(string text)
     {
-        var address = text.All(char.IsAsciiDigit) ? $"127.0.0.1:{text}"
+        var address =
+            text.All(char.IsAsciiDigit) ? $"127.0.0.1:{text}"
             : text.StartsWith(':') ? $"0.0.0.0{text}"
             : text.Replace("localhost:", "127.0.0.1:", StringComparison.OrdinalIgnoreCase);
         return IPEndPoint.TryParse(address, out var endPoint) && address.EndsWith($":{endPoint.Port}", StringComparison.Ordinal)

@@ -23,8 +23,11 @@ internal sealed class MirrorControl(Admin admin, KafkaClients clients)
 
         var state = new MirrorState(entries);
         return new MirrorReport(
-            clients.Name, state.ReadStatus() ?? new MirrorStatus(), await Election.CountInstancesAsync(admin, clients, cancellationToken),
-            state.ReadTopics().Where(topic => topic.Value.Failure is not null).ToDictionary(each => each.Key, each => each.Value.Failure!));
+            clients.Name,
+            state.ReadStatus() ?? new MirrorStatus(),
+            await Election.CountInstancesAsync(admin, clients, cancellationToken),
+            state.ReadTopics().Where(topic => topic.Value.Failure is not null).ToDictionary(each => each.Key, each => each.Value.Failure!)
+        );
     }
 
     /// <summary>Accepts the loss that has stopped a topic. A stopped mirror continues the topic when it starts.</summary>

@@ -27,7 +27,9 @@ internal sealed class MirrorPipeline : IConnector
         Target = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Target, log);
         _status = new MirrorStatus
         {
-            Instance = InstanceRunner.InstanceName, Source = settings.Source["bootstrap.servers"], Patterns = settings.Topics.Included,
+            Instance = InstanceRunner.InstanceName,
+            Source = settings.Source["bootstrap.servers"],
+            Patterns = settings.Topics.Included,
         };
         _runner = new InstanceRunner(Target, this, Limits, log);
     }
@@ -42,9 +44,15 @@ internal sealed class MirrorPipeline : IConnector
 
     public KafkaClients Target { get; }
 
-    public MirrorStatus Status => _status is var status && status.Phase == MirrorPhase.Mirroring && _runner.IsStalled
-        ? status with { Phase = MirrorPhase.Retrying, LastError = "The target does not respond", LastErrorMs = WallClock.NowMs }
-        : status;
+    public MirrorStatus Status =>
+        _status is var status && status.Phase == MirrorPhase.Mirroring && _runner.IsStalled
+            ? status with
+            {
+                Phase = MirrorPhase.Retrying,
+                LastError = "The target does not respond",
+                LastErrorMs = WallClock.NowMs,
+            }
+            : status;
 
     /// <inheritdoc cref="InstanceRunner.RunAsync"/>
     public Task RunAsync(CancellationToken cancellationToken) => _runner.RunAsync(cancellationToken);
@@ -70,20 +78,24 @@ internal sealed class MirrorPipeline : IConnector
     /// <summary>Forgets the last message about a topic that no longer exists. Call it on the loop.</summary>
     public void ForgetTopic(string topic) => _topicMessages.Remove(topic);
 
-    public void Report(InstancePhase phase, string? error = null) => Update(status => status with
-    {
-        Phase = phase switch
-        {
-            InstancePhase.Starting => MirrorPhase.Starting,
-            InstancePhase.Standby => MirrorPhase.Standby,
-            InstancePhase.Retrying => MirrorPhase.Retrying,
-            InstancePhase.Stopped => MirrorPhase.Stopped,
-            _ => MirrorPhase.Failed,
-        },
-        Topics = phase == InstancePhase.Standby ? [] : status.Topics,
-        LastError = error ?? status.LastError, LastErrorMs = error is null ? status.LastErrorMs : WallClock.NowMs,
-        Retries = status.Retries + (phase == InstancePhase.Retrying ? 1 : 0),
-    });
+    public void Report(InstancePhase phase, string? error = null) =>
+        Update(status =>
+            status with
+            {
+                Phase = phase switch
+                {
+                    InstancePhase.Starting => MirrorPhase.Starting,
+                    InstancePhase.Standby => MirrorPhase.Standby,
+                    InstancePhase.Retrying => MirrorPhase.Retrying,
+                    InstancePhase.Stopped => MirrorPhase.Stopped,
+                    _ => MirrorPhase.Failed,
+                },
+                Topics = phase == InstancePhase.Standby ? [] : status.Topics,
+                LastError = error ?? status.LastError,
+                LastErrorMs = error is null ? status.LastErrorMs : WallClock.NowMs,
+                Retries = status.Retries + (phase == InstancePhase.Retrying ? 1 : 0),
+            }
+        );
 
     byte[] IConnector.SerializeStatus() => JsonSerializer.SerializeToUtf8Bytes(_status, MirrorRecords.Default.MirrorStatus);
 
@@ -111,14 +123,17 @@ internal sealed class MirrorPipeline : IConnector
                         new TopicDiscovery(this, session, source, admin, state, stored.ReadIdentity()).RunAsync,
                         new GroupSync(this, session, source, admin, stored.ReadGroups()).RunAsync,
                     ],
-                    cancellationToken);
+                    cancellationToken
+                );
             }
             catch (TargetTopicException failure)
             {
                 await writer.AbortAsync();
-                if (failure.Oversized is var (target, bytes)
+                if (
+                    failure.Oversized is var (target, bytes)
                     && await new TargetTopics(admin, Settings.ReplicationFactor).TryRaiseSizeLimitAsync(target, bytes, cancellationToken)
-                        is { } limit)
+                        is { } limit
+                )
                 {
                     Log.Warning($"Raised max.message.bytes of the target topic {target} to {limit}, for a record of its source.");
                 }

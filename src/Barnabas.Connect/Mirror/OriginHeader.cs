@@ -28,8 +28,12 @@ internal readonly ref struct OriginHeader(long offset, ReadOnlySpan<byte> cluste
     /// </summary>
     public static bool TryParse(ReadOnlySpan<byte> value, ReadOnlySpan<byte> topicId, out OriginHeader origin)
     {
-        var isValid = Utf8Parser.TryParse(value, out long offset, out var digits) && value.Length > digits + topicId.Length + 2
-            && value[digits] == Separator && value[(digits + 1)..].StartsWith(topicId) && value[digits + topicId.Length + 1] == Separator;
+        var isValid =
+            Utf8Parser.TryParse(value, out long offset, out var digits)
+            && value.Length > digits + topicId.Length + 2
+            && value[digits] == Separator
+            && value[(digits + 1)..].StartsWith(topicId)
+            && value[digits + topicId.Length + 1] == Separator;
         origin = isValid ? new OriginHeader(offset, value[(digits + topicId.Length + 2)..]) : default;
         return isValid;
     }
@@ -41,8 +45,11 @@ internal readonly ref struct OriginHeader(long offset, ReadOnlySpan<byte> cluste
     {
         while (headers.TryRead(out var name, out var value))
         {
-            if (name.SequenceEqual(Name) && TryParse(value.Span, topicId, out var origin)
-                && origin.Clusters[(origin.Clusters.LastIndexOf(Separator) + 1)..].SequenceEqual(cluster))
+            if (
+                name.SequenceEqual(Name)
+                && TryParse(value.Span, topicId, out var origin)
+                && origin.Clusters[(origin.Clusters.LastIndexOf(Separator) + 1)..].SequenceEqual(cluster)
+            )
             {
                 return origin.Offset;
             }

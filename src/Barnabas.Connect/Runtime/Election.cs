@@ -81,9 +81,7 @@ internal sealed class Election : IRebalanceListener, IAsyncDisposable
     {
         try
         {
-            await foreach (var _ in _member.ReadBatchesAsync())
-            {
-            }
+            await foreach (var _ in _member.ReadBatchesAsync()) { }
         }
         catch (Exception failure) when (failure is BarnabasException or ObjectDisposedException)
         {

@@ -33,12 +33,16 @@ internal sealed class InstanceRunner(KafkaClients clients, IConnector connector,
                     if (KafkaErrors.GetRemedy(failure, clients) is { } remedy)
                     {
                         throw new ConnectException(
-                            $"Kafka rejected the {clients.Kind.Noun}: {failure.Message.TrimEnd('.')}. {remedy}", failure);
+                            $"Kafka rejected the {clients.Kind.Noun}: {failure.Message.TrimEnd('.')}. {remedy}",
+                            failure
+                        );
                     }
 
-                    retry.Report(KafkaErrors.IsFenced(failure)
-                        ? "Another instance has fenced this one, or a transaction timed out"
-                        : $"Cannot write to Kafka: {failure.Message}");
+                    retry.Report(
+                        KafkaErrors.IsFenced(failure)
+                            ? "Another instance has fenced this one, or a transaction timed out"
+                            : $"Cannot write to Kafka: {failure.Message}"
+                    );
                 }
                 catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
                 {
@@ -107,11 +111,16 @@ internal sealed class InstanceRunner(KafkaClients clients, IConnector connector,
     // Creating the topic again would revive what the operator has removed, without its positions.
     private async Task ThrowIfRemovedAsync(Admin admin, CancellationToken cancellationToken)
     {
-        if (_hasSeenStateTopic && clients.Kind.EndsWithStateTopic
-            && await TopicLookup.FindAsync(admin, clients.StateTopic, cancellationToken) is null)
+        if (
+            _hasSeenStateTopic
+            && clients.Kind.EndsWithStateTopic
+            && await TopicLookup.FindAsync(admin, clients.StateTopic, cancellationToken) is null
+        )
         {
-            throw new ConnectException($"The state topic {clients.StateTopic} was deleted, which removes the {clients.Kind.Noun}. "
-                + $"If that was not intended, start {clients.Kind.StartOver}.");
+            throw new ConnectException(
+                $"The state topic {clients.StateTopic} was deleted, which removes the {clients.Kind.Noun}. "
+                    + $"If that was not intended, start {clients.Kind.StartOver}."
+            );
         }
     }
 

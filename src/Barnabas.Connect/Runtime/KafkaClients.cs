@@ -16,9 +16,7 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
         {
             options.OnWarning = log?.Warning;
             options.SetAll(settings.Where(setting => options.IsKnownKey(setting.Key)));
-        })
-    {
-    }
+        }) { }
 
     public ConnectorKind Kind => kind;
 
@@ -34,17 +32,29 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
     /// <summary>Creates the producer, which fences every earlier producer with this name.</summary>
     public ProducerCore CreateProducer()
     {
-        var options = Configure(new ProducerOptions { BufferBytes = kind.BufferBytes, LingerMs = 20, DisposeTimeoutMs = 2000 });
+        var options = Configure(
+            new ProducerOptions
+            {
+                BufferBytes = kind.BufferBytes,
+                LingerMs = 20,
+                DisposeTimeoutMs = 2000,
+            }
+        );
         options.TransactionalId = GroupId;
 
         // Records that are unsent at disposal belong to an aborted transaction, and are read from the source again.
         return new ProducerCore(
-            options.ToConnectionSettings() with { OnDataLoss = _ => { } },
+            options.ToConnectionSettings() with
+            {
+                OnDataLoss = _ => { },
+            },
             options.ToSettings() with
             {
-                CompressesOversizedRecords = kind.AcceptsOversizedRecords, BuffersOversizedRecords = kind.AcceptsOversizedRecords,
+                CompressesOversizedRecords = kind.AcceptsOversizedRecords,
+                BuffersOversizedRecords = kind.AcceptsOversizedRecords,
             },
-            kind.AllowsAutoCreation);
+            kind.AllowsAutoCreation
+        );
     }
 
     /// <summary>Creates a producer without a transactional ID, which does not disturb the active instance.</summary>
@@ -82,11 +92,16 @@ internal sealed class KafkaClients(ConnectorKind kind, string name, Action<Clien
     /// <summary>Returns the options of a consumer without a group, which reads committed records.</summary>
     public ConsumerOptions ConfigureConsumer()
     {
-        var options = Configure(new ConsumerOptions
-        {
-            SessionTimeoutMs = KafkaSettings.SessionTimeoutMs, HeartbeatIntervalMs = KafkaSettings.HeartbeatMs, BufferBytes = 4 << 20,
-            MaxFetchBytes = 1 << 20, DisposeTimeoutMs = 2000,
-        });
+        var options = Configure(
+            new ConsumerOptions
+            {
+                SessionTimeoutMs = KafkaSettings.SessionTimeoutMs,
+                HeartbeatIntervalMs = KafkaSettings.HeartbeatMs,
+                BufferBytes = 4 << 20,
+                MaxFetchBytes = 1 << 20,
+                DisposeTimeoutMs = 2000,
+            }
+        );
         options.GroupId = null;
         options.EnableAutoCommit = false;
         options.IsolationLevel = ConsumerIsolationLevel.ReadCommitted;

@@ -19,8 +19,13 @@ internal static class StateTopic
     // A commit appends to the state topic many times a second. Small segments let compaction keep a start fast.
     private static readonly Dictionary<string, string> Configs = new()
     {
-        ["cleanup.policy"] = "compact", ["segment.bytes"] = "8388608", ["segment.ms"] = "3600000", ["min.compaction.lag.ms"] = "0",
-        ["min.cleanable.dirty.ratio"] = "0.1", ["max.message.bytes"] = "4194304", ["unclean.leader.election.enable"] = "false",
+        ["cleanup.policy"] = "compact",
+        ["segment.bytes"] = "8388608",
+        ["segment.ms"] = "3600000",
+        ["min.compaction.lag.ms"] = "0",
+        ["min.cleanable.dirty.ratio"] = "0.1",
+        ["max.message.bytes"] = "4194304",
+        ["unclean.leader.election.enable"] = "false",
     };
 
     /// <summary>Creates the state topic if necessary, and returns its ID.</summary>
@@ -32,8 +37,9 @@ internal static class StateTopic
         {
             throw new ConnectException(
                 $"The state topic {clients.StateTopic} has {Plural.Format(topic.Info.Partitions.Count, "partition")} and "
-                + $"cleanup.policy={topic.CleanupPolicy}, but needs 1 partition and cleanup.policy=compact. "
-                + $"Correct the policy, or start {clients.Kind.StartOver}.");
+                    + $"cleanup.policy={topic.CleanupPolicy}, but needs 1 partition and cleanup.policy=compact. "
+                    + $"Correct the policy, or start {clients.Kind.StartOver}."
+            );
         }
 
         return topic.Info.Id;
@@ -41,12 +47,17 @@ internal static class StateTopic
 
     /// <summary>Returns the sorted names of the captures or mirrors whose state topics are among these topics.</summary>
     public static IEnumerable<string> GetNames(ConnectorKind kind, IEnumerable<TopicInfo> topics) =>
-        topics.Where(topic => topic.Name.StartsWith(kind.StateTopicPrefix, StringComparison.Ordinal))
-            .Select(topic => topic.Name[kind.StateTopicPrefix.Length..]).Order(StringComparer.Ordinal);
+        topics
+            .Where(topic => topic.Name.StartsWith(kind.StateTopicPrefix, StringComparison.Ordinal))
+            .Select(topic => topic.Name[kind.StateTopicPrefix.Length..])
+            .Order(StringComparer.Ordinal);
 
     /// <summary>Returns the entries below the last stable offset, or null if the topic does not exist.</summary>
     public static async Task<Dictionary<string, byte[]>?> ReadStableAsync(
-        Admin admin, KafkaClients clients, CancellationToken cancellationToken)
+        Admin admin,
+        KafkaClients clients,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -82,7 +93,9 @@ internal static class StateTopic
         catch (JsonException invalid)
         {
             throw new ConnectException(
-                $"The entry '{key}' of the state topic is invalid: {invalid.Message} Start {kind.StartOver}.", invalid);
+                $"The entry '{key}' of the state topic is invalid: {invalid.Message} Start {kind.StartOver}.",
+                invalid
+            );
         }
     }
 }

@@ -11,11 +11,12 @@ internal sealed class StateTopicWatch : IAsyncDisposable
 {
     private const int MaxIntervalMs = 1000;
 
-    private readonly CancellationTokenSource _changed = new(), _disposed = new();
+    private readonly CancellationTokenSource _changed = new(),
+        _disposed = new();
     private readonly Task _watching;
 
-    public StateTopicWatch(Admin admin, KafkaClients clients, Uuid topicId, InstanceLimits limits) => _watching =
-        clients.Kind.EndsWithStateTopic
+    public StateTopicWatch(Admin admin, KafkaClients clients, Uuid topicId, InstanceLimits limits) =>
+        _watching = clients.Kind.EndsWithStateTopic
             ? WatchAsync(admin, clients.StateTopic, topicId, Math.Min(limits.DiscoveryIntervalMs, MaxIntervalMs))
             : Task.CompletedTask;
 
@@ -33,7 +34,7 @@ internal sealed class StateTopicWatch : IAsyncDisposable
     // One broker may not know a new topic yet, so a single miss proves nothing.
     private async Task WatchAsync(Admin admin, string topic, Uuid topicId, int intervalMs)
     {
-        for (var misses = 0; misses < 2;)
+        for (var misses = 0; misses < 2; )
         {
             await Task.Delay(intervalMs, _disposed.Token);
             try

@@ -27,7 +27,8 @@ internal static class TopicLookup
         {
             return new ConfiguredTopic(
                 await admin.Topics.DescribeAsync(topic, cancellationToken),
-                await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken));
+                await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken)
+            );
         }
         catch (BarnabasException missing) when (missing.Error == ErrorCode.UnknownTopicOrPartition)
         {

@@ -22,7 +22,8 @@ internal sealed class TransactionWriter : IAsyncDisposable
     private const long NoCall = long.MaxValue;
 
     private readonly ProducerCore _producer;
-    private readonly string _stateTopic, _keyPrefix;
+    private readonly string _stateTopic,
+        _keyPrefix;
     private readonly CancellationToken _abandon;
     private Transaction _transaction = null!;
     private long _callStartedMs = NoCall;
@@ -73,12 +74,17 @@ internal sealed class TransactionWriter : IAsyncDisposable
     }
 
     /// <summary>Writes an entry of the state topic, or a tombstone.</summary>
-    public void SetState(string key, byte[]? value) => Send(_stateTopic, 0, new SerializedRecord
-    {
-        Key = (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(key),
-        Value = value is null ? OptionalBytes.Null : (ReadOnlySpan<byte>)value,
-        TimestampMs = WallClock.NowMs,
-    });
+    public void SetState(string key, byte[]? value) =>
+        Send(
+            _stateTopic,
+            0,
+            new SerializedRecord
+            {
+                Key = (ReadOnlySpan<byte>)Encoding.UTF8.GetBytes(key),
+                Value = value is null ? OptionalBytes.Null : (ReadOnlySpan<byte>)value,
+                TimestampMs = WallClock.NowMs,
+            }
+        );
 
     /// <summary>Waits until every record has a result. The commit reports a record that failed.</summary>
     public async Task FlushAsync()

@@ -33,7 +33,11 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
 
     /// <summary>Returns false if the host stops or a partition is revoked before all records are handled or forwarded.</summary>
     private async Task<bool> TryProcessAsync(
-        Consumer<byte[]?, byte[]?> consumer, RawRecord[] records, int failures, CancellationToken cancellationToken)
+        Consumer<byte[]?, byte[]?> consumer,
+        RawRecord[] records,
+        int failures,
+        CancellationToken cancellationToken
+    )
     {
         while (gate.TryEnter())
         {
@@ -51,15 +55,18 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
             catch (Exception error) when (!cancellationToken.IsCancellationRequested)
             {
                 failures++;
-                if (records.Length == 1
-                    && await policy.TryForwardAsync(records[0], error, failures, cancellationToken).ConfigureAwait(false))
+                if (
+                    records.Length == 1
+                    && await policy.TryForwardAsync(records[0], error, failures, cancellationToken).ConfigureAwait(false)
+                )
                 {
                     return true;
                 }
 
-                delay = records.Length > 1 && policy.FindNextTopic(error, failures) is not null
-                    ? null
-                    : policy.BackOff(records[0], records.Length, error, failures);
+                delay =
+                    records.Length > 1 && policy.FindNextTopic(error, failures) is not null
+                        ? null
+                        : policy.BackOff(records[0], records.Length, error, failures);
 
                 // An unreadable record does not count as a failed attempt for the other records.
                 failures -= delay is null && error is UnreadableException ? 1 : 0;
@@ -86,7 +93,11 @@ internal sealed class BatchProcessor(TimedHandler<RawRecord[]> handler, Handling
     }
 
     private async Task<bool> TryWaitAsync(
-        Consumer<byte[]?, byte[]?> consumer, RawRecord[] records, TimeSpan delay, CancellationToken cancellationToken)
+        Consumer<byte[]?, byte[]?> consumer,
+        RawRecord[] records,
+        TimeSpan delay,
+        CancellationToken cancellationToken
+    )
     {
         var dueMs = Environment.TickCount64 + (long)delay.TotalMilliseconds;
         while (!gate.IsClosed && !IsRevoked(records))

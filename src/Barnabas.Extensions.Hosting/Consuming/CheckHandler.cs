@@ -7,7 +7,10 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <summary>Handles the records of a check topic: calls the application's checker, and sends the outcome. Immutable.</summary>
 internal sealed class CheckHandler<TKey, TValue>(
     Func<TransactionCheck<TKey, TValue>, CancellationToken, Task<LocalTransactionOutcome>> checker,
-    RecordDeserializer<TKey, TValue> deserializer, FailedRecordForwarder forwarder, ILogger logger)
+    RecordDeserializer<TKey, TValue> deserializer,
+    FailedRecordForwarder forwarder,
+    ILogger logger
+)
 {
     /// <summary>Completes when the broker has acknowledged the outcome, or when there is no outcome to send.</summary>
     public async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)

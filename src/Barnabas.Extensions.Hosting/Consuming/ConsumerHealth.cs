@@ -44,8 +44,12 @@ internal sealed class ConsumerHealth(string name)
         lock (_lock)
         {
             RemoveResolved();
-            return [.. _stuck.Select(
-                each => $"the consumer {name} is stuck in {each.Key.TopicPartition} at offset {each.Value.Offset}: {each.Value.Reason}")];
+            return
+            [
+                .. _stuck.Select(each =>
+                    $"the consumer {name} is stuck in {each.Key.TopicPartition} at offset {each.Value.Offset}: {each.Value.Reason}"
+                ),
+            ];
         }
     }
 

@@ -12,7 +12,9 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 internal sealed class FailedRecordForwarder(ProducerOptions options, string groupId) : IAsyncDisposable
 {
-    private const string Prefix = "barnabas.failed.", Topic = Prefix + "topic", Retries = Prefix + "retries";
+    private const string Prefix = "barnabas.failed.",
+        Topic = Prefix + "topic",
+        Retries = Prefix + "retries";
     private const int MaxMessageChars = 1000;
 
     private readonly Lazy<Producer<byte[]?, byte[]?>> _producer = new(() => new Producer<byte[]?, byte[]?>(options));
@@ -25,14 +27,25 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
 
     /// <summary>Sends a record to a retry or dead-letter topic, partitioned by its key, and waits for the acknowledgement.</summary>
     public async Task SendAsync(
-        RawRecord record, string topic, Exception error, int failures, int retries, CancellationToken cancellationToken) =>
-        await Producer.SendAsync(CreateRecord(record, topic, error, failures, retries), cancellationToken).ConfigureAwait(false);
+        RawRecord record,
+        string topic,
+        Exception error,
+        int failures,
+        int retries,
+        CancellationToken cancellationToken
+    ) => await Producer.SendAsync(CreateRecord(record, topic, error, failures, retries), cancellationToken).ConfigureAwait(false);
 
     /// <summary>Sends a record to the schedule topic for its next retry, and waits for the acknowledgement.</summary>
     /// <exception cref="BarnabasException">The send failed, or the record would not return to this consumer.</exception>
     public async Task ScheduleAsync(
-        RawRecord record, BackoffOptions backoff, TimeSpan delay, Exception error, int failures, int retry,
-        CancellationToken cancellationToken)
+        RawRecord record,
+        BackoffOptions backoff,
+        TimeSpan delay,
+        Exception error,
+        int failures,
+        int retry,
+        CancellationToken cancellationToken
+    )
     {
         var topic = backoff.ScheduleTopic;
         var target = await Producer.Core.ScheduleTopics.VerifyAsync(topic).WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -41,10 +54,12 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
             throw new BarnabasException(
                 ErrorCode.InvalidConfig,
                 $"the target of {topic} is {target}, but the consumer reads its retries from {backoff.RetryTopic}. Correct one of them, "
-                + "and restart the application");
+                    + "and restart the application"
+            );
         }
 
-        await Producer.SendAsync(CreateRecord(record, topic, error, failures, retry) with { Delay = delay }, cancellationToken)
+        await Producer
+            .SendAsync(CreateRecord(record, topic, error, failures, retry) with { Delay = delay }, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -65,11 +80,17 @@ internal sealed class FailedRecordForwarder(ProducerOptions options, string grou
 
         // Handlers can deduplicate by the ID, so it is kept, but only in the form that a schedule topic accepts: once and not empty.
         var id = headers.FindLast(header => header is { Key: ScheduleHeaders.Id, Value.Length: > 0 });
-        headers.RemoveAll(header => header.Key is Prefix + "error" or Prefix + "attempts" or Retries
+        headers.RemoveAll(header =>
+            header.Key is Prefix + "error" or Prefix + "attempts" or Retries
             || !ScheduleHeaderNames.IsForwardable(header.Key)
-            || (header.Key == ScheduleHeaders.Id && (id.Value is null || header.Value != id.Value)));
-        headers.Add(CreateHeader(
-            Prefix + "error", $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"));
+            || (header.Key == ScheduleHeaders.Id && (id.Value is null || header.Value != id.Value))
+        );
+        headers.Add(
+            CreateHeader(
+                Prefix + "error",
+                $"{error.GetType().FullName}: {error.Message[..Math.Min(error.Message.Length, MaxMessageChars)]}"
+            )
+        );
         headers.Add(CreateHeader(Prefix + "attempts", failures));
         if (retries > 0)
         {

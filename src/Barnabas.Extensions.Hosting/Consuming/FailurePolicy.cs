@@ -11,16 +11,22 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// <param name="health">Is notified of records that keep failing.</param>
 /// <param name="logger">The logger.</param>
 internal sealed class FailurePolicy(
-    HandlingOptions options, bool isRetryTopic, string? nextTopic, FailedRecordForwarder forwarder, ConsumerHealth health, ILogger logger)
+    HandlingOptions options,
+    bool isRetryTopic,
+    string? nextTopic,
+    FailedRecordForwarder forwarder,
+    ConsumerHealth health,
+    ILogger logger
+)
 {
     /// <summary>The number of failures at which a record degrades the health check. Fewer failures count as transient.</summary>
     private const int StuckAfterFailures = 3;
 
     /// <summary>Returns the topic to which a failed record is forwarded, or null if it is retried in place.</summary>
     public string? FindNextTopic(Exception error, int failures) =>
-
         // A retry cannot fix a deserialization error, and must not overlap an abandoned handler.
-        error is UnreadableException or AbandonedException ? options.DeadLetterTopic
+        error is UnreadableException or AbandonedException
+            ? options.DeadLetterTopic
         : failures >= options.MaxAttempts || isRetryTopic ? nextTopic
         : null;
 
@@ -44,7 +50,8 @@ internal sealed class FailurePolicy(
             if (topic == backoff?.ScheduleTopic)
             {
                 var delay = backoff.GetDelay(retries);
-                await forwarder.ScheduleAsync(record, backoff, delay, error, failures, retries + 1, cancellationToken)
+                await forwarder
+                    .ScheduleAsync(record, backoff, delay, error, failures, retries + 1, cancellationToken)
                     .ConfigureAwait(false);
                 Log.RetryScheduled(logger, record.Partition.ToString(), record.Offset, retries + 1, topic, delay, error);
             }

@@ -8,13 +8,15 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 /// </summary>
 internal sealed class HandlingLoop
 {
-    private const int MaxRetryDelayMs = 5000, MinUnhealthyMs = 1000;
+    private const int MaxRetryDelayMs = 5000,
+        MinUnhealthyMs = 1000;
 
     private readonly string _name;
     private readonly HandlingOptions _options;
     private readonly ILogger _logger;
     private readonly Consumer<byte[]?, byte[]?> _consumer;
-    private readonly CancellationTokenSource _stopping = new(), _abort = new();
+    private readonly CancellationTokenSource _stopping = new(),
+        _abort = new();
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Creates the consumer and subscribes, without reading.</summary>

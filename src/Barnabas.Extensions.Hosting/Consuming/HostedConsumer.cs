@@ -6,12 +6,19 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>The application's handler. A batch handler also has a single-record form, which retry topics use. Immutable.</summary>
 internal sealed record Handlers(
-    Func<RawRecord, CancellationToken, ValueTask> Record, Func<RawRecord[], CancellationToken, ValueTask>? Batch = null);
+    Func<RawRecord, CancellationToken, ValueTask> Record,
+    Func<RawRecord[], CancellationToken, ValueTask>? Batch = null
+);
 
 /// <summary>A consumer that runs with the host: one loop for its topics, and one for each retry topic. Owned by the host.</summary>
 internal sealed class HostedConsumer(
-    string topics, HandlingOptions options, Handlers handlers, FailedRecordForwarder forwarder, BarnabasHealthCheck health, ILogger logger)
-    : IHostedService, IAsyncDisposable, IDisposable
+    string topics,
+    HandlingOptions options,
+    Handlers handlers,
+    FailedRecordForwarder forwarder,
+    BarnabasHealthCheck health,
+    ILogger logger
+) : IHostedService, IAsyncDisposable, IDisposable
 {
     private const string HangReason = "its handler ignores the cancellation token and does not return";
 

@@ -7,15 +7,21 @@ namespace Barnabas.Extensions.Hosting.Consuming;
 
 /// <summary>Runs a share consumer from the host's start to its stop, and retries after read errors. Owned by the host.</summary>
 internal sealed class HostedShareConsumer<TKey, TValue>(
-    string topics, ShareHandlingOptions options, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-    IDeserializer<TKey>? keys, IDeserializer<TValue>? values, BarnabasHealthCheck healthCheck, ILogger logger)
-    : IHostedService, IAsyncDisposable, IDisposable
+    string topics,
+    ShareHandlingOptions options,
+    Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+    IDeserializer<TKey>? keys,
+    IDeserializer<TValue>? values,
+    BarnabasHealthCheck healthCheck,
+    ILogger logger
+) : IHostedService, IAsyncDisposable, IDisposable
 {
     /// <summary>The time for which a read error makes the consumer unhealthy, in addition to the delay before the retry.</summary>
     private const int UnhealthyMs = 5000;
 
     private readonly string _name = $"{options.Consumer.GroupId} of {topics}";
-    private readonly CancellationTokenSource _stop = new(), _abort = new();
+    private readonly CancellationTokenSource _stop = new(),
+        _abort = new();
     private readonly Lock _lock = new();
     private ShareConsumer<TKey, TValue>? _consumer;
     private Task _loop = Task.CompletedTask;

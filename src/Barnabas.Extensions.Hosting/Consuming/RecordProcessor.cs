@@ -17,9 +17,13 @@ internal sealed class RecordProcessor(TimedHandler<RawRecord> handler, TimeSpan 
     private static readonly TimeSpan ShutdownDelay = TimeSpan.FromDays(1);
 
     /// <summary>Reads until the consumer is disposed or fails.</summary>
-    public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) => consumer.HandleAsync(
-        HandleAsync, concurrency, (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken),
-        cancellationToken);
+    public Task RunAsync(Consumer<byte[]?, byte[]?> consumer, CancellationToken cancellationToken) =>
+        consumer.HandleAsync(
+            HandleAsync,
+            concurrency,
+            (record, error, failures) => OnFailureAsync(record, error, failures, cancellationToken),
+            cancellationToken
+        );
 
     private async ValueTask HandleAsync(RawRecord record, CancellationToken cancellationToken)
     {

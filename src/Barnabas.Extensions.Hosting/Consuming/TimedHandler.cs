@@ -48,8 +48,11 @@ internal sealed class TimedHandler<T>(Func<T, CancellationToken, ValueTask> hand
         {
             await work.ConfigureAwait(false);
         }
-        catch (Exception error) when (token.IsCancellationRequested && !cancellationToken.IsCancellationRequested
-            && error is not (PostponeException or UnreadableException))
+        catch (Exception error)
+            when (token.IsCancellationRequested
+                && !cancellationToken.IsCancellationRequested
+                && error is not (PostponeException or UnreadableException)
+            )
         {
             throw new TimeoutException($"The handler did not finish within {_timeoutMs} ms.", error);
         }

@@ -87,9 +87,10 @@ internal readonly struct StoredBatch
         return true;
     }
 
-    internal bool HasValidCrc(ReadOnlySpan<byte> batch) => Magic == RecordBatchHeader.MagicV2
-        ? BatchStamp.ComputeCrc(batch) == Header.Crc
-        : Crc32.HashToUInt32(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
+    internal bool HasValidCrc(ReadOnlySpan<byte> batch) =>
+        Magic == RecordBatchHeader.MagicV2
+            ? BatchStamp.ComputeCrc(batch) == Header.Crc
+            : Crc32.HashToUInt32(batch[16..]) == BinaryPrimitives.ReadUInt32BigEndian(batch[12..]);
 
     /// <summary>
     /// Returns whether the bytes are complete, valid batches with ascending offsets at or above <paramref name="logEnd"/>.
@@ -98,8 +99,12 @@ internal readonly struct StoredBatch
     {
         while (!bytes.IsEmpty)
         {
-            if (!TryRead(bytes, out var batch) || batch.SizeBytes > bytes.Length || batch.BaseOffset < logEnd
-                || !batch.HasValidCrc(bytes[..(int)batch.SizeBytes]))
+            if (
+                !TryRead(bytes, out var batch)
+                || batch.SizeBytes > bytes.Length
+                || batch.BaseOffset < logEnd
+                || !batch.HasValidCrc(bytes[..(int)batch.SizeBytes])
+            )
             {
                 return false;
             }

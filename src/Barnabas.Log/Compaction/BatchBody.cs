@@ -20,9 +20,10 @@ internal sealed class BatchBody : IDisposable
         var body = batch[RecordBatchHeader.HeaderBytes..];
         try
         {
-            var isReadable = header.Compression == CompressionType.None
-                ? CopyUncompressed(body)
-                : RecordCompression.Decompress(header.Compression, body, _records, MaxDecompressedBytes) == ErrorCode.None;
+            var isReadable =
+                header.Compression == CompressionType.None
+                    ? CopyUncompressed(body)
+                    : RecordCompression.Decompress(header.Compression, body, _records, MaxDecompressedBytes) == ErrorCode.None;
             var reader = CreateReader(header);
             var previousDelta = -1;
             while (isReadable && reader.TryRead(out var record))

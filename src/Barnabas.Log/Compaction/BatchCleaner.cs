@@ -71,7 +71,12 @@ internal sealed class BatchCleaner(CleaningPolicy policy, LiveProducers producer
             return;
         }
 
-        Rewrite(header, needsHorizon ? rules.NowMs + rules.DeleteRetentionMs : header.HasDeleteHorizon ? header.BaseTimestamp : -1);
+        Rewrite(
+            header,
+            needsHorizon ? rules.NowMs + rules.DeleteRetentionMs
+                : header.HasDeleteHorizon ? header.BaseTimestamp
+                : -1
+        );
     }
 
     private (int Count, bool HasTombstones) SelectRecords(in RecordBatchHeader header, BatchAction action)
@@ -125,19 +130,21 @@ internal sealed class BatchCleaner(CleaningPolicy policy, LiveProducers producer
         BatchStamp.SetMaxTimestamp(output.At(start, size), header.TimestampType, header.MaxTimestamp);
     }
 
-    private static BatchOptions CreatePlaceholderOptions(in RecordBatchHeader header) => new()
-    {
-        BaseOffset = header.BaseOffset,
-        PartitionLeaderEpoch = header.PartitionLeaderEpoch,
-        LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : -1,
-    };
+    private static BatchOptions CreatePlaceholderOptions(in RecordBatchHeader header) =>
+        new()
+        {
+            BaseOffset = header.BaseOffset,
+            PartitionLeaderEpoch = header.PartitionLeaderEpoch,
+            LogAppendTimeMs = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : -1,
+        };
 
-    private static BatchOptions CreateOptions(in RecordBatchHeader header) => CreatePlaceholderOptions(header) with
-    {
-        ProducerId = header.ProducerId,
-        ProducerEpoch = header.ProducerEpoch,
-        BaseSequence = header.BaseSequence,
-        IsTransactional = header.IsTransactional,
-        IsControl = header.IsControl,
-    };
+    private static BatchOptions CreateOptions(in RecordBatchHeader header) =>
+        CreatePlaceholderOptions(header) with
+        {
+            ProducerId = header.ProducerId,
+            ProducerEpoch = header.ProducerEpoch,
+            BaseSequence = header.BaseSequence,
+            IsTransactional = header.IsTransactional,
+            IsControl = header.IsControl,
+        };
 }

@@ -58,7 +58,12 @@ internal sealed class CleaningPolicy(OffsetMap map, AbortedRanges aborted, Clean
             return (BatchAction.Copy, aborted.FindEntry(header));
         }
 
-        return (HasExpired(header) ? BatchAction.Remove : header.HasDeleteHorizon ? BatchAction.Copy : BatchAction.SetHorizon, null);
+        return (
+            HasExpired(header) ? BatchAction.Remove
+            : header.HasDeleteHorizon ? BatchAction.Copy
+            : BatchAction.SetHorizon,
+            null
+        );
     }
 
     /// <summary>Returns whether a record stays, in a batch whose action is <see cref="BatchAction.Filter"/>.</summary>

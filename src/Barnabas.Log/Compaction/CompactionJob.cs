@@ -94,7 +94,7 @@ public sealed class CompactionJob : IDisposable
     public CompactionStep Step(int maxBytes)
     {
         Check.That(Cleaned is null && !_isDisposed);
-        for (var end = BytesProcessed + maxBytes; BytesProcessed < end;)
+        for (var end = BytesProcessed + maxBytes; BytesProcessed < end; )
         {
             var step = _cleaner is null ? Map() : Clean();
             if (step != CompactionStep.Working)
@@ -161,8 +161,7 @@ public sealed class CompactionJob : IDisposable
         return CompactionStep.Working;
     }
 
-    private void TrackMarkers(in RecordBatchHeader header) =>
-        MarkersEnd = header.IsTransactional ? _plan.View.HighWatermark : MarkersEnd;
+    private void TrackMarkers(in RecordBatchHeader header) => MarkersEnd = header.IsTransactional ? _plan.View.HighWatermark : MarkersEnd;
 
     private void BeginMapping()
     {

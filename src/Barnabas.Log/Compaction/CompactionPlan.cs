@@ -46,9 +46,10 @@ public sealed class CompactionPlan
     /// </summary>
     public static CompactionPlan? Create(LogView view, LogConfig config, long nowMs)
     {
-        var dirty = view.FirstDirtyOffset < view.LogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
-            ? view.LogStartOffset
-            : view.FirstDirtyOffset;
+        var dirty =
+            view.FirstDirtyOffset < view.LogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
+                ? view.LogStartOffset
+                : view.FirstDirtyOffset;
         var end = FindFirstUncleanable(view, dirty, config, nowMs);
         var (clean, dirtyBytes, isOverdue) = (0L, 0L, false);
         for (var i = 0; i < end; i++)
@@ -68,7 +69,8 @@ public sealed class CompactionPlan
     }
 
     /// <summary>Returns the plan limited to the given number of leading segments, or null if none of them is dirty.</summary>
-    internal CompactionPlan? LimitTo(int segments) => View.FindSegmentIndex(FirstUncleanableOffset) == segments ? this
+    internal CompactionPlan? LimitTo(int segments) =>
+        View.FindSegmentIndex(FirstUncleanableOffset) == segments ? this
         : View.Segments[segments].BaseOffset <= FirstDirtyOffset ? null
         : new CompactionPlan(View, FirstDirtyOffset, View.Segments[segments].BaseOffset, CleanBytes, DirtyBytes) { IsOverdue = IsOverdue };
 

@@ -41,7 +41,10 @@ public readonly record struct KeyHash(ulong SecretLow, ulong SecretHigh)
 
     private struct State
     {
-        public ulong A, B, C, D;
+        public ulong A,
+            B,
+            C,
+            D;
 
         public void Absorb(ulong word)
         {

@@ -23,6 +23,7 @@ internal sealed class LiveProducers
     /// Returns whether this is a producer's last data batch or, if its epoch has no data yet, the marker that started the epoch.
     /// </summary>
     internal bool IsLastBatch(in RecordBatchHeader batch) =>
-        batch.HasProducerId && _last.TryGetValue(batch.ProducerId, out var last)
+        batch.HasProducerId
+        && _last.TryGetValue(batch.ProducerId, out var last)
         && (last.LastDataOffset >= 0 ? batch.LastOffset == last.LastDataOffset : batch.IsControl && batch.ProducerEpoch == last.Epoch);
 }

@@ -64,10 +64,16 @@ public sealed class LogCompaction
             segment.Lease.Retain();
         }
 
-        return new CompactionJob(new CompactionInput
-        {
-            Disk = _disk, Plan = flushed, Options = options, Producers = new LiveProducers(_log.Producers), Generation = _truncations,
-        });
+        return new CompactionJob(
+            new CompactionInput
+            {
+                Disk = _disk,
+                Plan = flushed,
+                Options = options,
+                Producers = new LiveProducers(_log.Producers),
+                Generation = _truncations,
+            }
+        );
     }
 
     /// <summary>

@@ -12,9 +12,13 @@ internal sealed class SegmentBatchReader(LogView view, int windowBytes)
 {
     private byte[] _window = [];
     private Segment? _segment;
-    private int _windowStart, _windowLength, _next;
-    private int _batchStart, _length;
-    private long _nextOffset, _endOffset;
+    private int _windowStart,
+        _windowLength,
+        _next;
+    private int _batchStart,
+        _length;
+    private long _nextOffset,
+        _endOffset;
 
     /// <summary>The current batch. Valid until the next call to <see cref="MoveNext"/>.</summary>
     internal ReadOnlySpan<byte> Batch => _window.AsSpan(_batchStart, _length);

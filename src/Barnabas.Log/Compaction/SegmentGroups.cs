@@ -6,8 +6,11 @@ namespace Barnabas.Log.Compaction;
 /// <summary>Groups adjacent segments that fit into one segment at their current sizes. Owned by one compaction job.</summary>
 internal ref struct SegmentGroups(LogView view, int count, LogConfig config)
 {
-    private int _next, _counted;
-    private long _bytes, _indexBytes, _timeIndexBytes;
+    private int _next,
+        _counted;
+    private long _bytes,
+        _indexBytes,
+        _timeIndexBytes;
 
     /// <summary>Groups the first <paramref name="count"/> segments of a view, in order. Each group has at least one segment.</summary>
     internal static Queue<Segment[]> Create(LogView view, int count, LogConfig config)

@@ -11,7 +11,9 @@ namespace Barnabas.Log.Compaction;
 /// </summary>
 public sealed class SwapJob
 {
-    private const int Waiting = 0, Running = 1, Ended = 2;
+    private const int Waiting = 0,
+        Running = 1,
+        Ended = 2;
     private static readonly string[] IndexesFirst = [.. SegmentNames.SegmentSuffixes.Reverse()];
     private readonly IDisk _disk;
     private readonly CleanedGroup _group;

@@ -9,7 +9,8 @@ namespace Barnabas.Log.Directories;
 /// </summary>
 internal static class CleanShutdownFile
 {
-    private const string FileName = ".kafka_cleanshutdown", EpochKey = "\"brokerEpoch\":";
+    private const string FileName = ".kafka_cleanshutdown",
+        EpochKey = "\"brokerEpoch\":";
 
     /// <summary>Returns the broker epoch in the file, -1 if it has none, or null if the file does not exist.</summary>
     internal static long? Read(IDisk disk, string directory)
@@ -30,8 +31,10 @@ internal static class CleanShutdownFile
     /// <summary>Writes the file, as the last step of a clean shutdown.</summary>
     internal static void Write(IDisk disk, string directory, long brokerEpoch) =>
         SmallFile.Replace(
-            disk, Path.Join(directory, FileName),
-            Encoding.UTF8.GetBytes($"{{\"version\":0,{EpochKey}{brokerEpoch.ToString(CultureInfo.InvariantCulture)}}}"));
+            disk,
+            Path.Join(directory, FileName),
+            Encoding.UTF8.GetBytes($"{{\"version\":0,{EpochKey}{brokerEpoch.ToString(CultureInfo.InvariantCulture)}}}")
+        );
 
     /// <summary>Parses the broker epoch. Returns -1 if the text has no epoch, as in files written by old Kafka versions.</summary>
     private static long ParseEpoch(string text)

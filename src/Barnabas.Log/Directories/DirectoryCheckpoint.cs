@@ -22,7 +22,9 @@ public sealed class DirectoryCheckpoint
         catch (CorruptLogException e) when (path.EndsWith(OffsetCheckpoint.LogStarts, StringComparison.Ordinal))
         {
             throw new CorruptLogException(
-                $"{e.Message}. Repair the file, or delete it if records that DeleteRecords has removed may be delivered again", e);
+                $"{e.Message}. Repair the file, or delete it if records that DeleteRecords has removed may be delivered again",
+                e
+            );
         }
         catch (CorruptLogException e)
         {

@@ -9,12 +9,18 @@ namespace Barnabas.Log.Directories;
 /// <summary>Lists the partitions in a log directory. Stateless; blocks.</summary>
 internal static class DirectoryListing
 {
-    internal const string DeletedSuffix = "-delete", StraySuffix = "-stray", FutureSuffix = "-future";
-    private const int MaxNameLength = 255, MinConcurrentReads = 256;
+    internal const string DeletedSuffix = "-delete",
+        StraySuffix = "-stray",
+        FutureSuffix = "-future";
+    private const int MaxNameLength = 255,
+        MinConcurrentReads = 256;
 
     internal readonly record struct Contents(
-        IReadOnlyList<PartitionDirectory> Partitions, IReadOnlyList<PartitionDirectory> Futures, IReadOnlyList<string> PendingDeletions,
-        IReadOnlyList<string> Strays);
+        IReadOnlyList<PartitionDirectory> Partitions,
+        IReadOnlyList<PartitionDirectory> Futures,
+        IReadOnlyList<string> PendingDeletions,
+        IReadOnlyList<string> Strays
+    );
 
     /// <summary>
     /// Returns the partition, future, deleted and stray directories. Files are ignored. Any other subdirectory causes a
@@ -51,7 +57,8 @@ internal static class DirectoryListing
             {
                 throw new LogDirectoryException(
                     $"{full} is not named TOPIC-PARTITION; move it elsewhere, "
-                        + $"because a log directory may contain only partition directories");
+                        + $"because a log directory may contain only partition directories"
+                );
             }
         }
 
@@ -98,11 +105,16 @@ internal static class DirectoryListing
         try
         {
             var topicId = PartitionMetadataFile.Read(disk, path, out var isCorrupt);
-            return new PartitionDirectory(partition, topicId, path, isCorrupt
-                ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; "
-                    + $"write the topic ID into the "
-                    + "file or move the directory elsewhere, then restart the broker"
-                : null);
+            return new PartitionDirectory(
+                partition,
+                topicId,
+                path,
+                isCorrupt
+                    ? $"{path} has a corrupt partition.metadata, so its topic is unknown. The directory is unchanged; "
+                        + $"write the topic ID into the "
+                        + "file or move the directory elsewhere, then restart the broker"
+                    : null
+            );
         }
         catch (DiskAccessException e)
         {

@@ -28,16 +28,20 @@ internal static class LogCreation
             foreach (var (path, (_, log)) in paths.Zip(logs))
             {
                 FaultPoint.Here("create.before-log");
-                opened.Add(PartitionLog.Open(new LogOpenRequest
-                {
-                    Disk = disk,
-                    DirectoryPath = path,
-                    Partition = log.Partition,
-                    Config = log.Config,
-                    NowMs = nowMs,
-                    IsClean = true,
-                    LogStartOffset = startOffset,
-                }));
+                opened.Add(
+                    PartitionLog.Open(
+                        new LogOpenRequest
+                        {
+                            Disk = disk,
+                            DirectoryPath = path,
+                            Partition = log.Partition,
+                            Config = log.Config,
+                            NowMs = nowMs,
+                            IsClean = true,
+                            LogStartOffset = startOffset,
+                        }
+                    )
+                );
             }
 
             return opened;
@@ -68,7 +72,8 @@ internal static class LogCreation
             throw new PartitionNameException(
                 log.Partition,
                 $"{path} already holds the records of another topic. If the names of the topics differ only in letter case, this disk "
-                + "cannot store both: delete the new topic, and choose another name. Otherwise, move the directory elsewhere");
+                    + "cannot store both: delete the new topic, and choose another name. Otherwise, move the directory elsewhere"
+            );
         }
     }
 

@@ -138,7 +138,8 @@ public sealed class LogDirectory : IDisposable
                 return DirectoryKind.Kafka;
             }
 
-            var isExpected = entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp"
+            var isExpected =
+                entry.Name is DirectoryLock.FileName or "lost+found" or MetaProperties.FileName + ".tmp"
                 || isUnfinished?.Invoke(entry) == true;
             unexpected ??= isExpected ? null : entry.Name;
         }
@@ -147,7 +148,8 @@ public sealed class LogDirectory : IDisposable
             ? DirectoryKind.Empty
             : throw new LogDirectoryException(
                 $"{path} is neither empty nor a Kafka data directory: it contains '{unexpected}' but no {MetaProperties.FileName}; "
-                + $"choose another directory, or restore {MetaProperties.FileName} if this one holds a broker's data");
+                    + $"choose another directory, or restore {MetaProperties.FileName} if this one holds a broker's data"
+            );
     }
 
     /// <summary>Returns whether a node has run in the directory. Formatting alone leaves no lock file.</summary>
@@ -268,8 +270,7 @@ public sealed class LogDirectory : IDisposable
     /// Creates the <c>-future</c> directory for a partition that moves here, with an empty log that starts at
     /// <paramref name="startOffset"/>.
     /// </summary>
-    public OpenedLog CreateFuture(
-        TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs)
+    public OpenedLog CreateFuture(TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs)
     {
         var name = DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix);
         return LogCreation.Run(_disk, Path, [(name, new NewLog(partition, topicId, config))], startOffset, nowMs)[0];
@@ -282,10 +283,17 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog OpenFuture(PartitionDirectory found, LogConfig config, long nowMs)
     {
         Check.That(WasClean);
-        return PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk, DirectoryPath = found.Path, Partition = found.Partition, Config = config, NowMs = nowMs, IsClean = true,
-        });
+        return PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = _disk,
+                DirectoryPath = found.Path,
+                Partition = found.Partition,
+                Config = config,
+                NowMs = nowMs,
+                IsClean = true,
+            }
+        );
     }
 
     /// <summary>
@@ -302,19 +310,21 @@ public sealed class LogDirectory : IDisposable
         FaultPoint.Here("promote.before-directory-sync");
         _disk.SyncDirectory(Path);
         FaultPoint.Here("promote.before-open");
-        return PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk,
-            DirectoryPath = path,
-            Partition = copy.Partition,
-            Config = copy.Config,
-            NowMs = nowMs,
-            IsClean = true,
-            RecoveryPoint = copy.LogEndOffset,
-            LogStartOffset = copy.View.LogStartOffset,
-            HighWatermark = copy.View.HighWatermark,
-            FirstDirtyOffset = firstDirtyOffset,
-        });
+        return PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = _disk,
+                DirectoryPath = path,
+                Partition = copy.Partition,
+                Config = copy.Config,
+                NowMs = nowMs,
+                IsClean = true,
+                RecoveryPoint = copy.LogEndOffset,
+                LogStartOffset = copy.View.LogStartOffset,
+                HighWatermark = copy.View.HighWatermark,
+                FirstDirtyOffset = firstDirtyOffset,
+            }
+        );
     }
 
     /// <summary>
@@ -383,8 +393,11 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
     {
         var name = partition.ToString();
-        var matches = _strays.Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
-            .Select(GetPath).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId).ToList();
+        var matches = _strays
+            .Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
+            .Select(GetPath)
+            .Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId)
+            .ToList();
         if (matches is not [var match])
         {
             return null;
@@ -417,21 +430,23 @@ public sealed class LogDirectory : IDisposable
     public void Dispose() => _lock.Dispose();
 
     private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>
-        PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk,
-            DirectoryPath = path,
-            Partition = partition,
-            Config = config,
-            NowMs = nowMs,
-            IsClean = isClean,
-            RemovesHoles = partition.Topic != MetadataTopic,
-            TruncatesAtHole = canRefetch,
-            RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
-            LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
-            HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,
-            FirstDirtyOffset = CleanerOffsets.FindLoaded(partition) ?? -1,
-        });
+        PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = _disk,
+                DirectoryPath = path,
+                Partition = partition,
+                Config = config,
+                NowMs = nowMs,
+                IsClean = isClean,
+                RemovesHoles = partition.Topic != MetadataTopic,
+                TruncatesAtHole = canRefetch,
+                RecoveryPoint = RecoveryPoints.FindLoaded(partition) ?? 0,
+                LogStartOffset = LogStarts.FindLoaded(partition) ?? 0,
+                HighWatermark = HighWatermarks.FindLoaded(partition) ?? 0,
+                FirstDirtyOffset = CleanerOffsets.FindLoaded(partition) ?? -1,
+            }
+        );
 
     // A directory from a container image layer cannot be renamed as a whole. partition.metadata, which identifies the topic, is moved last.
     private void MoveFiles(string from, string to)

@@ -29,14 +29,19 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? Director
         if (version != "1")
         {
             throw new LogDirectoryException(
-                $"{path} has version '{version}', but only version 1 (KRaft) can be read; migrate a ZooKeeper cluster to KRaft first");
+                $"{path} has version '{version}', but only version 1 (KRaft) can be read; migrate a ZooKeeper cluster to KRaft first"
+            );
         }
 
-        if (!values.TryGetValue("cluster.id", out var clusterId) || !values.TryGetValue("node.id", out var node)
-            || !int.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId))
+        if (
+            !values.TryGetValue("cluster.id", out var clusterId)
+            || !values.TryGetValue("node.id", out var node)
+            || !int.TryParse(node, NumberStyles.None, CultureInfo.InvariantCulture, out var nodeId)
+        )
         {
             throw new LogDirectoryException(
-                $"{path} lacks a cluster.id or a numeric node.id; restore the values that the directory was formatted with");
+                $"{path} lacks a cluster.id or a numeric node.id; restore the values that the directory was formatted with"
+            );
         }
 
         if (clusterId.Length == 0)
@@ -52,7 +57,8 @@ public sealed record MetaProperties(string ClusterId, int NodeId, Uuid? Director
         return Uuid.TryParse(text, out var id)
             ? new MetaProperties(clusterId, nodeId, id)
             : throw new LogDirectoryException(
-                $"{path} has an invalid directory.id '{text}'; restore the ID that the directory was formatted with");
+                $"{path} has an invalid directory.id '{text}'; restore the ID that the directory was formatted with"
+            );
     }
 
     /// <summary>Replaces the directory's file atomically.</summary>

@@ -15,8 +15,10 @@ public readonly record struct PartitionOffset(TopicPartition Partition, long Off
 /// </summary>
 internal static class OffsetCheckpoint
 {
-    internal const string RecoveryPoints = "recovery-point-offset-checkpoint", LogStarts = "log-start-offset-checkpoint",
-        HighWatermarks = "replication-offset-checkpoint", CleanerOffsets = "cleaner-offset-checkpoint";
+    internal const string RecoveryPoints = "recovery-point-offset-checkpoint",
+        LogStarts = "log-start-offset-checkpoint",
+        HighWatermarks = "replication-offset-checkpoint",
+        CleanerOffsets = "cleaner-offset-checkpoint";
 
     /// <summary>
     /// Returns the offsets in a file, or none if it is missing. A malformed file causes an <see cref="IOException"/>, as in Kafka.
@@ -35,9 +37,11 @@ internal static class OffsetCheckpoint
             foreach (var line in CheckpointText.ParseEntries(SmallFile.Read(disk, path), path))
             {
                 var fields = line.Split(' ');
-                if (fields.Length != 3
+                if (
+                    fields.Length != 3
                     || !int.TryParse(fields[1], NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-                    || !long.TryParse(fields[2], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var offset))
+                    || !long.TryParse(fields[2], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var offset)
+                )
                 {
                     throw new MalformedException($"{path}: expected a topic, a partition and an offset, but found '{line}'");
                 }
@@ -58,7 +62,8 @@ internal static class OffsetCheckpoint
     internal static void Write(IDisk disk, string path, IEnumerable<PartitionOffset> offsets)
     {
         // The entries are formatted after a gap for the header, whose count is known only afterwards.
-        const int MaxHeaderBytes = 16, MaxNumbersBytes = 40;
+        const int MaxHeaderBytes = 16,
+            MaxNumbersBytes = 40;
         using var text = new ByteWriter();
         text.Take(MaxHeaderBytes);
         var count = 0;

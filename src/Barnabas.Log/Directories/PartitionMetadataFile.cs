@@ -8,7 +8,8 @@ namespace Barnabas.Log.Directories;
 /// <summary>The <c>partition.metadata</c> file, which holds the topic ID of a partition directory. Stateless; blocks.</summary>
 internal static class PartitionMetadataFile
 {
-    private const string Version = "version: 0", IdKey = "topic_id: ";
+    private const string Version = "version: 0",
+        IdKey = "topic_id: ";
 
     /// <summary>
     /// Returns the topic ID, or null if the file is missing or unparsable. <paramref name="isCorrupt"/> is set in the latter case.

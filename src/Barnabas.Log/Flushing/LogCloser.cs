@@ -63,8 +63,11 @@ internal sealed class LogCloser(LoadedLog loaded)
     /// <summary>Deletes the snapshot of the previous close, once the batch has made its successor durable.</summary>
     internal void DeleteOldSnapshot(IDisk disk, PartitionLog log)
     {
-        if (_snapshotOffset >= 0 && _snapshotOffset < log.LogEndOffset
-            && !Array.Exists(log.View.Segments, segment => segment.BaseOffset == _snapshotOffset))
+        if (
+            _snapshotOffset >= 0
+            && _snapshotOffset < log.LogEndOffset
+            && !Array.Exists(log.View.Segments, segment => segment.BaseOffset == _snapshotOffset)
+        )
         {
             disk.Delete(GetSnapshotPath(log, _snapshotOffset));
         }

@@ -163,8 +163,11 @@ internal sealed class OffsetIndex
         for (var i = 0; i < entries.Length; i++)
         {
             var entry = entries[i] = BinaryPrimitives.ReadInt64BigEndian(bytes[(i * EntryBytes)..]);
-            if (entry < 0 || Position(entry) < 0
-                || (i > 0 && (RelativeOffset(entry) <= RelativeOffset(entries[i - 1]) || Position(entry) <= Position(entries[i - 1]))))
+            if (
+                entry < 0
+                || Position(entry) < 0
+                || (i > 0 && (RelativeOffset(entry) <= RelativeOffset(entries[i - 1]) || Position(entry) <= Position(entries[i - 1])))
+            )
             {
                 return null;
             }

@@ -120,8 +120,13 @@ internal sealed class TimeIndex
         {
             var at = bytes[(i * EntryBytes)..];
             entries[i] = new TimeEntry(BinaryPrimitives.ReadInt64BigEndian(at), BinaryPrimitives.ReadInt32BigEndian(at[8..]));
-            if (entries[i].RelativeOffset < 0 || (i > 0 && (entries[i].TimestampMs < entries[i - 1].TimestampMs
-                || entries[i].RelativeOffset < entries[i - 1].RelativeOffset)))
+            if (
+                entries[i].RelativeOffset < 0
+                || (
+                    i > 0
+                    && (entries[i].TimestampMs < entries[i - 1].TimestampMs || entries[i].RelativeOffset < entries[i - 1].RelativeOffset)
+                )
+            )
             {
                 return null;
             }

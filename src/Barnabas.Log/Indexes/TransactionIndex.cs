@@ -23,9 +23,7 @@ internal sealed class TransactionIndex
     private int _count;
 
     internal TransactionIndex()
-        : this([])
-    {
-    }
+        : this([]) { }
 
     private TransactionIndex(AbortedTransaction[] entries)
     {
@@ -105,7 +103,8 @@ internal sealed class TransactionIndex
                 BinaryPrimitives.ReadInt64BigEndian(at[2..]),
                 BinaryPrimitives.ReadInt64BigEndian(at[10..]),
                 BinaryPrimitives.ReadInt64BigEndian(at[18..]),
-                BinaryPrimitives.ReadInt64BigEndian(at[26..]));
+                BinaryPrimitives.ReadInt64BigEndian(at[26..])
+            );
             var previousOffset = i == 0 ? baseOffset - 1 : entries[i - 1].LastOffset;
             if (BinaryPrimitives.ReadInt16BigEndian(at) != 0 || !IsPlausible(entries[i], previousOffset, endOffset))
             {
@@ -117,7 +116,11 @@ internal sealed class TransactionIndex
     }
 
     private static bool IsPlausible(in AbortedTransaction entry, long previousOffset, long endOffset) =>
-        entry.ProducerId >= 0 && entry.FirstOffset >= 0 && entry.FirstOffset <= entry.LastOffset
-        && entry.LastOffset > previousOffset && entry.LastOffset < endOffset
-        && entry.LastStableOffset >= 0 && entry.LastStableOffset <= entry.LastOffset + 1;
+        entry.ProducerId >= 0
+        && entry.FirstOffset >= 0
+        && entry.FirstOffset <= entry.LastOffset
+        && entry.LastOffset > previousOffset
+        && entry.LastOffset < endOffset
+        && entry.LastStableOffset >= 0
+        && entry.LastStableOffset <= entry.LastOffset + 1;
 }

@@ -19,8 +19,10 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     public static AuxiliaryFile? Read(IDisk disk, string path)
     {
         var name = Path.GetFileName(path);
-        if (name.Length < OffsetDigits
-            || !long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
+        if (
+            name.Length < OffsetDigits
+            || !long.TryParse(name.AsSpan(0, OffsetDigits), NumberStyles.None, CultureInfo.InvariantCulture, out var offset)
+        )
         {
             return null;
         }
@@ -38,9 +40,15 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     private static AuxiliaryFile FromOffsetIndex(byte[] bytes, long baseOffset, string path)
     {
         var index = OffsetIndex.FromBytes(bytes) ?? throw CreateMalformedException(path);
-        return new AuxiliaryFile(["offset", "position"], [.. Enumerable.Range(0, index.Count)
-            .Select(i => OffsetIndex.ReadEntry(bytes.AsSpan(i * OffsetIndex.EntryBytes)))
-            .Select(entry => new object?[] { baseOffset + entry.RelativeOffset, entry.Position })]);
+        return new AuxiliaryFile(
+            ["offset", "position"],
+            [
+                .. Enumerable
+                    .Range(0, index.Count)
+                    .Select(i => OffsetIndex.ReadEntry(bytes.AsSpan(i * OffsetIndex.EntryBytes)))
+                    .Select(entry => new object?[] { baseOffset + entry.RelativeOffset, entry.Position }),
+            ]
+        );
     }
 
     private static AuxiliaryFile FromTimeIndex(byte[] bytes, long baseOffset, string path)
@@ -57,8 +65,9 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     private static AuxiliaryFile FromTransactionIndex(byte[] bytes, long baseOffset, string path)
     {
         var rows = new List<object?[]>();
-        foreach (var aborted in (TransactionIndex.FromBytes(bytes, baseOffset, long.MaxValue)
-            ?? throw CreateMalformedException(path)).Entries)
+        foreach (
+            var aborted in (TransactionIndex.FromBytes(bytes, baseOffset, long.MaxValue) ?? throw CreateMalformedException(path)).Entries
+        )
         {
             rows.Add([aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, aborted.LastStableOffset]);
         }
@@ -69,14 +78,33 @@ public sealed record AuxiliaryFile(string[] Columns, IReadOnlyList<object?[]> Ro
     private static AuxiliaryFile FromProducerSnapshot(byte[] bytes, long offset, string path)
     {
         var states = new ProducerStates();
-        return !ProducerSnapshot.TryLoad(bytes, offset, states) ? throw CreateMalformedException(path) : new AuxiliaryFile(
-            ["producer id", "producer epoch", "coordinator epoch", "last sequence", "last offset", "last timestamp", "transaction start"],
-            [.. states.Entries.Select(entry => new object?[]
-            {
-                entry.ProducerId, (int)entry.Epoch, entry.CoordinatorEpoch, entry.LastSequence,
-                entry.Count > 0 ? entry.Last.LastOffset : null,
-                entry.LastTimestampMs, entry.TransactionFirstOffset < 0 ? null : entry.TransactionFirstOffset,
-            })]);
+        return !ProducerSnapshot.TryLoad(bytes, offset, states)
+            ? throw CreateMalformedException(path)
+            : new AuxiliaryFile(
+                [
+                    "producer id",
+                    "producer epoch",
+                    "coordinator epoch",
+                    "last sequence",
+                    "last offset",
+                    "last timestamp",
+                    "transaction start",
+                ],
+                [
+                    .. states.Entries.Select(entry =>
+                        new object?[]
+                        {
+                            entry.ProducerId,
+                            (int)entry.Epoch,
+                            entry.CoordinatorEpoch,
+                            entry.LastSequence,
+                            entry.Count > 0 ? entry.Last.LastOffset : null,
+                            entry.LastTimestampMs,
+                            entry.TransactionFirstOffset < 0 ? null : entry.TransactionFirstOffset,
+                        }
+                    ),
+                ]
+            );
     }
 
     private static MalformedException CreateMalformedException(string path) =>

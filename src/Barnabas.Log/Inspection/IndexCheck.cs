@@ -16,7 +16,9 @@ public static class IndexCheck
     {
         var invalid = new List<string>();
         var files = disk.List(directory).Select(entry => entry.Name).ToHashSet(StringComparer.Ordinal);
-        var segmentFiles = files.Where(name => SegmentNames.TryParse(name, SegmentNames.Data, out _)).Order(StringComparer.Ordinal)
+        var segmentFiles = files
+            .Where(name => SegmentNames.TryParse(name, SegmentNames.Data, out _))
+            .Order(StringComparer.Ordinal)
             .ToList();
         foreach (var name in segmentFiles.SkipLast(skipLastSegments))
         {

@@ -18,8 +18,7 @@ public static class BatchLookup
         do
         {
             slice = getView().Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true);
-        }
-        while (slice.IsStale);
+        } while (slice.IsStale);
 
         if (slice.Bytes.IsEmpty)
         {

@@ -31,8 +31,7 @@ public static class LogLookup
     private const int MaxSkippedBatches = 100_000;
 
     /// <summary>Returns the log start offset, and its epoch if known.</summary>
-    public static TimestampedOffset Earliest(LogView view) =>
-        new(view.LogStartOffset, -1, view.Epochs.GetEpochAt(view.LogStartOffset));
+    public static TimestampedOffset Earliest(LogView view) => new(view.LogStartOffset, -1, view.Epochs.GetEpochAt(view.LogStartOffset));
 
     /// <summary>Returns the offset after the last record that a reader may see.</summary>
     public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.GetOffset(limit), -1, view.Epochs.Latest);
@@ -132,9 +131,18 @@ public static class LogLookup
         return null;
     }
 
-    private static bool HasData(LogView view, RecordBatchHeader header) => !header.IsControl && header.RecordCount > 0
-        && !(header.IsTransactional && view.GetAbortedTransactions(header.BaseOffset, header.NextOffset).Any(aborted =>
-            aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.BaseOffset && header.BaseOffset < aborted.LastOffset));
+    private static bool HasData(LogView view, RecordBatchHeader header) =>
+        !header.IsControl
+        && header.RecordCount > 0
+        && !(
+            header.IsTransactional
+            && view.GetAbortedTransactions(header.BaseOffset, header.NextOffset)
+                .Any(aborted =>
+                    aborted.ProducerId == header.ProducerId
+                    && aborted.FirstOffset <= header.BaseOffset
+                    && header.BaseOffset < aborted.LastOffset
+                )
+        );
 
     // The active segment has grown past the view, so the view's largest timestamp must be found by scanning its batches.
     private static TimestampedOffset? FindMaxTimestampInView(LogView view)

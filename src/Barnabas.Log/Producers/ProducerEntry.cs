@@ -16,7 +16,8 @@ internal sealed class ProducerEntry(long producerId)
     // Most short-lived producers write only one batch, so the ring of earlier batches is allocated on demand.
     private ProducerBatch _last;
     private ProducerBatch[]? _earlier;
-    private byte _count, _next;
+    private byte _count,
+        _next;
 
     internal long ProducerId { get; } = producerId;
 

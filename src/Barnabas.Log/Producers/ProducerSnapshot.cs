@@ -10,7 +10,12 @@ namespace Barnabas.Log.Producers;
 internal static class ProducerSnapshot
 {
     private const short Version = 1;
-    private const int HeaderBytes = 10, EntryBytes = 46, CrcAt = 2, ChecksummedAt = 6, LastOffsetAt = 14, TransactionAt = 38;
+    private const int HeaderBytes = 10,
+        EntryBytes = 46,
+        CrcAt = 2,
+        ChecksummedAt = 6,
+        LastOffsetAt = 14,
+        TransactionAt = 38;
 
     internal static byte[] ToBytes(ProducerStates states)
     {
@@ -34,18 +39,24 @@ internal static class ProducerSnapshot
     /// </summary>
     internal static bool TryLoad(ReadOnlySpan<byte> bytes, long offset, ProducerStates states)
     {
-        if (bytes.Length < HeaderBytes
+        if (
+            bytes.Length < HeaderBytes
             || BinaryPrimitives.ReadInt16BigEndian(bytes) != Version
             || BinaryPrimitives.ReadUInt32BigEndian(bytes[CrcAt..]) != Crc32C.Compute(bytes[ChecksummedAt..])
-            || BinaryPrimitives.ReadInt32BigEndian(bytes[ChecksummedAt..]) * (long)EntryBytes != bytes.Length - HeaderBytes)
+            || BinaryPrimitives.ReadInt32BigEndian(bytes[ChecksummedAt..]) * (long)EntryBytes != bytes.Length - HeaderBytes
+        )
         {
             return false;
         }
 
         for (var at = HeaderBytes; at < bytes.Length; at += EntryBytes)
         {
-            if (Math.Max(BinaryPrimitives.ReadInt64BigEndian(bytes[(at + LastOffsetAt)..]),
-                BinaryPrimitives.ReadInt64BigEndian(bytes[(at + TransactionAt)..])) >= offset)
+            if (
+                Math.Max(
+                    BinaryPrimitives.ReadInt64BigEndian(bytes[(at + LastOffsetAt)..]),
+                    BinaryPrimitives.ReadInt64BigEndian(bytes[(at + TransactionAt)..])
+                ) >= offset
+            )
             {
                 return false;
             }

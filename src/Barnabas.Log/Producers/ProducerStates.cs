@@ -34,8 +34,7 @@ internal sealed class ProducerStates
     /// Validates a batch that has a producer ID, without changing any state. If the batch is already in the log, returns NONE and sets
     /// <paramref name="duplicate"/>. <paramref name="batch"/> is read only for markers.
     /// </summary>
-    internal ErrorCode Validate(
-        in RecordBatchHeader header, ReadOnlySpan<byte> batch, AppendOrigin origin, out ProducerBatch? duplicate)
+    internal ErrorCode Validate(in RecordBatchHeader header, ReadOnlySpan<byte> batch, AppendOrigin origin, out ProducerBatch? duplicate)
     {
         duplicate = null;
         if (!_entries.TryGetValue(header.ProducerId, out var entry))
@@ -72,8 +71,10 @@ internal sealed class ProducerStates
             return null;
         }
 
-        if (!TransactionMarker.TryRead(batch, out var marker)
-            || ApplyMarker(header, marker, baseOffset, timestampMs) is not { IsAborted: true } completed)
+        if (
+            !TransactionMarker.TryRead(batch, out var marker)
+            || ApplyMarker(header, marker, baseOffset, timestampMs) is not { IsAborted: true } completed
+        )
         {
             return null;
         }
@@ -148,7 +149,8 @@ internal sealed class ProducerStates
             return ErrorCode.InvalidProducerEpoch;
         }
 
-        var expected = header.ProducerEpoch != entry.Epoch ? 0
+        var expected =
+            header.ProducerEpoch != entry.Epoch ? 0
             : entry.LastSequence == int.MaxValue ? 0
             : entry.LastSequence + 1;
         if (entry.Epoch >= 0 && header.BaseSequence != expected)
@@ -163,8 +165,7 @@ internal sealed class ProducerStates
     /// Validates a marker's producer epoch and coordinator epoch. With transaction version 2, the producer epoch must exceed that of the
     /// open transaction. If no transaction is open, the marker may be a retry with the same epoch.
     /// </summary>
-    private static ErrorCode ValidateMarker(
-        ProducerEntry entry, in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool isVersion2)
+    private static ErrorCode ValidateMarker(ProducerEntry entry, in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool isVersion2)
     {
         var minEpoch = isVersion2 && entry.TransactionFirstOffset >= 0 ? entry.Epoch + 1 : entry.Epoch;
         if (header.ProducerEpoch < minEpoch)
@@ -190,8 +191,7 @@ internal sealed class ProducerStates
         }
     }
 
-    private CompletedTransaction? ApplyMarker(
-        in RecordBatchHeader header, in TransactionMarker marker, long offset, long timestampMs)
+    private CompletedTransaction? ApplyMarker(in RecordBatchHeader header, in TransactionMarker marker, long offset, long timestampMs)
     {
         var entry = GetOrAddEntry(header.ProducerId);
         entry.SetEpoch(header.ProducerEpoch);
@@ -230,9 +230,12 @@ internal sealed class ProducerStates
     /// </summary>
     private void EvictIdleProducers()
     {
-        var idle = _entries.Values.Where(e => e.TransactionFirstOffset < 0)
-            .OrderBy(e => e.LastTimestampMs).ThenBy(e => e.ProducerId)
-            .Take(MaxProducers / 10).ToList();
+        var idle = _entries
+            .Values.Where(e => e.TransactionFirstOffset < 0)
+            .OrderBy(e => e.LastTimestampMs)
+            .ThenBy(e => e.ProducerId)
+            .Take(MaxProducers / 10)
+            .ToList();
         foreach (var entry in idle)
         {
             _entries.Remove(entry.ProducerId);

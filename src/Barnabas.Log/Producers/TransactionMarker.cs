@@ -7,7 +7,8 @@ namespace Barnabas.Log.Producers;
 /// <summary>The contents of the single record in a transaction marker batch.</summary>
 internal readonly record struct TransactionMarker(bool IsAbort, int CoordinatorEpoch)
 {
-    private const short Abort = 0, Commit = 1;
+    private const short Abort = 0,
+        Commit = 1;
 
     /// <summary>Reads the marker in a control batch. Returns false for other control record types and for malformed bytes.</summary>
     internal static bool TryRead(ReadOnlySpan<byte> batch, out TransactionMarker marker)

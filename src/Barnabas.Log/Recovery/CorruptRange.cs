@@ -15,5 +15,6 @@ public sealed record CorruptRange(long SegmentBaseOffset, int Position, int EndP
     /// <inheritdoc/>
     public override string ToString() =>
         $"bytes {Position} to {EndPosition - 1} of {SegmentNames.GetPath("", SegmentBaseOffset, SegmentNames.Data)}, with the records from "
-        + $"{FirstOffset} " + (NextOffset == long.MaxValue ? "on" : $"to {NextOffset - 1}");
+        + $"{FirstOffset} "
+        + (NextOffset == long.MaxValue ? "on" : $"to {NextOffset - 1}");
 }

@@ -38,7 +38,7 @@ internal static class HoleRemoval
     private static long Copy(IDiskFile source, long from, long end, IDiskFile target, long to)
     {
         var chunk = new byte[(int)Math.Min(ChunkBytes, end - from)];
-        for (var at = from; at < end;)
+        for (var at = from; at < end; )
         {
             var read = source.Read(chunk.AsSpan(0, (int)Math.Min(chunk.Length, end - at)), at);
             if (read == 0)

@@ -19,9 +19,10 @@ internal sealed class IndexFiles(IDisk disk, string directory)
     internal bool HasAny(long baseOffset) => Array.Exists(Suffixes, suffix => Contains(GetFileName(baseOffset, suffix)));
 
     /// <summary>Returns the contents of an index file that exists.</summary>
-    internal byte[] Read(long baseOffset, string suffix) => _listing[GetFileName(baseOffset, suffix)].Length == 0
-        ? []
-        : SmallFile.Read(disk, SegmentNames.GetPath(directory, baseOffset, suffix));
+    internal byte[] Read(long baseOffset, string suffix) =>
+        _listing[GetFileName(baseOffset, suffix)].Length == 0
+            ? []
+            : SmallFile.Read(disk, SegmentNames.GetPath(directory, baseOffset, suffix));
 
     /// <summary>
     /// Deletes the index files of a scanned segment. Otherwise, if the segment grew, was flushed and rolled, and the broker then crashed,

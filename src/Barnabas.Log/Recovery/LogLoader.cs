@@ -64,9 +64,10 @@ internal sealed class LogLoader(LogOpenRequest request)
         var logStart = Math.Max(request.LogStartOffset, _segments.Count > 0 ? _segments[0].BaseOffset : 0);
         if (_segments.Count == 0 || logStart > _logEnd)
         {
-            var newSegment = _segments.Count == 0 && snapshots.Count == 0
-                ? Truncation.CreateSegment(_disk, _directory, logStart, request.NowMs)
-                : Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
+            var newSegment =
+                _segments.Count == 0 && snapshots.Count == 0
+                    ? Truncation.CreateSegment(_disk, _directory, logStart, request.NowMs)
+                    : Truncation.Restart(_disk, _directory, ([.. _segments], _logEnd), logStart, request.NowMs);
             snapshots.Clear();
             _segments.Clear();
             _segments.Add(newSegment);
@@ -105,35 +106,50 @@ internal sealed class LogLoader(LogOpenRequest request)
         FaultPoint.Here("recover.before-producers");
         var promotedEnd = request.Config.Mirror?.GetPromotedEnd(request.Partition.Partition) ?? -1;
         var producers = ProducerReplay.Load(
-            _disk, segments, firstScanned?.BaseOffset ?? _logEnd, _logEnd, promotedEnd, snapshots, OnAborted, _rebuilt.Add);
+            _disk,
+            segments,
+            firstScanned?.BaseOffset ?? _logEnd,
+            _logEnd,
+            promotedEnd,
+            snapshots,
+            OnAborted,
+            _rebuilt.Add
+        );
         ProducerReplay.DeleteStaleSnapshots(_disk, segments, snapshots, _logEnd);
         var snapshotOffset = snapshots.Count > 0 ? snapshots[^1] : -1;
         var highWatermark = Math.Clamp(request.HighWatermark, logStart, _logEnd);
-        var log = new PartitionLog(new LoadedLog
-        {
-            Disk = _disk,
-            DirectoryPath = _directory,
-            Partition = request.Partition,
-            Config = request.Config,
-            Segments = segments,
-            Unflushed = [.. segments[..^1].Where(_scanned.Contains)],
-            Producers = producers,
-            Epochs = MissingEpochs.Fill(_epochs.TruncatedTo(_logEnd).StartingAt(logStart), segments, logStart),
-            StoredEpochs = _storedEpochs,
-            HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
-            SnapshotOffset = snapshotOffset,
-            IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
-            LogStartOffset = logStart,
-            LogEndOffset = _logEnd,
-            HighWatermark = highWatermark,
-            RecoveryPoint = request.RecoveryPoint > _logEnd ? 0 : request.RecoveryPoint,
-            FirstDirtyOffset = Math.Min(request.FirstDirtyOffset, _logEnd),
-        });
+        var log = new PartitionLog(
+            new LoadedLog
+            {
+                Disk = _disk,
+                DirectoryPath = _directory,
+                Partition = request.Partition,
+                Config = request.Config,
+                Segments = segments,
+                Unflushed = [.. segments[..^1].Where(_scanned.Contains)],
+                Producers = producers,
+                Epochs = MissingEpochs.Fill(_epochs.TruncatedTo(_logEnd).StartingAt(logStart), segments, logStart),
+                StoredEpochs = _storedEpochs,
+                HasEpochFile = _indexes.Contains(SegmentNames.LeaderEpochs),
+                SnapshotOffset = snapshotOffset,
+                IsSnapshotComplete = firstScanned is null && snapshotOffset == _logEnd,
+                LogStartOffset = logStart,
+                LogEndOffset = _logEnd,
+                HighWatermark = highWatermark,
+                RecoveryPoint = request.RecoveryPoint > _logEnd ? 0 : request.RecoveryPoint,
+                FirstDirtyOffset = Math.Min(request.FirstDirtyOffset, _logEnd),
+            }
+        );
         var corruptRanges = segments.SelectMany(s => s.CorruptRanges ?? []).ToList();
-        return new OpenedLog(log, new RecoveryReport(_scanned.Count, _bytesTruncated, corruptRanges, _lost)
-        {
-            HoleOffset = _holeOffset, CorruptSwaps = _corruptSwaps, Rebuilt = _rebuilt,
-        });
+        return new OpenedLog(
+            log,
+            new RecoveryReport(_scanned.Count, _bytesTruncated, corruptRanges, _lost)
+            {
+                HoleOffset = _holeOffset,
+                CorruptSwaps = _corruptSwaps,
+                Rebuilt = _rebuilt,
+            }
+        );
     }
 
     private void LoadEpochs()
@@ -195,8 +211,12 @@ internal sealed class LogLoader(LogOpenRequest request)
         var modifiedMs = _indexes.GetModifiedMs(baseOffset);
         var isBelowRecoveryPoint = !isLast && baseOffsets[index + 1] <= request.RecoveryPoint;
         var isUnindexed = baseOffsets.Count == 1 && fileBytes <= LogCloser.MaxUnindexedBytes && !_indexes.HasAny(baseOffset);
-        if ((request.IsClean || isBelowRecoveryPoint) && !_isEpochFileInvalid && !isUnindexed
-            && _indexes.ReadTransactions(baseOffset, NextBase(baseOffsets, index), _rebuilt.Add) is { } transactions)
+        if (
+            (request.IsClean || isBelowRecoveryPoint)
+            && !_isEpochFileInvalid
+            && !isUnindexed
+            && _indexes.ReadTransactions(baseOffset, NextBase(baseOffsets, index), _rebuilt.Add) is { } transactions
+        )
         {
             var trusted = isLast
                 ? OpenTail(baseOffset, lease, (int)fileBytes, transactions, modifiedMs)
@@ -224,8 +244,11 @@ internal sealed class LogLoader(LogOpenRequest request)
         var fileBytes = lease.Data.Length;
         var segment = new Segment(_disk, _directory, baseOffsets[index], lease, new SegmentIndexes()) { ModifiedMs = modifiedMs };
         var scan = new SegmentScan(segment, lease.Data, fileBytes, request.Config, NextBase(baseOffsets, index));
-        var epochs =
-            scan.Run(_epochs, () => HasValidBatchAfter(baseOffsets, index), TruncatesAtHole ? request.RecoveryPoint : long.MaxValue);
+        var epochs = scan.Run(
+            _epochs,
+            () => HasValidBatchAfter(baseOffsets, index),
+            TruncatesAtHole ? request.RecoveryPoint : long.MaxValue
+        );
         if (segment.CorruptRanges?.Where(IsUnflushed).ToArray() is { Length: > 0 } holes)
         {
             return ScanSegment(baseOffsets, index, RemoveHoles(segment, holes, NextBase(baseOffsets, index)), modifiedMs);
@@ -319,9 +342,10 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     // If the last scanned segment ends before the next one, records are lost even though no byte is corrupt. In a compacted log, offset
     // gaps are normal, so only a marker proves that.
-    private bool IsEndMissing(long nextBase) => _segments[^1].RollMarker is { } marker
-        ? nextBase > _logEnd && _segments[^1].SizeBytes < marker.SizeBytes
-        : nextBase > Math.Max(_logEnd, request.RecoveryPoint) && (request.Config.Cleanup & CleanupPolicy.Compact) == 0;
+    private bool IsEndMissing(long nextBase) =>
+        _segments[^1].RollMarker is { } marker
+            ? nextBase > _logEnd && _segments[^1].SizeBytes < marker.SizeBytes
+            : nextBase > Math.Max(_logEnd, request.RecoveryPoint) && (request.Config.Cleanup & CleanupPolicy.Compact) == 0;
 
     private void RecordMissingEnd(long nextBase)
     {
@@ -337,7 +361,9 @@ internal sealed class LogLoader(LogOpenRequest request)
     /// would leave an offset gap. A gap is accepted only to keep later valid batches that cannot be fetched from another replica.
     /// </summary>
     private bool HasLostTail(List<long> baseOffsets, int index) =>
-        !request.IsClean && index < baseOffsets.Count - 1 && IsEndMissing(baseOffsets[index + 1])
+        !request.IsClean
+        && index < baseOffsets.Count - 1
+        && IsEndMissing(baseOffsets[index + 1])
         && (TruncatesAtHole || !HasValidBatchAfter(baseOffsets, index));
 
     /// <summary>
@@ -361,12 +387,14 @@ internal sealed class LogLoader(LogOpenRequest request)
 
     /// <summary>Opens a sealed segment after checking only its first and last batches. Returns null if it must be scanned.</summary>
     private Segment? OpenSealed(
-        (long Base, long NextBase) range, SegmentLease lease, int fileBytes, TransactionIndex transactions, long modifiedMs)
+        (long Base, long NextBase) range,
+        SegmentLease lease,
+        int fileBytes,
+        TransactionIndex transactions,
+        long modifiedMs
+    )
     {
-        var segment = new Segment(_disk, _directory, range.Base, lease, fileBytes, transactions)
-        {
-            ModifiedMs = modifiedMs,
-        };
+        var segment = new Segment(_disk, _directory, range.Base, lease, fileBytes, transactions) { ModifiedMs = modifiedMs };
         return SealedSegment.IsConsistent(segment, range.NextBase, request.Config) ? segment : null;
     }
 

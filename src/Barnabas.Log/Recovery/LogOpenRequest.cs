@@ -54,7 +54,11 @@ public sealed record OpenedLog(PartitionLog Log, RecoveryReport Report);
 /// usable.</param>
 /// <param name="Lost">The holes above the recovery point that were removed, in order.</param>
 public sealed record RecoveryReport(
-    int SegmentsScanned, long BytesTruncated, IReadOnlyList<CorruptRange> CorruptRanges, IReadOnlyList<LostRecords> Lost)
+    int SegmentsScanned,
+    long BytesTruncated,
+    IReadOnlyList<CorruptRange> CorruptRanges,
+    IReadOnlyList<LostRecords> Lost
+)
 {
     /// <summary>The offset of the hole at which the log was truncated, or null. See <see cref="LogOpenRequest.TruncatesAtHole"/>.</summary>
     public long? HoleOffset { get; init; }

@@ -24,8 +24,11 @@ internal static class PartitionDirectoryRepair
 
         corruptSwaps = [];
         var listing = disk.List(directory);
-        if (listing.Any(entry => Path.GetExtension(entry.Name.AsSpan())
-            is SegmentNames.Cleaned or SegmentNames.Swap or SegmentNames.Deleted or Temporary))
+        if (
+            listing.Any(entry =>
+                Path.GetExtension(entry.Name.AsSpan()) is SegmentNames.Cleaned or SegmentNames.Swap or SegmentNames.Deleted or Temporary
+            )
+        )
         {
             corruptSwaps = FinishChanges(disk, directory, listing);
             listing = disk.List(directory);
@@ -48,7 +51,8 @@ internal static class PartitionDirectoryRepair
         DeleteAll(disk, directory, listing, name => name.EndsWith(SegmentNames.Cleaned, StringComparison.Ordinal) || IsTemporary(name));
         var corrupt = SwapRecovery.Finish(disk, directory, listing, firstCleaned);
         DeleteAll(disk, directory, disk.List(directory), name =>
-            name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal) && !name.EndsWith(RollMarker.Suffix, StringComparison.Ordinal));
+            name.EndsWith(SegmentNames.Deleted, StringComparison.Ordinal) && !name.EndsWith(RollMarker.Suffix, StringComparison.Ordinal)
+        );
         return corrupt;
     }
 

@@ -23,7 +23,8 @@ internal static class ProducerReplay
         long promotedEnd,
         List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
-        Action<string>? onInvalid = null)
+        Action<string>? onInvalid = null
+    )
     {
         var states = new ProducerStates();
         snapshots ??= FindSnapshots(disk.List(segments[0].Directory));
@@ -72,7 +73,13 @@ internal static class ProducerReplay
     /// between the snapshot and that segment are deleted, so valid sequence numbers would be rejected as out of order.
     /// </summary>
     private static long LoadSnapshot(
-        IDisk disk, Segment first, List<long> snapshots, long maxSnapshotOffset, ProducerStates states, Action<string>? onInvalid)
+        IDisk disk,
+        Segment first,
+        List<long> snapshots,
+        long maxSnapshotOffset,
+        ProducerStates states,
+        Action<string>? onInvalid
+    )
     {
         for (var i = snapshots.Count - 1; i >= 0 && snapshots[i] >= first.BaseOffset; i--)
         {
@@ -96,7 +103,12 @@ internal static class ProducerReplay
     }
 
     private static void Replay(
-        ReadOnlySpan<Segment> segments, long from, long endOffset, ProducerStates states, Action<Segment, AbortedTransaction>? onAborted)
+        ReadOnlySpan<Segment> segments,
+        long from,
+        long endOffset,
+        ProducerStates states,
+        Action<Segment, AbortedTransaction>? onAborted
+    )
     {
         for (var i = 0; i < segments.Length && segments[i].BaseOffset < endOffset; i++)
         {
@@ -109,7 +121,12 @@ internal static class ProducerReplay
     }
 
     private static void Replay(
-        Segment segment, long from, long endOffset, ProducerStates states, Action<Segment, AbortedTransaction>? onAborted)
+        Segment segment,
+        long from,
+        long endOffset,
+        ProducerStates states,
+        Action<Segment, AbortedTransaction>? onAborted
+    )
     {
         Span<byte> buffer = stackalloc byte[4096];
         Span<byte> marker = stackalloc byte[256];

@@ -59,7 +59,8 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
 
             var end = validPosition < 0 ? fileBytes : validPosition;
             segment.Skip(
-                new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset));
+                new CorruptRange(segment.BaseOffset, (int)position, (int)end, _next, validPosition < 0 ? long.MaxValue : nextOffset)
+            );
             position = end;
         }
 
@@ -71,8 +72,11 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// <summary>Returns whether a complete, valid batch with plausible offsets starts at the position.</summary>
     internal bool TryReadBatch(long position, out StoredBatch batch)
     {
-        if (!StoredBatch.TryRead(ReadBytes(position, StoredBatch.HeaderBytes), out batch) || position + batch.SizeBytes > fileBytes
-            || !CanFollow(batch))
+        if (
+            !StoredBatch.TryRead(ReadBytes(position, StoredBatch.HeaderBytes), out batch)
+            || position + batch.SizeBytes > fileBytes
+            || !CanFollow(batch)
+        )
         {
             return false;
         }
@@ -81,7 +85,9 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     }
 
     private bool CanFollow(in StoredBatch batch) =>
-        batch.LastOffset >= batch.BaseOffset && batch.BaseOffset >= _next && batch.LastOffset < nextSegmentOffset
+        batch.LastOffset >= batch.BaseOffset
+        && batch.BaseOffset >= _next
+        && batch.LastOffset < nextSegmentOffset
         && batch.LastOffset - segment.BaseOffset <= int.MaxValue;
 
     /// <summary>
@@ -96,8 +102,7 @@ internal sealed class SegmentScan(Segment segment, IDiskFile data, long fileByte
     /// the checksum does not cover, is corrupt.
     /// </summary>
     private bool IsEpochContradicted(long position, in StoredBatch batch, LeaderEpochs epochs) =>
-        batch.LeaderEpoch > epochs.Latest
-        && TryReadBatch(position + batch.SizeBytes, out var next) && next.LeaderEpoch < batch.LeaderEpoch;
+        batch.LeaderEpoch > epochs.Latest && TryReadBatch(position + batch.SizeBytes, out var next) && next.LeaderEpoch < batch.LeaderEpoch;
 
     /// <summary>Returns the position of the next valid magic 2 batch, found by searching for the magic byte, or -1.</summary>
     private long FindValidBatch(long from, out long baseOffset)

@@ -28,8 +28,12 @@ internal static class SwapRecovery
             foreach (var entry in listing)
             {
                 var path = Path.Join(directory, entry.Name);
-                if (!entry.IsDirectory && SegmentNames.TryParse(entry.Name, suffix + SegmentNames.Swap, out var offset)
-                    && disk.FileExists(path) && Finish(disk, path, offset, offset >= firstCleaned) == SwapState.Corrupt)
+                if (
+                    !entry.IsDirectory
+                    && SegmentNames.TryParse(entry.Name, suffix + SegmentNames.Swap, out var offset)
+                    && disk.FileExists(path)
+                    && Finish(disk, path, offset, offset >= firstCleaned) == SwapState.Corrupt
+                )
                 {
                     corrupt.Add(entry.Name);
                 }

@@ -64,9 +64,11 @@ public sealed class RetentionPlan
     internal int CountDeletable(Segment[] segments, long highWatermark)
     {
         var count = 0;
-        while (count < segments.Length - 1
+        while (
+            count < segments.Length - 1
             && segments[count + 1].BaseOffset <= Math.Min(EndOffset, highWatermark)
-            && segments[count].BaseOffset <= LastBaseOffset)
+            && segments[count].BaseOffset <= LastBaseOffset
+        )
         {
             count++;
         }

@@ -21,7 +21,11 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
     /// <summary>
     /// The file with its cached bytes while the shared journal has entries for it; otherwise null. The log's owner sets it.
     /// </summary>
-    internal JournaledFile? Journaled { get => Volatile.Read(ref _journaled); set => Volatile.Write(ref _journaled, value); }
+    internal JournaledFile? Journaled
+    {
+        get => Volatile.Read(ref _journaled);
+        set => Volatile.Write(ref _journaled, value);
+    }
 
     /// <summary>
     /// Returns the source of the bytes below a position: the file itself if it has them all, so that sendfile can send them.

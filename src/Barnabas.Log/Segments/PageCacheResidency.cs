@@ -53,7 +53,6 @@ public static class PageCacheResidency
     }
 
     /// <summary>Returns the indexed positions around an offset. A lookup starts reading at the one before it.</summary>
-    private static (int AtOrAfter, int Before) FindIndexEntries(Segment segment, long offset) => offset <= segment.BaseOffset
-        ? (0, 0)
-        : segment.Offsets.Find((int)Math.Min(offset - segment.BaseOffset, int.MaxValue));
+    private static (int AtOrAfter, int Before) FindIndexEntries(Segment segment, long offset) =>
+        offset <= segment.BaseOffset ? (0, 0) : segment.Offsets.Find((int)Math.Min(offset - segment.BaseOffset, int.MaxValue));
 }

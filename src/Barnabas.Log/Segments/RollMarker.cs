@@ -28,7 +28,9 @@ internal sealed record RollMarker(string Path, long BaseOffset, int SizeBytes)
 
     /// <summary>Returns the marker that a directory entry is, or null.</summary>
     internal static RollMarker? Parse(string directory, DiskEntry entry) =>
-        !entry.IsDirectory && entry.Name.EndsWith(Suffix, StringComparison.Ordinal) && entry.Name.Split('.') is [var name, var size, _, _]
+        !entry.IsDirectory
+        && entry.Name.EndsWith(Suffix, StringComparison.Ordinal)
+        && entry.Name.Split('.') is [var name, var size, _, _]
         && SegmentNames.TryParse(name, "", out var baseOffset)
         && int.TryParse(size, NumberStyles.None, CultureInfo.InvariantCulture, out var sizeBytes)
             ? new RollMarker(System.IO.Path.Join(directory, entry.Name), baseOffset, sizeBytes)

@@ -20,20 +20,24 @@ internal struct RollPlan(long baseOffset, long createdMs, string directory)
     /// <summary>The segment size, including staged batches.</summary>
     private int SizeBytes { get; set; }
 
-    internal static RollPlan FromSegment(Segment segment) => new(segment.BaseOffset, segment.ModifiedMs, segment.Directory)
-    {
-        SizeBytes = segment.SizeBytes,
-        _firstTimestampMs = segment.FirstTimestampMs,
-    };
+    internal static RollPlan FromSegment(Segment segment) =>
+        new(segment.BaseOffset, segment.ModifiedMs, segment.Directory)
+        {
+            SizeBytes = segment.SizeBytes,
+            _firstTimestampMs = segment.FirstTimestampMs,
+        };
 
     /// <summary>
     /// Returns whether a batch needs a new segment, because the active segment is too large or too old, or the relative offset would
     /// overflow.
     /// </summary>
     internal readonly bool MustRoll(LogConfig config, int sizeBytes, long lastOffset, long maxTimestampMs, long nowMs) =>
-        IsRollRequested || lastOffset - baseOffset > int.MaxValue
-        || (SizeBytes > 0 && ((long)SizeBytes + sizeBytes > config.SegmentBytes
-            || AgeMs(maxTimestampMs, nowMs) > config.RollMs - JitterMs(config)));
+        IsRollRequested
+        || lastOffset - baseOffset > int.MaxValue
+        || (
+            SizeBytes > 0
+            && ((long)SizeBytes + sizeBytes > config.SegmentBytes || AgeMs(maxTimestampMs, nowMs) > config.RollMs - JitterMs(config))
+        );
 
     internal void Add(int sizeBytes, long maxTimestampMs)
     {

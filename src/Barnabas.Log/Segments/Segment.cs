@@ -25,8 +25,7 @@ internal sealed class Segment
     private const int Unreachable = -2;
 
     /// <summary>Creates a segment whose offset and time indexes are loaded from disk on first use.</summary>
-    internal Segment(
-        IDisk disk, string directory, long baseOffset, SegmentLease lease, int sizeBytes, TransactionIndex transactions)
+    internal Segment(IDisk disk, string directory, long baseOffset, SegmentLease lease, int sizeBytes, TransactionIndex transactions)
     {
         _disk = disk;
         Directory = directory;
@@ -232,8 +231,9 @@ internal sealed class Segment
     /// </summary>
     /// <exception cref="CorruptLogException">The batches before the offset are invalid.</exception>
     internal int FindReadPosition(long offset, int end) =>
-        TryFindPosition(offset, end, mayRead: true, checksOrder: true) is var position and not Unreachable ? position
-        : throw new CorruptLogException($"{GetPath(SegmentNames.Data)} is corrupt or too short at or before offset {offset}");
+        TryFindPosition(offset, end, mayRead: true, checksOrder: true) is var position and not Unreachable
+            ? position
+            : throw new CorruptLogException($"{GetPath(SegmentNames.Data)} is corrupt or too short at or before offset {offset}");
 
     /// <summary>Throws <see cref="CorruptLogException"/> if a scan of this segment has stopped at bytes that are not a batch.</summary>
     internal void ThrowIfInvalid(in BatchScan scan)
@@ -371,7 +371,8 @@ internal sealed class Segment
             }
         }
 
-        return TryScanTo(offset, before, end, checksOrder, buffer, out var position)
+        return
+            TryScanTo(offset, before, end, checksOrder, buffer, out var position)
             || TryScanTo(offset, 0, end, checksOrder, buffer, out position)
             ? position
             : Unreachable;

@@ -5,10 +5,17 @@ namespace Barnabas.Log.Segments;
 /// <summary>Kafka's file names inside a partition directory. Stateless.</summary>
 internal static class SegmentNames
 {
-    internal const string Data = ".log", OffsetIndex = ".index", TimeIndex = ".timeindex", TransactionIndex = ".txnindex",
-        ProducerSnapshot = ".snapshot", Deleted = ".deleted", Cleaned = ".cleaned", Swap = ".swap";
+    internal const string Data = ".log",
+        OffsetIndex = ".index",
+        TimeIndex = ".timeindex",
+        TransactionIndex = ".txnindex",
+        ProducerSnapshot = ".snapshot",
+        Deleted = ".deleted",
+        Cleaned = ".cleaned",
+        Swap = ".swap";
 
-    internal const string LeaderEpochs = "leader-epoch-checkpoint", PartitionMetadata = "partition.metadata";
+    internal const string LeaderEpochs = "leader-epoch-checkpoint",
+        PartitionMetadata = "partition.metadata";
 
     private const int Digits = 20;
 

@@ -52,7 +52,8 @@ internal sealed class SegmentWriter
     internal void Stage(BytePiece bytes, in StagedOffsets offsets, LogConfig config, ProducerStates producers, long nowMs)
     {
         Check.That(!_isClosed);
-        var rolls = _roll.MustRoll(config, bytes.Length, offsets.Last, offsets.MaxTimestampMs, nowMs)
+        var rolls =
+            _roll.MustRoll(config, bytes.Length, offsets.Last, offsets.MaxTimestampMs, nowMs)
             || (_roll.BaseOffset == Active.BaseOffset && Active.AreIndexesFull(config.MaxIndexBytes, _staged.Count + 2));
         if (rolls)
         {
@@ -91,7 +92,7 @@ internal sealed class SegmentWriter
         var bytes = 0;
         try
         {
-            for (var from = 0; from < _staged.Count;)
+            for (var from = 0; from < _staged.Count; )
             {
                 var end = _staged.FindGroupEnd(from);
                 bytes += WriteGroup(from, end, config);

@@ -41,8 +41,8 @@ internal sealed unsafe class StagedBatches
 
     internal void Add(BytePiece bytes, in StagedOffsets offsets, bool rollsBefore)
     {
-        var isAdjacent = _pieceCount > 0 && !rollsBefore
-            && _pieces[_pieceCount - 1].Pointer + _pieces[_pieceCount - 1].Length == bytes.Pointer;
+        var isAdjacent =
+            _pieceCount > 0 && !rollsBefore && _pieces[_pieceCount - 1].Pointer + _pieces[_pieceCount - 1].Length == bytes.Pointer;
         if (isAdjacent)
         {
             ref var last = ref _pieces[_pieceCount - 1];

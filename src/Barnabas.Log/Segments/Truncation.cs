@@ -58,8 +58,7 @@ internal static class Truncation
     /// the new segment. It never finds an empty log at offset 0, which would reuse offsets. The deleted files stay open for the caller to
     /// release.
     /// </summary>
-    internal static Segment Restart(
-        IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
+    internal static Segment Restart(IDisk disk, string directory, (Segment[] Segments, long LogEnd) old, long baseOffset, long nowMs)
     {
         DeleteSnapshotsAbove(disk, directory, -1); // The producer snapshots describe the old log.
         var segments = old.LogEnd > baseOffset ? Truncate(disk, old.Segments, baseOffset).Segments : old.Segments;
@@ -100,7 +99,8 @@ internal static class Truncation
             if (data.Length is > 0 and var bytes)
             {
                 throw new CorruptLogException(
-                    $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed");
+                    $"Cannot create segment {path}: the file already contains {bytes} bytes; move it elsewhere if it is not needed"
+                );
             }
         }
         catch (IOException)

@@ -27,7 +27,11 @@ public sealed class JournalBuffer(int capacityBytes)
     private readonly List<JournaledFile> _files = [];
     private readonly List<JournaledFile> _largeFiles = [];
     private BytePiece[] _pieces = [];
-    private int _extentCount, _frameStart, _end, _entryCount, _writeBackCount;
+    private int _extentCount,
+        _frameStart,
+        _end,
+        _entryCount,
+        _writeBackCount;
 
     /// <summary>Whether any segment has entries in the journal.</summary>
     public bool HasFiles => _files.Count > 0;

@@ -10,12 +10,14 @@ internal readonly record struct JournalEntry(Uuid TopicId, int Partition, long B
 {
     internal const int HeaderBytes = 36;
 
-    internal static JournalEntry Read(ReadOnlySpan<byte> bytes) => new(
-        new Uuid(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[8..])),
-        BinaryPrimitives.ReadInt32BigEndian(bytes[16..]),
-        BinaryPrimitives.ReadInt64BigEndian(bytes[20..]),
-        BinaryPrimitives.ReadInt32BigEndian(bytes[28..]),
-        BinaryPrimitives.ReadInt32BigEndian(bytes[32..]));
+    internal static JournalEntry Read(ReadOnlySpan<byte> bytes) =>
+        new(
+            new Uuid(BinaryPrimitives.ReadUInt64BigEndian(bytes), BinaryPrimitives.ReadUInt64BigEndian(bytes[8..])),
+            BinaryPrimitives.ReadInt32BigEndian(bytes[16..]),
+            BinaryPrimitives.ReadInt64BigEndian(bytes[20..]),
+            BinaryPrimitives.ReadInt32BigEndian(bytes[28..]),
+            BinaryPrimitives.ReadInt32BigEndian(bytes[32..])
+        );
 
     internal void Write(Span<byte> bytes)
     {
@@ -40,7 +42,9 @@ public static class JournalFormat
     /// <summary>The maximum size of a frame.</summary>
     public const int MaxFrameBytes = 16 << 20;
 
-    internal const int FileHeaderBytes = 20, FrameHeaderBytes = 16, FrameOverheadBytes = FrameHeaderBytes + 1;
+    internal const int FileHeaderBytes = 20,
+        FrameHeaderBytes = 16,
+        FrameOverheadBytes = FrameHeaderBytes + 1;
     internal const int Version = 1;
     internal const string Suffix = ".journal";
 
@@ -51,7 +55,8 @@ public static class JournalFormat
 
     internal static string GetFileName(long number) => number.ToString("D20", CultureInfo.InvariantCulture) + Suffix;
 
-    internal static bool IsFileName(string name) => name.EndsWith(Suffix, StringComparison.Ordinal)
+    internal static bool IsFileName(string name) =>
+        name.EndsWith(Suffix, StringComparison.Ordinal)
         && long.TryParse(name.AsSpan(0, name.Length - Suffix.Length), NumberStyles.None, CultureInfo.InvariantCulture, out _);
 
     internal static byte[] CreateFileHeader(ulong salt)

@@ -14,7 +14,9 @@ internal sealed class JournalReader
     private readonly byte[] _header = new byte[JournalFormat.FileHeaderBytes];
     private byte[] _window = [];
     private int _windowLength;
-    private long _windowStart, _position = JournalFormat.FileHeaderBytes, _validEnd = JournalFormat.FileHeaderBytes;
+    private long _windowStart,
+        _position = JournalFormat.FileHeaderBytes,
+        _validEnd = JournalFormat.FileHeaderBytes;
 
     /// <exception cref="IOException">The header is corrupt or has an unknown version.</exception>
     internal JournalReader(IDiskFile file)
@@ -25,11 +27,13 @@ internal sealed class JournalReader
         // The header is synced before the first frame is written, so only a file without frames can have an incomplete one.
         if (_length > _header.Length && JournalFormat.ReadVersion(_header) is var version and not JournalFormat.Version)
         {
-            throw new CorruptLogException(version is null
-                ? $"{file.Path} has a corrupt header, so its records cannot be read. Restore the file, or move it elsewhere to continue "
-                    + "without its records"
-                : $"{file.Path} has journal format {version}, which this release cannot read. Run 'barnabas log replay' with the release "
-                    + "that wrote it");
+            throw new CorruptLogException(
+                version is null
+                    ? $"{file.Path} has a corrupt header, so its records cannot be read. Restore the file, or move it elsewhere to "
+                        + "continue without its records"
+                    : $"{file.Path} has journal format {version}, which this release cannot read. Run 'barnabas log replay' with the "
+                        + "release that wrote it"
+            );
         }
     }
 

@@ -36,7 +36,8 @@ internal enum ReplayMode
 /// </summary>
 internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyList<PartitionDirectory> partitions, ReplayMode mode)
 {
-    private const int MaxPendingBytes = 32 << 20, FilesPerSync = 256;
+    private const int MaxPendingBytes = 32 << 20,
+        FilesPerSync = 256;
     private readonly Dictionary<(Uuid TopicId, int Partition), PartitionDirectory> _partitions = [];
     private readonly Dictionary<(Uuid TopicId, int Partition, long BaseOffset), Target?> _targets = [];
     private readonly HashSet<(Uuid TopicId, int Partition)> _missing = [];
@@ -60,9 +61,11 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
         foreach (var foreign in isJournalFile[false])
         {
             var path = Path.Join(directory, foreign.Name);
-            _warnings.Add(MayHaveRecords(foreign, path)
-                ? throw new CorruptLogException($"{path} may be a renamed journal file; restore its name, or move it elsewhere")
-                : $"{path} is not a journal file, and is ignored; move it elsewhere, so that {directory} can be removed");
+            _warnings.Add(
+                MayHaveRecords(foreign, path)
+                    ? throw new CorruptLogException($"{path} may be a renamed journal file; restore its name, or move it elsewhere")
+                    : $"{path} is not a journal file, and is ignored; move it elsewhere, so that {directory} can be removed"
+            );
         }
 
         var paths = isJournalFile[true].Select(entry => Path.Join(directory, entry.Name)).ToList();
@@ -81,9 +84,14 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             JournalFile.DeleteDirectoryIfEmpty(disk, directory);
         }
 
-        _warnings.AddRange(Targets.Where(target => target.DroppedBytes > 0).Select(target =>
-            $"{target.Path} lost its end, which had not been flushed when the host went down; the {target.DroppedBytes} bytes that follow "
-            + "it in the journal were not flushed either, and are dropped"));
+        _warnings.AddRange(
+            Targets
+                .Where(target => target.DroppedBytes > 0)
+                .Select(target =>
+                    $"{target.Path} lost its end, which had not been flushed when the host went down; the {target.DroppedBytes} bytes that "
+                    + "follow it in the journal were not flushed either, and are dropped"
+                )
+        );
         return new JournalReplayResult(_bytes, Targets.DistinctBy(target => Path.GetDirectoryName(target.Path)).Count(), _warnings);
     }
 
@@ -111,11 +119,15 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             while (!frame.IsEmpty)
             {
                 var entry = frame.Length > JournalEntry.HeaderBytes ? JournalEntry.Read(frame) : default;
-                if (entry.Length <= 0 || entry.Length > frame.Length - JournalEntry.HeaderBytes || entry.BaseOffset < 0
-                    || entry.Position < 0 || entry.Position > int.MaxValue - entry.Length)
+                if (
+                    entry.Length <= 0
+                    || entry.Length > frame.Length - JournalEntry.HeaderBytes
+                    || entry.BaseOffset < 0
+                    || entry.Position < 0
+                    || entry.Position > int.MaxValue - entry.Length
+                )
                 {
-                    throw new CorruptLogException(
-                        $"{path} has an invalid entry. Move the file elsewhere to continue without its records");
+                    throw new CorruptLogException($"{path} has an invalid entry. Move the file elsewhere to continue without its records");
                 }
 
                 Apply(entry, frame.Slice(JournalEntry.HeaderBytes, entry.Length));
@@ -222,14 +234,18 @@ internal sealed class JournalReplay(IDisk disk, string logDirectory, IReadOnlyLi
             return;
         }
 
-        var names = string.Join(", ", _missing.Take(5).Select(missing => $"partition {missing.Partition} of topic ID {missing.TopicId}"))
+        var names =
+            string.Join(", ", _missing.Take(5).Select(missing => $"partition {missing.Partition} of topic ID {missing.TopicId}"))
             + (_missing.Count > 5 ? $" and {_missing.Count - 5} more" : "");
-        _warnings.Add(mode == ReplayMode.DiscardMissing ? $"discarded the journal's records for {names}"
+        _warnings.Add(
+            mode == ReplayMode.DiscardMissing ? $"discarded the journal's records for {names}"
             : mode == ReplayMode.DryRun ? $"the journal also has records for {names}, but the partition directory is missing or unreadable"
             : throw new CorruptLogException(
                 $"{directory} has records for {names}, but the partition directory is missing or unreadable. Restore the directory, or "
-                + $"discard those records with 'barnabas log replay --discard-missing {logDirectory}'"
-                + (partitions.FirstOrDefault(partition => partition.Error is not null) is { } unusable ? $". {unusable.Error}" : "")));
+                    + $"discard those records with 'barnabas log replay --discard-missing {logDirectory}'"
+                    + (partitions.FirstOrDefault(partition => partition.Error is not null) is { } unusable ? $". {unusable.Error}" : "")
+            )
+        );
     }
 
     /// <summary>A segment that receives entries. Adjacent entries are collected for one write. Owned by the replay.</summary>

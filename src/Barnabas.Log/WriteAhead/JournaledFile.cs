@@ -14,7 +14,10 @@ internal sealed class JournaledFile : IDiskFile
     private readonly JournalBuffer _buffer;
     private readonly SegmentLease _lease;
     private readonly PartitionLog _log;
-    private int _fileEnd, _journaledEnd, _lastExtent = -1, _extentCount;
+    private int _fileEnd,
+        _journaledEnd,
+        _lastExtent = -1,
+        _extentCount;
     private long _lastJournalNumber;
 
     /// <summary>Takes the place of the lease's file, which ends at <paramref name="fileEnd"/>, and keeps that file open.</summary>
@@ -109,9 +112,7 @@ internal sealed class JournaledFile : IDiskFile
     public void Sync() => Inner.Sync();
 
     // The lease closes the file.
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 
     /// <summary>Appends an extent of the buffer.</summary>
     internal void Add(int extent, long journalNumber, bool isDurable)
@@ -186,7 +187,7 @@ internal sealed class JournaledFile : IDiskFile
     private int CopyExtents(int last, Span<byte> buffer, long position)
     {
         var copied = 0;
-        for (var index = last; index >= 0;)
+        for (var index = last; index >= 0; )
         {
             var extent = _buffer.Extents[index];
             var from = Math.Max(position, extent.Position);

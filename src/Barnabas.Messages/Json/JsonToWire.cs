@@ -149,16 +149,21 @@ internal static class JsonToWire
                 Codec.WriteBytes(w, isPresent ? element.GetBytesFromBase64() : [], f);
                 break;
             case FieldKind.Uuid:
-                w.WriteUuid(!isPresent
-                    ? Uuid.Zero
-                    : Uuid.TryParse(element.GetString()!, out var id) ? id : throw new JsonException("invalid UUID"));
+                w.WriteUuid(
+                    !isPresent ? Uuid.Zero
+                    : Uuid.TryParse(element.GetString()!, out var id) ? id
+                    : throw new JsonException("invalid UUID")
+                );
                 break;
             case FieldKind.Bool:
                 w.WriteBool(isPresent ? element.GetBoolean() : field.Default == "true");
                 break;
             case FieldKind.Float64:
-                w.WriteFloat64(!isPresent ? GetDefaultNumber(field) : element.ValueKind == JsonValueKind.String
-                    ? double.Parse(element.GetString()!, CultureInfo.InvariantCulture) : element.GetDouble());
+                w.WriteFloat64(
+                    !isPresent ? GetDefaultNumber(field)
+                    : element.ValueKind == JsonValueKind.String ? double.Parse(element.GetString()!, CultureInfo.InvariantCulture)
+                    : element.GetDouble()
+                );
                 break;
             default:
                 WriteInteger(w, field.Kind, isPresent ? element.GetInt64() : GetDefaultNumber(field), field.Name);

@@ -122,15 +122,16 @@ internal static class WireToJson
         }
     }
 
-    private static long ReadInteger(FieldKind kind, ref ByteReader r) => kind switch
-    {
-        FieldKind.Int8 => r.ReadInt8(),
-        FieldKind.Int16 or FieldKind.Error => r.ReadInt16(),
-        FieldKind.UInt16 => r.ReadUInt16(),
-        FieldKind.Int32 => r.ReadInt32(),
-        FieldKind.UInt32 => r.ReadUInt32(),
-        _ => r.ReadInt64(),
-    };
+    private static long ReadInteger(FieldKind kind, ref ByteReader r) =>
+        kind switch
+        {
+            FieldKind.Int8 => r.ReadInt8(),
+            FieldKind.Int16 or FieldKind.Error => r.ReadInt16(),
+            FieldKind.UInt16 => r.ReadUInt16(),
+            FieldKind.Int32 => r.ReadInt32(),
+            FieldKind.UInt32 => r.ReadUInt32(),
+            _ => r.ReadInt64(),
+        };
 
     private static void WriteText(Utf8JsonWriter json, ref ByteReader r, int length)
     {

@@ -11,9 +11,7 @@ internal sealed class SchemaParser
     private string _doc = "";
     private int _line;
 
-    private SchemaParser()
-    {
-    }
+    private SchemaParser() { }
 
     /// <summary>Parses a schema file, or an excerpt that consists of complete messages.</summary>
     /// <exception cref="SchemaException">The text has a syntax error.</exception>
@@ -101,7 +99,12 @@ internal sealed class SchemaParser
 
     private void Message(string name, MessageSide side, string[] words, int at)
     {
-        var message = new MessageSchema { Side = side, Key = _file.ApiKey, Versions = Versions(words[at]) };
+        var message = new MessageSchema
+        {
+            Side = side,
+            Key = _file.ApiKey,
+            Versions = Versions(words[at]),
+        };
         message.Body.Name = name;
         message.Body.Doc = _doc;
         for (var i = at + 1; i < words.Length; i += 2)
@@ -142,13 +145,20 @@ internal sealed class SchemaParser
 
         var isArray = words[1].StartsWith("[]", StringComparison.Ordinal);
         var type = isArray ? words[1].Substring(2) : words[1];
-        var field = new FieldSchema { Name = words[0], IsArray = isArray, Kind = Kind(type), Versions = Versions(words[2]), Doc = _doc };
+        var field = new FieldSchema
+        {
+            Name = words[0],
+            IsArray = isArray,
+            Kind = Kind(type),
+            Versions = Versions(words[2]),
+            Doc = _doc,
+        };
         Attributes(field, words);
         _open[_open.Count - 1].Fields.Add(field);
         if (field.Kind == FieldKind.Struct)
         {
             field.StructName = type;
-            _open.Add(new StructSchema { Name = type });   // This declares the struct only if nested fields follow.
+            _open.Add(new StructSchema { Name = type }); // This declares the struct only if nested fields follow.
             field.Struct = _open[_open.Count - 1];
         }
     }
@@ -245,23 +255,24 @@ internal sealed class SchemaParser
     private VersionRange Versions(string text) =>
         char.IsDigit(text[0]) ? VersionRange.Parse(text) : throw CreateSyntaxError($"{text} is not a version range");
 
-    private static FieldKind Kind(string type) => type switch
-    {
-        "bool" => FieldKind.Bool,
-        "int8" => FieldKind.Int8,
-        "int16" => FieldKind.Int16,
-        "uint16" => FieldKind.UInt16,
-        "int32" => FieldKind.Int32,
-        "uint32" => FieldKind.UInt32,
-        "int64" => FieldKind.Int64,
-        "float64" => FieldKind.Float64,
-        "error" => FieldKind.Error,
-        "uuid" => FieldKind.Uuid,
-        "string" => FieldKind.String,
-        "bytes" => FieldKind.Bytes,
-        "records" => FieldKind.Records,
-        _ => FieldKind.Struct,
-    };
+    private static FieldKind Kind(string type) =>
+        type switch
+        {
+            "bool" => FieldKind.Bool,
+            "int8" => FieldKind.Int8,
+            "int16" => FieldKind.Int16,
+            "uint16" => FieldKind.UInt16,
+            "int32" => FieldKind.Int32,
+            "uint32" => FieldKind.UInt32,
+            "int64" => FieldKind.Int64,
+            "float64" => FieldKind.Float64,
+            "error" => FieldKind.Error,
+            "uuid" => FieldKind.Uuid,
+            "string" => FieldKind.String,
+            "bytes" => FieldKind.Bytes,
+            "records" => FieldKind.Records,
+            _ => FieldKind.Struct,
+        };
 
     private SchemaException CreateSyntaxError(string reason) => new SchemaException(_line, reason);
 }

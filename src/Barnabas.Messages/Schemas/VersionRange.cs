@@ -24,8 +24,7 @@ public readonly struct VersionRange
     /// <summary>Returns whether this range includes all of <paramref name="other"/>.</summary>
     public bool Covers(VersionRange other) => other.IsEmpty || (Lowest <= other.Lowest && Highest >= other.Highest);
 
-    public VersionRange Intersect(VersionRange other) =>
-        new VersionRange(Math.Max(Lowest, other.Lowest), Math.Min(Highest, other.Highest));
+    public VersionRange Intersect(VersionRange other) => new VersionRange(Math.Max(Lowest, other.Lowest), Math.Min(Highest, other.Highest));
 
     /// <summary>Parses "3", "0-5" or "2+".</summary>
     public static VersionRange Parse(string text)
@@ -42,5 +41,8 @@ public readonly struct VersionRange
 
     /// <inheritdoc/>
     public override string ToString() =>
-        IsEmpty ? "none" : Highest == short.MaxValue ? $"{Lowest}+" : Lowest == Highest ? $"{Lowest}" : $"{Lowest}-{Highest}";
+        IsEmpty ? "none"
+        : Highest == short.MaxValue ? $"{Lowest}+"
+        : Lowest == Highest ? $"{Lowest}"
+        : $"{Lowest}-{Highest}";
 }

@@ -52,9 +52,7 @@ public ref struct FetchCursor
     /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
-        while (NextPartition())
-        {
-        }
+        while (NextPartition()) { }
 
         return _walk.NextTopic(minPartitionBytes: 16);
     }
@@ -86,9 +84,7 @@ public ref struct FetchCursor
     /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int SkipToEnd()
     {
-        while (NextTopic())
-        {
-        }
+        while (NextTopic()) { }
 
         return _walk.Reader.Position;
     }
@@ -132,9 +128,7 @@ public ref struct ForgottenTopicsCursor
     /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
-        while (NextPartition())
-        {
-        }
+        while (NextPartition()) { }
 
         return _walk.NextTopic(minPartitionBytes: 4);
     }
@@ -154,9 +148,7 @@ public ref struct ForgottenTopicsCursor
     /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int SkipToEnd()
     {
-        while (NextTopic())
-        {
-        }
+        while (NextTopic()) { }
 
         return _walk.Reader.Position;
     }

@@ -10,7 +10,8 @@ namespace Barnabas.Messages.Views;
 /// </summary>
 public readonly ref struct FetchResponseView
 {
-    private const short LowestVersion = 12, FirstTopicIdVersion = 13;
+    private const short LowestVersion = 12,
+        FirstTopicIdVersion = 13;
     private readonly ReadOnlySpan<byte> _frame;
     private readonly int _topics;
     private readonly bool _hasIds;
@@ -108,9 +109,7 @@ public ref struct FetchResponseCursor
     /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
-        while (NextPartition())
-        {
-        }
+        while (NextPartition()) { }
 
         return _walk.NextTopic(MinPartitionBytes);
     }
@@ -160,9 +159,7 @@ public ref struct FetchResponseCursor
     /// <summary>Skips all remaining topics and returns the end position.</summary>
     internal int SkipToEnd()
     {
-        while (NextTopic())
-        {
-        }
+        while (NextTopic()) { }
 
         return _walk.Reader.Position;
     }

@@ -10,9 +10,7 @@ public readonly record struct AbortedTransaction(long ProducerId, long FirstOffs
 /// <summary>One partition of a Fetch response.</summary>
 public readonly ref struct FetchedPartition
 {
-    public FetchedPartition()
-    {
-    }
+    public FetchedPartition() { }
 
     public int Index { get; init; }
 

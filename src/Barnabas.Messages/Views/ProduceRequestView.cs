@@ -109,9 +109,7 @@ public ref struct ProduceCursor
     /// <summary>Advances to the next topic, skipping any remaining partitions. Returns false after the last.</summary>
     public bool NextTopic()
     {
-        while (NextPartition())
-        {
-        }
+        while (NextPartition()) { }
 
         return _walk.NextTopic(minPartitionBytes: _walk.IsFlexible ? 6 : 8);
     }
@@ -135,9 +133,7 @@ public ref struct ProduceCursor
     /// <summary>Skips the rest of the request and returns its end position.</summary>
     internal int SkipToEnd()
     {
-        while (NextTopic())
-        {
-        }
+        while (NextTopic()) { }
 
         ViewText.SkipTags(ref _walk.Reader, _walk.IsFlexible);
         return _walk.Reader.Position;

@@ -7,9 +7,7 @@ namespace Barnabas.Messages.Views;
 /// <summary>One partition of a Produce response.</summary>
 public readonly ref struct ProducedPartition
 {
-    public ProducedPartition()
-    {
-    }
+    public ProducedPartition() { }
 
     public int Index { get; init; }
 

@@ -25,7 +25,15 @@ internal ref struct TopicIterator
         Reader.Skip(topicsOffset);
         _hasIds = hasIds;
         IsFlexible = isFlexible;
-        TopicsLeft = isPresent ? ViewText.ReadCount(ref Reader, isFlexible, minElementBytes: hasIds ? 18 : isFlexible ? 3 : 6) : 0;
+        TopicsLeft = isPresent
+            ? ViewText.ReadCount(
+                ref Reader,
+                isFlexible,
+                minElementBytes: hasIds ? 18
+                    : isFlexible ? 3
+                    : 6
+            )
+            : 0;
     }
 
     public bool IsFlexible { get; }

@@ -132,13 +132,14 @@ internal static class MessageValidator
         }
     }
 
-    private static int FixedSize(FieldKind kind) => kind switch
-    {
-        FieldKind.Bool or FieldKind.Int8 => 1,
-        FieldKind.Int16 or FieldKind.UInt16 or FieldKind.Error => 2,
-        FieldKind.Int32 or FieldKind.UInt32 => 4,
-        FieldKind.Int64 or FieldKind.Float64 => 8,
-        FieldKind.Uuid => 16,
-        _ => 0,
-    };
+    private static int FixedSize(FieldKind kind) =>
+        kind switch
+        {
+            FieldKind.Bool or FieldKind.Int8 => 1,
+            FieldKind.Int16 or FieldKind.UInt16 or FieldKind.Error => 2,
+            FieldKind.Int32 or FieldKind.UInt32 => 4,
+            FieldKind.Int64 or FieldKind.Float64 => 8,
+            FieldKind.Uuid => 16,
+            _ => 0,
+        };
 }

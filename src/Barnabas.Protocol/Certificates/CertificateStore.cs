@@ -12,7 +12,8 @@ public sealed class CertificateStoreException(string message, Exception? inner =
 /// </summary>
 public sealed class CertificateStore
 {
-    private const uint JksMagic = 0xFEEDFEED, JceksMagic = 0xCECECECE;
+    private const uint JksMagic = 0xFEEDFEED,
+        JceksMagic = 0xCECECECE;
     private const byte DerSequence = 0x30;
 
     private CertificateStore(IReadOnlyList<X509Certificate2> certificates, byte[]? key)
@@ -32,8 +33,11 @@ public sealed class CertificateStore
         get
         {
             var chain = new List<X509Certificate2> { Certificates[0] };
-            while (chain[^1] is var last && !IsIssuer(last, last)
-                && Certificates.FirstOrDefault(certificate => IsIssuer(certificate, last) && !chain.Contains(certificate)) is { } next)
+            while (
+                chain[^1] is var last
+                && !IsIssuer(last, last)
+                && Certificates.FirstOrDefault(certificate => IsIssuer(certificate, last) && !chain.Contains(certificate)) is { } next
+            )
             {
                 chain.Add(next);
             }
@@ -58,7 +62,8 @@ public sealed class CertificateStore
             {
                 JksMagic => JavaKeyStore.Read(bytes, password, keyPassword ?? password, includeKey),
                 JceksMagic => throw new CertificateStoreException(
-                    "is a JCEKS store, which is not supported; convert it to PKCS12 with keytool -importkeystore -deststoretype pkcs12"),
+                    "is a JCEKS store, which is not supported; convert it to PKCS12 with keytool -importkeystore -deststoretype pkcs12"
+                ),
                 _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, includeKey),
                 _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, includeKey),
             };
@@ -99,15 +104,22 @@ public sealed class CertificateStore
         using var key = (AsymmetricAlgorithm?)keyCertificate.GetRSAPrivateKey() ?? keyCertificate.GetECDsaPrivateKey();
 
         // As in the other formats, the certificate is returned without its key. Callers attach the key.
-        return ([X509CertificateLoader.LoadCertificate(keyCertificate.RawData),
-            .. all.Where(certificate => !ReferenceEquals(certificate, keyCertificate))],
-            ExportKey(key));
+        return (
+            [
+                X509CertificateLoader.LoadCertificate(keyCertificate.RawData),
+                .. all.Where(certificate => !ReferenceEquals(certificate, keyCertificate)),
+            ],
+            ExportKey(key)
+        );
     }
 
     private static List<X509Certificate2> SelectTrusted(X509Certificate2Collection all, List<byte[]> trustedEntries)
     {
         List<X509Certificate2> trusted =
-            [.. all.Where(certificate => certificate.HasPrivateKey), .. trustedEntries.Select(X509CertificateLoader.LoadCertificate)];
+        [
+            .. all.Where(certificate => certificate.HasPrivateKey),
+            .. trustedEntries.Select(X509CertificateLoader.LoadCertificate),
+        ];
 
         // OpenSSL and .NET write CA bundles without keys and without Java's trust attribute. Such a file can only be meant as a truststore.
         return trusted.Count > 0 ? trusted : [.. all];

@@ -10,11 +10,16 @@ namespace Barnabas.Protocol.Certificates;
 /// <summary>Reads Java's JKS format, which was keytool's default before Java 9. Stateless.</summary>
 internal static class JavaKeyStore
 {
-    private const int KeyEntry = 1, CertificateEntry = 2;
+    private const int KeyEntry = 1,
+        CertificateEntry = 2;
     private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
 
     public static (List<X509Certificate2> Certificates, byte[]? Key) Read(
-        ReadOnlySpan<byte> bytes, string? password, string? keyPassword, bool includeKey)
+        ReadOnlySpan<byte> bytes,
+        string? password,
+        string? keyPassword,
+        bool includeKey
+    )
     {
         if (bytes.Length < SHA1.HashSizeInBytes || (password is not null && !HasValidDigest(bytes, password)))
         {
@@ -31,8 +36,11 @@ internal static class JavaKeyStore
         }
     }
 
-    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(ReadOnlySpan<byte> bytes, string? keyPassword,
-        bool includeKey)
+    private static (List<X509Certificate2> Certificates, byte[]? Key) ReadEntries(
+        ReadOnlySpan<byte> bytes,
+        string? keyPassword,
+        bool includeKey
+    )
     {
         var reader = new ByteReader(bytes);
         reader.ReadInt32();
@@ -88,9 +96,11 @@ internal static class JavaKeyStore
     private static void SkipString(ref ByteReader reader) => reader.Skip(reader.ReadUInt16());
 
     /// <summary>Verifies the trailing hash, which covers the password, a fixed phrase and the contents.</summary>
-    private static bool HasValidDigest(ReadOnlySpan<byte> bytes, string password) => CryptographicOperations.FixedTimeEquals(
-        SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. "Mighty Aphrodite"u8, .. bytes[..^SHA1.HashSizeInBytes]]),
-        bytes[^SHA1.HashSizeInBytes..]);
+    private static bool HasValidDigest(ReadOnlySpan<byte> bytes, string password) =>
+        CryptographicOperations.FixedTimeEquals(
+            SHA1.HashData([.. Encoding.BigEndianUnicode.GetBytes(password), .. "Mighty Aphrodite"u8, .. bytes[..^SHA1.HashSizeInBytes]]),
+            bytes[^SHA1.HashSizeInBytes..]
+        );
 
     /// <summary>
     /// Reverses Sun's key protection. The key is XORed with a chain of hashes seeded by the password and a salt, and is followed by a hash
@@ -128,7 +138,8 @@ internal static class JavaKeyStore
             key[i] ^= hash[i % SHA1.HashSizeInBytes];
         }
 
-        return CryptographicOperations.FixedTimeEquals(SHA1.HashData([.. secret, .. key]), data[^SHA1.HashSizeInBytes..]) ? key
+        return CryptographicOperations.FixedTimeEquals(SHA1.HashData([.. secret, .. key]), data[^SHA1.HashSizeInBytes..])
+            ? key
             : throw new CertificateStoreException("has a private key that cannot be decrypted with its password; check ssl.key.password");
     }
 }

@@ -10,7 +10,9 @@ namespace Barnabas.Protocol.Certificates;
 /// </summary>
 internal static class PemStore
 {
-    private const string Begin = "-----BEGIN ", End = "-----END ", Dashes = "-----";
+    private const string Begin = "-----BEGIN ",
+        End = "-----END ",
+        Dashes = "-----";
 
     /// <summary>A PEM block: its label, the headers of legacy encryption, and its bytes.</summary>
     private readonly record struct Block(string Label, string Headers, byte[] Bytes);
@@ -137,14 +139,20 @@ internal static class PemStore
         var position = block.Headers.IndexOf(Info, StringComparison.Ordinal);
         var parts = position < 0 ? [] : block.Headers[(position + Info.Length)..].Split('\n')[0].Split(',', StringSplitOptions.TrimEntries);
         using var cipher = parts is ["DES-EDE3-CBC", _] ? TripleDES.Create() : (SymmetricAlgorithm)Aes.Create();
-        var keyBytes = parts is [var name, _] ? name switch
-        {
-            "AES-128-CBC" => 16, "AES-192-CBC" or "DES-EDE3-CBC" => 24, "AES-256-CBC" => 32, _ => 0,
-        } : 0;
+        var keyBytes = parts is [var name, _]
+            ? name switch
+            {
+                "AES-128-CBC" => 16,
+                "AES-192-CBC" or "DES-EDE3-CBC" => 24,
+                "AES-256-CBC" => 32,
+                _ => 0,
+            }
+            : 0;
         if (keyBytes == 0)
         {
             throw new CertificateStoreException(
-                "has a private key with an unsupported cipher; convert it to PKCS#8 with openssl pkcs8 -topk8");
+                "has a private key with an unsupported cipher; convert it to PKCS#8 with openssl pkcs8 -topk8"
+            );
         }
 
         try
@@ -156,7 +164,9 @@ internal static class PemStore
         catch (Exception exception) when (exception is CryptographicException or FormatException)
         {
             throw new CertificateStoreException(
-                "has a private key that cannot be decrypted with its password; check ssl.key.password", exception);
+                "has a private key that cannot be decrypted with its password; check ssl.key.password",
+                exception
+            );
         }
     }
 

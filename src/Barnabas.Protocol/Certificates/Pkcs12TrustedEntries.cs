@@ -10,9 +10,11 @@ namespace Barnabas.Protocol.Certificates;
 /// </summary>
 internal static class Pkcs12TrustedEntries
 {
-    private const string Data = "1.2.840.113549.1.7.1", EncryptedData = "1.2.840.113549.1.7.6",
+    private const string Data = "1.2.840.113549.1.7.1",
+        EncryptedData = "1.2.840.113549.1.7.6",
         CertificateBag = "1.2.840.113549.1.12.10.1.3",
-        TrustedKeyUsage = "2.16.840.1.113894.746875.1.1", Pbes2 = "1.2.840.113549.1.5.13";
+        TrustedKeyUsage = "2.16.840.1.113894.746875.1.1",
+        Pbes2 = "1.2.840.113549.1.5.13";
 
     private static readonly Asn1Tag Content = new(TagClass.ContextSpecific, 0);
 
@@ -42,9 +44,9 @@ internal static class Pkcs12TrustedEntries
             var pfx = Sequence(file);
             pfx.ReadInteger();
             var trusted = new List<byte[]>();
-            for (var contents = Sequence(ReadContent(pfx, password)); contents.HasData;)
+            for (var contents = Sequence(ReadContent(pfx, password)); contents.HasData; )
             {
-                for (var bags = Sequence(ReadContent(contents, password)); bags.HasData;)
+                for (var bags = Sequence(ReadContent(contents, password)); bags.HasData; )
                 {
                     if (ReadTrustedCertificate(bags.ReadSequence()) is { } certificate)
                     {
@@ -71,7 +73,7 @@ internal static class Pkcs12TrustedEntries
             return null;
         }
 
-        for (var attributes = bag.ReadSetOf(); attributes.HasData;)
+        for (var attributes = bag.ReadSetOf(); attributes.HasData; )
         {
             if (attributes.ReadSequence().ReadObjectIdentifier() == TrustedKeyUsage)
             {
@@ -99,8 +101,8 @@ internal static class Pkcs12TrustedEntries
         encrypted.ReadObjectIdentifier();
         var algorithm = encrypted.ReadSequence();
         var (scheme, parameters) = (algorithm.ReadObjectIdentifier(), algorithm.ReadSequence());
-        using var cipher = scheme == Pbes2
-            ? CreatePbes2Cipher(parameters, password ?? "") : CreateLegacyCipher(scheme, parameters, password);
+        using var cipher =
+            scheme == Pbes2 ? CreatePbes2Cipher(parameters, password ?? "") : CreateLegacyCipher(scheme, parameters, password);
         return cipher.DecryptCbc(encrypted.ReadOctetString(Content), cipher.IV);
     }
 
@@ -144,7 +146,8 @@ internal static class Pkcs12TrustedEntries
     /// </summary>
     private static SymmetricAlgorithm CreateLegacyCipher(string scheme, AsnReader parameters, string? password)
     {
-        const byte KeyPurpose = 1, IvPurpose = 2;
+        const byte KeyPurpose = 1,
+            IvPurpose = 2;
         var (salt, iterations) = (parameters.ReadOctetString(), (int)parameters.ReadInteger());
         (SymmetricAlgorithm Cipher, int KeyBytes) chosen = scheme switch
         {

@@ -17,7 +17,9 @@ public sealed class TrustAnchors(IReadOnlyList<X509Certificate2> certificates)
     {
         var policy = new X509ChainPolicy
         {
-            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck, DisableCertificateDownloads = true,
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            RevocationMode = X509RevocationMode.NoCheck,
+            DisableCertificateDownloads = true,
         };
         policy.CustomTrustStore.AddRange(certificates.ToArray());
         policy.ExtraStore.AddRange(certificates.ToArray());

@@ -10,10 +10,15 @@ public static class MirrorBatches
     /// but not its offsets and producer.
     /// </summary>
     public static bool AreSame(in RecordBatchHeader local, in RecordBatchHeader source) =>
-        (local.BaseOffset, local.LastOffset) == (source.BaseOffset, source.LastOffset) && (local.Crc == source.Crc
-            || ((IsRewritten(local) || IsRewritten(source))
+        (local.BaseOffset, local.LastOffset) == (source.BaseOffset, source.LastOffset)
+        && (
+            local.Crc == source.Crc
+            || (
+                (IsRewritten(local) || IsRewritten(source))
                 && (local.ProducerId, local.ProducerEpoch, local.BaseSequence, local.IsControl)
-                == (source.ProducerId, source.ProducerEpoch, source.BaseSequence, source.IsControl)));
+                    == (source.ProducerId, source.ProducerEpoch, source.BaseSequence, source.IsControl)
+            )
+        );
 
     private static bool IsRewritten(in RecordBatchHeader header) => header.RecordCount <= header.LastOffsetDelta || header.HasDeleteHorizon;
 }

@@ -7,9 +7,17 @@ public static class MirrorKeys
     public const string Prefix = "barnabas.mirror.";
 
     /// <summary>The keys, without the prefix and the mirror's name. A mirror exists while it has <see cref="BootstrapServers"/>.</summary>
-    public const string BootstrapServers = "bootstrap.servers", ClusterId = "cluster.id", Topics = "topics", Exclude = "exclude",
-        Groups = "groups", Acls = "acls", OwnRetention = "own.retention", Paused = "paused", MaxBytesPerSecond = "max.bytes.per.second",
-        SyncIntervalMs = "sync.interval.ms", Connections = "connections";
+    public const string BootstrapServers = "bootstrap.servers",
+        ClusterId = "cluster.id",
+        Topics = "topics",
+        Exclude = "exclude",
+        Groups = "groups",
+        Acls = "acls",
+        OwnRetention = "own.retention",
+        Paused = "paused",
+        MaxBytesPerSecond = "max.bytes.per.second",
+        SyncIntervalMs = "sync.interval.ms",
+        Connections = "connections";
 
     /// <summary>
     /// Continues with a dot and the name of a topic that is copied again. Its value is a <see cref="SettingList"/> of the topic's former
@@ -34,16 +42,31 @@ public static class MirrorKeys
 
     /// <summary>The keys that decide what a mirror copies, and that the mirror in the other direction inherits.</summary>
     public static IReadOnlyList<string> OptionKeys { get; } =
-        [Topics, Exclude, Groups, Acls, OwnRetention, MaxBytesPerSecond, SyncIntervalMs, Connections];
+    [Topics, Exclude, Groups, Acls, OwnRetention, MaxBytesPerSecond, SyncIntervalMs, Connections];
 
     /// <summary>The Java client's keys that a mirror accepts for its connections to the source.</summary>
     public static IReadOnlyList<string> ConnectionKeys { get; } =
     [
-        "security.protocol", "sasl.mechanism", "sasl.jaas.config", "sasl.oauthbearer.token.endpoint.url", "sasl.oauthbearer.scope",
-        "sasl.oauthbearer.client.credentials.client.id", "sasl.oauthbearer.client.credentials.client.secret",
-        "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.type", "ssl.truststore.certificates",
-        "ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.certificate.chain", "ssl.keystore.key",
-        "ssl.key.password", "ssl.endpoint.identification.algorithm", "ssl.enabled.protocols", "ssl.cipher.suites",
+        "security.protocol",
+        "sasl.mechanism",
+        "sasl.jaas.config",
+        "sasl.oauthbearer.token.endpoint.url",
+        "sasl.oauthbearer.scope",
+        "sasl.oauthbearer.client.credentials.client.id",
+        "sasl.oauthbearer.client.credentials.client.secret",
+        "ssl.truststore.location",
+        "ssl.truststore.password",
+        "ssl.truststore.type",
+        "ssl.truststore.certificates",
+        "ssl.keystore.location",
+        "ssl.keystore.password",
+        "ssl.keystore.type",
+        "ssl.keystore.certificate.chain",
+        "ssl.keystore.key",
+        "ssl.key.password",
+        "ssl.endpoint.identification.algorithm",
+        "ssl.enabled.protocols",
+        "ssl.cipher.suites",
     ];
 
     /// <summary>

@@ -11,11 +11,18 @@ namespace Barnabas.Protocol.Mirroring;
 public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, Uuid SourceTopicId, MirrorState State)
 {
     /// <summary>The names of the topic keys.</summary>
-    public const string NameKey = "barnabas.mirror.name", SourceKey = "barnabas.mirror.source", StateKey = "barnabas.mirror.state",
-        ReasonKey = "barnabas.mirror.reason", ForcedKey = "barnabas.mirror.forced", EndsKey = "barnabas.mirror.ends",
-        PromotedEndsKey = "barnabas.mirror.promoted.ends", CaughtUpKey = "barnabas.mirror.caught.up.ms",
-        FailbacksKey = "barnabas.mirror.failbacks", LastLagKey = "barnabas.mirror.last.lag",
-        LastContactKey = "barnabas.mirror.last.contact.ms", PromotedMsKey = "barnabas.mirror.promoted.ms",
+    public const string NameKey = "barnabas.mirror.name",
+        SourceKey = "barnabas.mirror.source",
+        StateKey = "barnabas.mirror.state",
+        ReasonKey = "barnabas.mirror.reason",
+        ForcedKey = "barnabas.mirror.forced",
+        EndsKey = "barnabas.mirror.ends",
+        PromotedEndsKey = "barnabas.mirror.promoted.ends",
+        CaughtUpKey = "barnabas.mirror.caught.up.ms",
+        FailbacksKey = "barnabas.mirror.failbacks",
+        LastLagKey = "barnabas.mirror.last.lag",
+        LastContactKey = "barnabas.mirror.last.contact.ms",
+        PromotedMsKey = "barnabas.mirror.promoted.ms",
         OptionsKey = "barnabas.mirror.options";
 
     /// <summary>An offset takes at most 20 characters, and a value at most 32,767.</summary>
@@ -101,8 +108,15 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
     /// <param name="key"><see cref="EndsKey"/> or <see cref="PromotedEndsKey"/>.</param>
     /// <param name="offsets">The offsets, in partition order.</param>
     public static IEnumerable<KeyValuePair<string, string>> FormatOffsets(string key, IEnumerable<long> offsets) =>
-        offsets.Chunk(OffsetsPerKey).Select((chunk, index) => KeyValuePair.Create(
-            GetContinuation(key, index), string.Join(',', chunk.Select(offset => offset.ToString(CultureInfo.InvariantCulture)))));
+        offsets
+            .Chunk(OffsetsPerKey)
+            .Select(
+                (chunk, index) =>
+                    KeyValuePair.Create(
+                        GetContinuation(key, index),
+                        string.Join(',', chunk.Select(offset => offset.ToString(CultureInfo.InvariantCulture)))
+                    )
+            );
 
     /// <summary>Reads what <see cref="FormatOffsets"/> has stored. Returns null if a value is not a list of offsets.</summary>
     public static IReadOnlyList<long>? ReadOffsets(string key, Func<string, string?> find)
@@ -126,7 +140,8 @@ public sealed record MirrorTopicSettings(string Mirror, string SourceClusterId, 
 
     /// <summary>Returns the key that a numbered key continues, or the key itself.</summary>
     public static string GetBaseKey(string key) =>
-        key.LastIndexOf('.') is > 0 and var dot && key[..dot] is EndsKey or PromotedEndsKey
+        key.LastIndexOf('.') is > 0 and var dot
+        && key[..dot] is EndsKey or PromotedEndsKey
         && int.TryParse(key.AsSpan(dot + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _)
             ? key[..dot]
             : key;

@@ -53,12 +53,17 @@ public static class BatchCheck
     /// that needed about three quarters of zlib's time, and is scaled accordingly. <c>CompressionBench</c> in <c>bench/Barnabas.Bench</c>
     /// measures this path.</remarks>
     public static int EstimateDecompressionUs(in RecordBatchHeader header) =>
-        (int)(header.SizeBytes / (header.Compression switch
-        {
-            CompressionType.Gzip => 110,
-            CompressionType.Zstd => 300,
-            _ => 1000,
-        }));
+        (int)(
+            header.SizeBytes
+            / (
+                header.Compression switch
+                {
+                    CompressionType.Gzip => 110,
+                    CompressionType.Zstd => 300,
+                    _ => 1000,
+                }
+            )
+        );
 
     /// <summary>
     /// Decompresses and validates a batch whose result was <see cref="BatchWork.Decompress"/>. This is slow, so call it on a background
@@ -72,14 +77,24 @@ public static class BatchCheck
     /// assumes: if the output exceeds <paramref name="maxDecompressedBytes"/>, or a gzip body has several members.
     /// </summary>
     public static bool TryCheckCompressed(
-        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, out BatchCheckResult result)
+        ReadOnlySpan<byte> batch,
+        in RecordBatchHeader header,
+        in BatchRules rules,
+        int maxDecompressedBytes,
+        out BatchCheckResult result
+    )
     {
         result = DecompressAndValidate(batch, header, rules, maxDecompressedBytes, allowsSeveralMembers: false);
         return result.Error != ErrorCode.MessageTooLarge;
     }
 
     private static unsafe BatchCheckResult DecompressAndValidate(
-        ReadOnlySpan<byte> batch, in RecordBatchHeader header, in BatchRules rules, int maxDecompressedBytes, bool allowsSeveralMembers)
+        ReadOnlySpan<byte> batch,
+        in RecordBatchHeader header,
+        in BatchRules rules,
+        int maxDecompressedBytes,
+        bool allowsSeveralMembers
+    )
     {
         var validator = new RecordValidator(header, rules);
         try
@@ -87,7 +102,10 @@ public static class BatchCheck
             fixed (byte* input = batch)
             {
                 using var inflater = Decompressor.Open(
-                    header.Compression, input + RecordBatchHeader.HeaderBytes, batch.Length - RecordBatchHeader.HeaderBytes);
+                    header.Compression,
+                    input + RecordBatchHeader.HeaderBytes,
+                    batch.Length - RecordBatchHeader.HeaderBytes
+                );
                 var error = ValidateDecompressed(inflater, ref validator, maxDecompressedBytes, allowsSeveralMembers);
                 return error == ErrorCode.None ? CreateResult(validator, header) : new BatchCheckResult(error, header);
             }
@@ -138,12 +156,13 @@ public static class BatchCheck
             return ErrorCode.UnknownServerError;
         }
 
-        return header.IsControl
+        return
+            header.IsControl
             || (header.HasProducerId && header.BaseSequence < 0)
             || header.RecordCount <= 0
             || header.LastOffsetDelta != header.RecordCount - 1
-                ? ErrorCode.InvalidRecord
-                : ErrorCode.None;
+            ? ErrorCode.InvalidRecord
+            : ErrorCode.None;
     }
 
     /// <summary>
@@ -163,8 +182,10 @@ public static class BatchCheck
         }
 
         return rules.Allows(header.MaxTimestamp)
-            && (header.TimestampType == TimestampType.LogAppendTime
-                || (rules.Allows(header.BaseTimestamp) && header.MaxTimestamp >= header.BaseTimestamp));
+            && (
+                header.TimestampType == TimestampType.LogAppendTime
+                || (rules.Allows(header.BaseTimestamp) && header.MaxTimestamp >= header.BaseTimestamp)
+            );
     }
 
     private static BatchCheckResult CreateResult(in RecordValidator validator, in RecordBatchHeader header)
@@ -182,7 +203,11 @@ public static class BatchCheck
     }
 
     private static ErrorCode ValidateDecompressed(
-        Decompressor inflater, ref RecordValidator validator, int maxDecompressedBytes, bool allowsSeveralMembers)
+        Decompressor inflater,
+        ref RecordValidator validator,
+        int maxDecompressedBytes,
+        bool allowsSeveralMembers
+    )
     {
         using var window = new ByteWriter(WindowBytes);
         long decompressedBytes = 0;
@@ -190,15 +215,20 @@ public static class BatchCheck
         {
             decompressedBytes += window.Length - before;
             var parseError = validator.Advance(window.Written, out var consumed);
-            if (parseError is RecordParseError.Malformed or RecordParseError.LengthOverlong
-                || (validator.Done && consumed != window.Length))
+            if (
+                parseError is RecordParseError.Malformed or RecordParseError.LengthOverlong
+                || (validator.Done && consumed != window.Length)
+            )
             {
                 return ErrorCode.InvalidRecord;
             }
 
             window.RemoveFront(consumed);
-            if (decompressedBytes > maxDecompressedBytes || window.Length > MaxRecordBytes
-                || (!allowsSeveralMembers && inflater is GzipDecompressor { HasSeveralMembers: true }))
+            if (
+                decompressedBytes > maxDecompressedBytes
+                || window.Length > MaxRecordBytes
+                || (!allowsSeveralMembers && inflater is GzipDecompressor { HasSeveralMembers: true })
+            )
             {
                 return ErrorCode.MessageTooLarge;
             }

@@ -61,7 +61,10 @@ public readonly struct BatchCheckResult
     {
         Check.That(Error == ErrorCode.None && Work == BatchWork.None && batch.Length == Header.SizeBytes);
         BatchStamp.SetMaxTimestamp(
-            batch, rules.TimestampType, rules.TimestampType == TimestampType.LogAppendTime ? rules.NowMs : MaxTimestamp);
+            batch,
+            rules.TimestampType,
+            rules.TimestampType == TimestampType.LogAppendTime ? rules.NowMs : MaxTimestamp
+        );
         RecordBatchHeader.TryRead(batch, out var stamped);
         return stamped;
     }

@@ -9,7 +9,8 @@ namespace Barnabas.Protocol.Records;
 /// </summary>
 public readonly struct BatchFrame
 {
-    private const int MinLength = 14, MinZstdVersion = 7;
+    private const int MinLength = 14,
+        MinZstdVersion = 7;
 
     private BatchFrame(ErrorCode error, string? message, bool failsRequest, int sizeBytes, bool isTransactional)
     {

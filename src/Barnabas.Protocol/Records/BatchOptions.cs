@@ -34,11 +34,14 @@ public readonly record struct BatchOptions()
     /// <summary>If not negative, the time at which compaction may remove the batch's tombstones.</summary>
     public long DeleteHorizonMs { get; init; } = -1;
 
-    internal short Attributes => (short)((int)Compression
-        | (LogAppendTimeMs >= 0 ? RecordBatchHeader.TimestampTypeBit : 0)
-        | (IsTransactional ? RecordBatchHeader.TransactionalBit : 0)
-        | (IsControl ? RecordBatchHeader.ControlBit : 0)
-        | (DeleteHorizonMs >= 0 ? RecordBatchHeader.DeleteHorizonBit : 0));
+    internal short Attributes =>
+        (short)(
+            (int)Compression
+            | (LogAppendTimeMs >= 0 ? RecordBatchHeader.TimestampTypeBit : 0)
+            | (IsTransactional ? RecordBatchHeader.TransactionalBit : 0)
+            | (IsControl ? RecordBatchHeader.ControlBit : 0)
+            | (DeleteHorizonMs >= 0 ? RecordBatchHeader.DeleteHorizonBit : 0)
+        );
 }
 
 /// <summary>The compression levels of the codecs, with Kafka's ranges and defaults.</summary>
@@ -47,5 +50,12 @@ public static class CompressionLevels
     /// <summary>Selects the codec's default level: 6 for gzip, 9 for lz4, and 3 for zstd.</summary>
     public const int Default = int.MinValue;
 
-    public const int MinGzip = 1, MaxGzip = 9, MinLz4 = 1, MaxLz4 = 17, Lz4Default = 9, MinZstd = -131072, MaxZstd = 22, ZstdDefault = 3;
+    public const int MinGzip = 1,
+        MaxGzip = 9,
+        MinLz4 = 1,
+        MaxLz4 = 17,
+        Lz4Default = 9,
+        MinZstd = -131072,
+        MaxZstd = 22,
+        ZstdDefault = 3;
 }

@@ -33,7 +33,11 @@ public static class BatchRewriter
         try
         {
             var error = RecordCompression.Decompress(
-                header.Compression, body, decompressed, Math.Min(rules.MaxDecompressedBytes, MaxDecompressedBytes));
+                header.Compression,
+                body,
+                decompressed,
+                Math.Min(rules.MaxDecompressedBytes, MaxDecompressedBytes)
+            );
             return error == ErrorCode.None
                 ? Rewrite(decompressed.Written, header, stored, rules, output)
                 : new BatchCheckResult(error, header);
@@ -45,7 +49,12 @@ public static class BatchRewriter
     }
 
     private static BatchCheckResult Rewrite(
-        ReadOnlySpan<byte> records, in RecordBatchHeader header, CompressionType stored, in BatchRules rules, ByteWriter output)
+        ReadOnlySpan<byte> records,
+        in RecordBatchHeader header,
+        CompressionType stored,
+        in BatchRules rules,
+        ByteWriter output
+    )
     {
         var result = BatchCheck.CheckRecords(records, header, rules);
         if (result.Error != ErrorCode.None)
@@ -55,22 +64,23 @@ public static class BatchRewriter
 
         var start = output.Length;
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions
-        {
-            Compression = stored,
-            CompressionLevel = rules.StoredCompressionLevel,
-            LogAppendTimeMs = rules.TimestampType == TimestampType.LogAppendTime ? rules.NowMs : -1,
-            ProducerId = header.ProducerId,
-            ProducerEpoch = header.ProducerEpoch,
-            BaseSequence = header.BaseSequence,
-            IsTransactional = header.IsTransactional,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                Compression = stored,
+                CompressionLevel = rules.StoredCompressionLevel,
+                LogAppendTimeMs = rules.TimestampType == TimestampType.LogAppendTime ? rules.NowMs : -1,
+                ProducerId = header.ProducerId,
+                ProducerEpoch = header.ProducerEpoch,
+                BaseSequence = header.BaseSequence,
+                IsTransactional = header.IsTransactional,
+            }
+        );
         var reader = new RecordReader(records, header.RecordCount);
         while (reader.TryRead(out var record))
         {
-            var timestamp = header.TimestampType == TimestampType.LogAppendTime
-                ? header.MaxTimestamp
-                : header.BaseTimestamp + record.TimestampDelta;
+            var timestamp =
+                header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
             builder.Append(builder.Count, timestamp, record.Key, record.Value, record.HeaderCount, record.HeaderBytes);
         }
 

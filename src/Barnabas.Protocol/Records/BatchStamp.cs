@@ -17,11 +17,16 @@ public static class BatchStamp
     /// <param name="baseTimestampMs">The time that record timestamps are relative to.</param>
     /// <param name="maxTimestampMs">The largest record timestamp, or the log append time.</param>
     public static void SetHeader(
-        Span<byte> batch, in BatchOptions options, int count, int lastOffsetDelta, long baseTimestampMs, long maxTimestampMs)
+        Span<byte> batch,
+        in BatchOptions options,
+        int count,
+        int lastOffsetDelta,
+        long baseTimestampMs,
+        long maxTimestampMs
+    )
     {
         SetBaseOffset(batch, options.BaseOffset);
-        BinaryPrimitives.WriteInt32BigEndian(
-            batch[RecordBatchHeader.BatchLengthAt..], batch.Length - RecordBatchHeader.LengthPrefixBytes);
+        BinaryPrimitives.WriteInt32BigEndian(batch[RecordBatchHeader.BatchLengthAt..], batch.Length - RecordBatchHeader.LengthPrefixBytes);
         SetPartitionLeaderEpoch(batch, options.PartitionLeaderEpoch);
         batch[RecordBatchHeader.MagicAt] = (byte)RecordBatchHeader.MagicV2;
         BinaryPrimitives.WriteInt16BigEndian(batch[RecordBatchHeader.AttributesAt..], options.Attributes);
@@ -55,8 +60,7 @@ public static class BatchStamp
             return;
         }
 
-        BinaryPrimitives.WriteInt16BigEndian(
-            batch[RecordBatchHeader.AttributesAt..], (short)(stamped & RecordBatchHeader.AttributesMask));
+        BinaryPrimitives.WriteInt16BigEndian(batch[RecordBatchHeader.AttributesAt..], (short)(stamped & RecordBatchHeader.AttributesMask));
         BinaryPrimitives.WriteInt64BigEndian(batch[RecordBatchHeader.MaxTimestampAt..], maxTimestampMs);
         SetCrc(batch);
     }

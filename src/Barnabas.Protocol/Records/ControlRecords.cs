@@ -23,7 +23,8 @@ public enum ControlRecordType : short
 /// </summary>
 public static class ControlRecords
 {
-    private const int KeyBytes = 4, MarkerBytes = 6;
+    private const int KeyBytes = 4,
+        MarkerBytes = 6;
 
     /// <summary>
     /// Reads the type from a control record's key, or returns false if the key is invalid. Extra bytes are ignored, because later key

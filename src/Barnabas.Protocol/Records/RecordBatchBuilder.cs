@@ -14,8 +14,11 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     private ByteWriter? _uncompressed;
     private bool _compresses;
     private BatchOptions _options;
-    private int _start = -1, _count, _nextOffsetDelta;
-    private long _baseTimestamp, _maxTimestamp;
+    private int _start = -1,
+        _count,
+        _nextOffsetDelta;
+    private long _baseTimestamp,
+        _maxTimestamp;
 
     /// <summary>The number of records in the current batch.</summary>
     public int Count => _count;
@@ -53,7 +56,13 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
     /// encoded, by <see cref="RecordHeaders"/> or as in <see cref="Record.HeaderBytes"/>.
     /// </summary>
     public void Append(
-        int offsetDelta, long timestampMs, OptionalBytes key, OptionalBytes value, int headerCount, ReadOnlySpan<byte> headers)
+        int offsetDelta,
+        long timestampMs,
+        OptionalBytes key,
+        OptionalBytes value,
+        int headerCount,
+        ReadOnlySpan<byte> headers
+    )
     {
         Check.That(_start >= 0 && offsetDelta >= _nextOffsetDelta);
         if (_count == 0)
@@ -62,8 +71,16 @@ public sealed class RecordBatchBuilder(ByteWriter output) : IDisposable
         }
 
         var delta = timestampMs - _baseTimestamp;
-        var size = 1 + VarLongSize(delta) + VarIntSize(offsetDelta) + VarIntSize(key.Length) + key.Span.Length
-            + VarIntSize(value.Length) + value.Span.Length + VarIntSize(headerCount) + headers.Length;
+        var size =
+            1
+            + VarLongSize(delta)
+            + VarIntSize(offsetDelta)
+            + VarIntSize(key.Length)
+            + key.Span.Length
+            + VarIntSize(value.Length)
+            + value.Span.Length
+            + VarIntSize(headerCount)
+            + headers.Length;
         var records = _compresses ? _uncompressed! : output;
         records.WriteVarInt(size);
         records.WriteInt8(0);

@@ -39,12 +39,26 @@ public readonly struct RecordBatchHeader
     public const sbyte MagicV2 = 2;
 
     /// <summary>The position of each field.</summary>
-    public const int BaseOffsetAt = 0, BatchLengthAt = 8, PartitionLeaderEpochAt = 12, MagicAt = 16, CrcAt = 17, AttributesAt = 21,
-        LastOffsetDeltaAt = 23, BaseTimestampAt = 27, MaxTimestampAt = 35, ProducerIdAt = 43, ProducerEpochAt = 51, BaseSequenceAt = 53,
+    public const int BaseOffsetAt = 0,
+        BatchLengthAt = 8,
+        PartitionLeaderEpochAt = 12,
+        MagicAt = 16,
+        CrcAt = 17,
+        AttributesAt = 21,
+        LastOffsetDeltaAt = 23,
+        BaseTimestampAt = 27,
+        MaxTimestampAt = 35,
+        ProducerIdAt = 43,
+        ProducerEpochAt = 51,
+        BaseSequenceAt = 53,
         RecordCountAt = 57;
 
     /// <summary>The bits of <see cref="Attributes"/>.</summary>
-    public const short CompressionMask = 0x07, TimestampTypeBit = 0x08, TransactionalBit = 0x10, ControlBit = 0x20, DeleteHorizonBit = 0x40;
+    public const short CompressionMask = 0x07,
+        TimestampTypeBit = 0x08,
+        TransactionalBit = 0x10,
+        ControlBit = 0x20,
+        DeleteHorizonBit = 0x40;
 
     /// <summary>All defined bits of <see cref="Attributes"/>.</summary>
     public const short AttributesMask = 0x7F;

@@ -37,12 +37,12 @@ public sealed class RecordErrors
                 return "The batch has a timestamp that the topic does not accept. Check the producer's clock and timestamp type.";
             }
 
-            var text = new StringBuilder($"The batch failed validation (invalid records: {Count}). ")
-                .Append("Correct the records, starting with: [");
+            var text = new StringBuilder($"The batch failed validation (invalid records: {Count}). ").Append(
+                "Correct the records, starting with: ["
+            );
             for (var i = 0; i < Math.Min(3, _errors.Count); i++)
             {
-                text.Append(i == 0 ? "" : ", ")
-                    .Append($"RecordError(batchIndex={_errors[i].BatchIndex}, message='{_errors[i].Message}')");
+                text.Append(i == 0 ? "" : ", ").Append($"RecordError(batchIndex={_errors[i].BatchIndex}, message='{_errors[i].Message}')");
             }
 
             return text.Append(']').ToString();
@@ -78,8 +78,10 @@ public sealed class RecordErrors
         _hasTimestampErrors = true;
         if (CountError())
         {
-            Add(index, $"Record {offset} has timestamp {timestampMs}. "
-                + $"Use a timestamp from {rules.MinTimestampMs} to {rules.MaxTimestampMs}.");
+            Add(
+                index,
+                $"Record {offset} has timestamp {timestampMs}. " + $"Use a timestamp from {rules.MinTimestampMs} to {rules.MaxTimestampMs}."
+            );
         }
     }
 
@@ -89,9 +91,12 @@ public sealed class RecordErrors
         if (CountError())
         {
             var kind = header.Compression == CompressionType.None ? "DefaultRecord" : "PartialDefaultRecord";
-            Add(index, $"The producer set LogAppendTime on {kind}(offset={record.OffsetDelta}, timestamp={header.MaxTimestamp}, "
-                + $"key={Math.Max(0, record.KeyLength)} bytes, value={Math.Max(0, record.ValueLength)} bytes). "
-                + "Only the broker assigns LogAppendTime. Send CreateTime instead.");
+            Add(
+                index,
+                $"The producer set LogAppendTime on {kind}(offset={record.OffsetDelta}, timestamp={header.MaxTimestamp}, "
+                    + $"key={Math.Max(0, record.KeyLength)} bytes, value={Math.Max(0, record.ValueLength)} bytes). "
+                    + "Only the broker assigns LogAppendTime. Send CreateTime instead."
+            );
         }
     }
 

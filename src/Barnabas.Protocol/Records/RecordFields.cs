@@ -25,7 +25,14 @@ internal enum RecordParseError : byte
 internal struct RecordFields
 {
     public sbyte Attributes;
-    public int OffsetDelta, KeyAt, KeyLength, ValueAt, ValueLength, HeadersAt, HeaderCount, End;
+    public int OffsetDelta,
+        KeyAt,
+        KeyLength,
+        ValueAt,
+        ValueLength,
+        HeadersAt,
+        HeaderCount,
+        End;
     public long TimestampDelta;
 
     /// <summary>
@@ -40,7 +47,8 @@ internal struct RecordFields
         if (!TryVarInt(ref start, ref position, position + lengthBytes, out var length))
         {
             return lengthBytes < 5 ? RecordParseError.Incomplete
-                : Unsafe.Add(ref start, position - 1) < 0x80 ? RecordParseError.Malformed : RecordParseError.LengthOverlong;
+                : Unsafe.Add(ref start, position - 1) < 0x80 ? RecordParseError.Malformed
+                : RecordParseError.LengthOverlong;
         }
 
         if (length < 0 || length > maxBytes)
@@ -61,10 +69,12 @@ internal struct RecordFields
         }
 
         record.Attributes = (sbyte)Unsafe.Add(ref start, position++);
-        if (!TryVarLong(ref start, ref position, end, out record.TimestampDelta)
+        if (
+            !TryVarLong(ref start, ref position, end, out record.TimestampDelta)
             || !TryVarInt(ref start, ref position, end, out record.OffsetDelta)
             || !TryField(ref start, ref position, end, out record.KeyAt, out record.KeyLength)
-            || !TryField(ref start, ref position, end, out record.ValueAt, out record.ValueLength))
+            || !TryField(ref start, ref position, end, out record.ValueAt, out record.ValueLength)
+        )
         {
             return RecordParseError.Malformed;
         }
@@ -110,9 +120,11 @@ internal struct RecordFields
 
         for (var i = 0; i < count; i++)
         {
-            if (!TryField(ref start, ref position, end, out _, out var keyLength)
+            if (
+                !TryField(ref start, ref position, end, out _, out var keyLength)
                 || keyLength < 0
-                || !TryField(ref start, ref position, end, out _, out _))
+                || !TryField(ref start, ref position, end, out _, out _)
+            )
             {
                 return false;
             }

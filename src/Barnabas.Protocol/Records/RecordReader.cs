@@ -29,7 +29,8 @@ public ref struct RecordReader
         {
             throw new MalformedException(
                 $"expected a complete uncompressed batch, "
-                    + $"but found {batch.Length} of {header.SizeBytes} bytes with codec {header.Compression}");
+                    + $"but found {batch.Length} of {header.SizeBytes} bytes with codec {header.Compression}"
+            );
         }
 
         _records = batch[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes];

@@ -11,8 +11,11 @@ internal ref struct RecordValidator
 {
     private readonly ref readonly BatchRules _rules;
     private readonly ref readonly RecordBatchHeader _header;
-    private readonly bool _createTime, _stampedByProducer, _useFastPath;
-    private readonly long _minTimestamp, _maxTimestamp;
+    private readonly bool _createTime,
+        _stampedByProducer,
+        _useFastPath;
+    private readonly long _minTimestamp,
+        _maxTimestamp;
     private readonly int _maxRecordBytes;
 
     public RecordValidator(in RecordBatchHeader header, in BatchRules rules)
@@ -24,8 +27,12 @@ internal ref struct RecordValidator
         _minTimestamp = rules.MinTimestampMs;
         _maxTimestamp = rules.MaxTimestampMs;
         _maxRecordBytes = header.Compression == CompressionType.None ? int.MaxValue : rules.MaxDecompressedRecordBytes;
-        _useFastPath = !_stampedByProducer && _maxRecordBytes >= SimpleRecordRun.MaxVarint && header.BaseTimestamp >= _minTimestamp
-            && header.BaseTimestamp >= 0 && header.BaseTimestamp <= Math.Max(0, _maxTimestamp) - SimpleRecordRun.MaxVarint;
+        _useFastPath =
+            !_stampedByProducer
+            && _maxRecordBytes >= SimpleRecordRun.MaxVarint
+            && header.BaseTimestamp >= _minTimestamp
+            && header.BaseTimestamp >= 0
+            && header.BaseTimestamp <= Math.Max(0, _maxTimestamp) - SimpleRecordRun.MaxVarint;
         MaxTimestamp = -1;
     }
 

@@ -16,7 +16,8 @@ internal readonly record struct SimpleRecordRun(int SizeBytes, int NextIndex, in
     public const int MaxVarint = 8191;
 
     // Varints are compared without zigzag decoding: the encoded value is doubled, and is odd if the number is negative.
-    private const nuint SimpleBits = MaxVarint << 1, NoKey = 1;
+    private const nuint SimpleBits = MaxVarint << 1,
+        NoKey = 1;
 
     // The length, attributes, timestamp delta, offset delta and key length are read without bounds checks, and take at most this many
     // bytes.

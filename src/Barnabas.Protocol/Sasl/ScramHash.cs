@@ -41,10 +41,16 @@ public sealed class ScramHash
     public int Bytes { get; }
 
     /// <summary>Returns the mechanism with this name, or null.</summary>
-    public static ScramHash? Find(string name) => name == Sha256.Name ? Sha256 : name == Sha512.Name ? Sha512 : null;
+    public static ScramHash? Find(string name) =>
+        name == Sha256.Name ? Sha256
+        : name == Sha512.Name ? Sha512
+        : null;
 
     /// <summary>Returns the mechanism with this number, or null.</summary>
-    public static ScramHash? Find(sbyte type) => type == Sha256.Type ? Sha256 : type == Sha512.Type ? Sha512 : null;
+    public static ScramHash? Find(sbyte type) =>
+        type == Sha256.Type ? Sha256
+        : type == Sha512.Type ? Sha512
+        : null;
 
     /// <summary>Derives the salted password. This is deliberately slow: about a millisecond for a few thousand iterations.</summary>
     public byte[] SaltPassword(string password, byte[] salt, int iterations) =>

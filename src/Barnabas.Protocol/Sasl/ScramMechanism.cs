@@ -51,20 +51,24 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
         private byte[]? _expected;
         private int _step;
 
-        public byte[]? Next(ReadOnlySpan<byte> challenge) => _step++ switch
-        {
-            0 => Encoding.UTF8.GetBytes($"n,,{_first}"),
-            1 => Prove(Encoding.UTF8.GetString(challenge)),
-            _ => VerifyServerSignature(Encoding.UTF8.GetString(challenge)),
-        };
+        public byte[]? Next(ReadOnlySpan<byte> challenge) =>
+            _step++ switch
+            {
+                0 => Encoding.UTF8.GetBytes($"n,,{_first}"),
+                1 => Prove(Encoding.UTF8.GetString(challenge)),
+                _ => VerifyServerSignature(Encoding.UTF8.GetString(challenge)),
+            };
 
         private byte[] Prove(string challenge)
         {
             var (combinedNonce, salt) = (Field(challenge, "r"), Field(challenge, "s"));
-            if (!combinedNonce.StartsWith(nonce, StringComparison.Ordinal) || combinedNonce.Length == nonce.Length
+            if (
+                !combinedNonce.StartsWith(nonce, StringComparison.Ordinal)
+                || combinedNonce.Length == nonce.Length
                 || !ScramText.TryDecode(salt, out var bytes)
                 || !int.TryParse(Field(challenge, "i"), NumberStyles.None, CultureInfo.InvariantCulture, out var iterations)
-                || iterations is < ScramHash.MinIterations or > MaxIterations)
+                || iterations is < ScramHash.MinIterations or > MaxIterations
+            )
             {
                 throw new AuthenticationException("the broker's SCRAM challenge is invalid");
             }
@@ -83,7 +87,8 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
             ScramText.TryDecode(Field(last, "v"), out var signature) && CryptographicOperations.FixedTimeEquals(_expected, signature)
                 ? null
                 : throw new AuthenticationException(
-                    "the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor");
+                    "the broker's SCRAM signature is invalid: it does not know the user's password and may be an impostor"
+                );
 
         private static string Field(string message, string name) =>
             ScramText.Field(message, name) ?? throw new AuthenticationException($"the broker's SCRAM message has no field {name}");

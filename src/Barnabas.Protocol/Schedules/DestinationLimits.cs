@@ -11,10 +11,12 @@ namespace Barnabas.Protocol.Schedules;
 public readonly record struct DestinationLimits(string Topic, int MaxBatchBytes, bool KeysRequired, bool IsCheck)
 {
     // Upper bounds for a record's fixed fields and the headers that the broker adds. A check includes the longest possible topic name.
-    private const int ReleaseOverheadBytes = 120, CheckOverheadBytes = 480;
+    private const int ReleaseOverheadBytes = 120,
+        CheckOverheadBytes = 480;
 
     // Upper bounds for what a codec adds: a share of the input, and its framing.
-    private const int CodecMarginDivisor = 16, CodecFrameBytes = 64;
+    private const int CodecMarginDivisor = 16,
+        CodecFrameBytes = 64;
 
     // An upper bound for what the actual due time and offset add to the batch of a trial.
     private const int TrialMarginBytes = 48;
@@ -26,9 +28,13 @@ public readonly record struct DestinationLimits(string Topic, int MaxBatchBytes,
     public int CodecLevel { get; init; }
 
     /// <summary>Returns the limits for uncompressed records that fit even if the codec enlarges them, as it does random bytes.</summary>
-    public DestinationLimits WithCodecMargin() => Codec == CompressionType.None
-        ? this
-        : this with { MaxBatchBytes = MaxBatchBytes - (MaxBatchBytes / CodecMarginDivisor) - CodecFrameBytes };
+    public DestinationLimits WithCodecMargin() =>
+        Codec == CompressionType.None
+            ? this
+            : this with
+            {
+                MaxBatchBytes = MaxBatchBytes - (MaxBatchBytes / CodecMarginDivisor) - CodecFrameBytes,
+            };
 
     /// <summary>Returns an upper bound for the size of a released record.</summary>
     public int GetRecordBytes(int payloadBytes) => payloadBytes + (IsCheck ? CheckOverheadBytes : ReleaseOverheadBytes);

@@ -18,7 +18,12 @@ public static class ScheduleBatchCheck
     /// <param name="target">The target's limits, or null while the target does not exist.</param>
     /// <param name="checkTopic">The check topic's limits, or null while it does not exist.</param>
     public static ScheduleCheckResult Check(
-        RecordReader records, ScheduleSettings settings, long nowMs, DestinationLimits? target, DestinationLimits? checkTopic)
+        RecordReader records,
+        ScheduleSettings settings,
+        long nowMs,
+        DestinationLimits? target,
+        DestinationLimits? checkTopic
+    )
     {
         RecordErrors? errors = null;
         var (hasHold, hasDeliverable) = (false, false);
@@ -27,7 +32,8 @@ public static class ScheduleBatchCheck
             var parsed = ScheduleRecord.Parse(record);
             var isHold = parsed.Action == ScheduleAction.Hold;
             (hasHold, hasDeliverable) = (hasHold || isHold, hasDeliverable || parsed.IsDeliverable);
-            var error = parsed.Error ?? CheckSettings(parsed, settings, nowMs)
+            var error = parsed.Error
+                ?? CheckSettings(parsed, settings, nowMs)
                 ?? (parsed.IsDeliverable ? CheckLimits(target, record, parsed.PayloadBytes) : null)
                 ?? (isHold ? CheckLimits(checkTopic, record, parsed.PayloadBytes) : null);
             if (error is not null)

@@ -13,14 +13,17 @@ public sealed class ScheduleEntryIndex : IDisposable
     /// <summary>The average memory for one entry, with its share of the heap and the hash tables.</summary>
     public const int BytesPerEntry = 108;
 
-    private const int None = -1, MinCapacity = 16, MedianSamples = 255;
+    private const int None = -1,
+        MinCapacity = 16,
+        MedianSamples = 255;
 
     // A large heap is limited by cache misses. With four children per node, it has half as many levels as a binary heap.
     private const int HeapChildren = 4;
 
     private readonly NativeArray<Slot> _slots = new();
     private readonly NativeArray<HeapNode> _heap = new();
-    private readonly NativeArray<int> _byOffset = new(), _byName = new();
+    private readonly NativeArray<int> _byOffset = new(),
+        _byName = new();
     private long _baseOffset;
 
     public int Count { get; private set; }
@@ -112,7 +115,12 @@ public sealed class ScheduleEntryIndex : IDisposable
             sample[i] = _slots[(int)((long)i * Count / sample.Length)].Entry.Key;
         }
 
-        sample.Sort(static (left, right) => left.IsBefore(right) ? -1 : right.IsBefore(left) ? 1 : 0);
+        sample.Sort(
+            static (left, right) =>
+                left.IsBefore(right) ? -1
+                : right.IsBefore(left) ? 1
+                : 0
+        );
         return sample[sample.Length / 2];
     }
 
@@ -326,13 +334,17 @@ public sealed class ScheduleEntryIndex : IDisposable
     private readonly struct HeapNode(long timeMs, int relativeOffset, int slot)
     {
         public readonly long TimeMs = timeMs;
-        public readonly int RelativeOffset = relativeOffset, Slot = slot;
+        public readonly int RelativeOffset = relativeOffset,
+            Slot = slot;
     }
 
     /// <summary>An entry and its links. The name chain is doubly linked, because millions of records may have the same name.</summary>
     private struct Slot
     {
         public ScheduleEntry Entry;
-        public int HeapPosition, NextByOffset, NextByName, PreviousByName;
+        public int HeapPosition,
+            NextByOffset,
+            NextByName,
+            PreviousByName;
     }
 }

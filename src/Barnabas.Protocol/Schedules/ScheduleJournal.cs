@@ -40,7 +40,13 @@ public enum ReleaseOutcome : byte
 /// <param name="Attempts">The number of acknowledged checks.</param>
 /// <param name="Traits">The record's state.</param>
 public readonly record struct CarriedRecord(
-    long OriginalOffset, long AppendMs, long NotBeforeMs, long NextCheckMs, short Attempts, ScheduleTraits Traits);
+    long OriginalOffset,
+    long AppendMs,
+    long NotBeforeMs,
+    long NextCheckMs,
+    short Attempts,
+    ScheduleTraits Traits
+);
 
 /// <summary>
 /// Encodes and decodes the value of the <c>barnabas.journal</c> header; <c>docs/internals/schedules.md</c> has the layout. Decoding accepts
@@ -88,8 +94,13 @@ public static class ScheduleJournal
             var reader = new ByteReader(journal[1..]);
             var (originalOffset, appendMs) = (reader.ReadVarLong(), reader.ReadVarLong());
             carried = new CarriedRecord(
-                originalOffset, appendMs, appendMs + reader.ReadVarLong(), reader.ReadVarLong(), (short)reader.ReadVarInt(),
-                (ScheduleTraits)reader.ReadUInt8());
+                originalOffset,
+                appendMs,
+                appendMs + reader.ReadVarLong(),
+                reader.ReadVarLong(),
+                (short)reader.ReadVarInt(),
+                (ScheduleTraits)reader.ReadUInt8()
+            );
             return reader.Remaining == 0 && originalOffset >= 0;
         }
         catch (MalformedException)

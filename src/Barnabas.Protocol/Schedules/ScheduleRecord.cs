@@ -101,12 +101,13 @@ public ref struct ScheduleRecord
     }
 
     /// <summary>Returns the due time of a record that was appended at the given time. The result is never before that time.</summary>
-    public readonly long GetDueMs(long appendMs, long defaultDelayMs) => _time switch
-    {
-        ScheduleHeader.Other => appendMs + defaultDelayMs,
-        ScheduleHeader.DeliverAt => Math.Max(appendMs, _timeMs),
-        _ => appendMs + _timeMs,
-    };
+    public readonly long GetDueMs(long appendMs, long defaultDelayMs) =>
+        _time switch
+        {
+            ScheduleHeader.Other => appendMs + defaultDelayMs,
+            ScheduleHeader.DeliverAt => Math.Max(appendMs, _timeMs),
+            _ => appendMs + _timeMs,
+        };
 
     private readonly string? CheckAction() =>
         Action != ScheduleAction.None && !Name.HasValue ? $"{ScheduleHeaders.Action} needs a key or a {ScheduleHeaders.Id} header"
@@ -148,7 +149,8 @@ public ref struct ScheduleRecord
             return $"a record may have only one {ScheduleHeaders.Action} header";
         }
 
-        Action = Ascii.Equals(text, ScheduleHeaders.Cancel) ? ScheduleAction.Cancel
+        Action =
+            Ascii.Equals(text, ScheduleHeaders.Cancel) ? ScheduleAction.Cancel
             : Ascii.Equals(text, ScheduleHeaders.Replace) ? ScheduleAction.Replace
             : Ascii.Equals(text, ScheduleHeaders.Hold) ? ScheduleAction.Hold
             : Ascii.Equals(text, ScheduleHeaders.Commit) ? ScheduleAction.Commit

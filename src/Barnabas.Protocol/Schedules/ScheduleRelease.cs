@@ -44,8 +44,12 @@ public sealed class ScheduleRelease
 
     /// <summary>Writes the value of the journal header.</summary>
     public static void Write(
-        ByteWriter output, in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs,
-        ReadOnlySpan<ScheduleEntry> entries)
+        ByteWriter output,
+        in ReleaseIdentity identity,
+        ScheduleKey firstWaitingKey,
+        long defaultDelayMs,
+        ReadOnlySpan<ScheduleEntry> entries
+    )
     {
         output.WriteUInt8((byte)JournalType.Release);
         output.WriteBool(identity.IsCheck);
@@ -83,7 +87,10 @@ public sealed class ScheduleRelease
             var (firstWaitingKey, defaultDelayMs) = (new ScheduleKey(reader.ReadVarLong(), reader.ReadVarLong()), reader.ReadVarLong());
             var release = new ScheduleRelease(reader.ReadSpan(reader.Remaining).ToArray())
             {
-                Offset = offset, Identity = identity, FirstWaitingKey = firstWaitingKey, DefaultDelayMs = defaultDelayMs,
+                Offset = offset,
+                Identity = identity,
+                FirstWaitingKey = firstWaitingKey,
+                DefaultDelayMs = defaultDelayMs,
             };
             foreach (var entry in release)
             {

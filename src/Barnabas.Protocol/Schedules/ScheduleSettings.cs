@@ -5,9 +5,12 @@ namespace Barnabas.Protocol.Schedules;
 public sealed record ScheduleSettings(string Target)
 {
     /// <summary>The names of the topic keys.</summary>
-    public const string TargetKey = "barnabas.schedule.target", DelayKey = "barnabas.schedule.delay.ms",
-        MaxDelayKey = "barnabas.schedule.delay.max.ms", CheckTopicKey = "barnabas.schedule.check.topic",
-        CheckAfterKey = "barnabas.schedule.check.after.ms", CheckIntervalKey = "barnabas.schedule.check.interval.ms",
+    public const string TargetKey = "barnabas.schedule.target",
+        DelayKey = "barnabas.schedule.delay.ms",
+        MaxDelayKey = "barnabas.schedule.delay.max.ms",
+        CheckTopicKey = "barnabas.schedule.check.topic",
+        CheckAfterKey = "barnabas.schedule.check.after.ms",
+        CheckIntervalKey = "barnabas.schedule.check.interval.ms",
         CheckAttemptsKey = "barnabas.schedule.check.attempts";
 
     /// <summary>The highest value of any time setting: 100 years. Sums of such values and timestamps cannot overflow.</summary>
@@ -19,16 +22,17 @@ public sealed record ScheduleSettings(string Target)
     /// <summary>
     /// The values of Kafka's keys on every schedule topic. They are also stored, so that a Kafka broker never deletes a waiting record.
     /// </summary>
-    public static IReadOnlyDictionary<string, string> LockedValues { get; } = new Dictionary<string, string>(StringComparer.Ordinal)
-    {
-        ["cleanup.policy"] = "delete",
-        ["retention.ms"] = "-1",
-        ["retention.bytes"] = "-1",
-        ["message.timestamp.type"] = "LogAppendTime",
-        ["compression.type"] = "uncompressed",
-        ["segment.bytes"] = "67108864",
-        ["max.message.bytes"] = "16777216",
-    };
+    public static IReadOnlyDictionary<string, string> LockedValues { get; } =
+        new Dictionary<string, string>(StringComparer.Ordinal)
+        {
+            ["cleanup.policy"] = "delete",
+            ["retention.ms"] = "-1",
+            ["retention.bytes"] = "-1",
+            ["message.timestamp.type"] = "LogAppendTime",
+            ["compression.type"] = "uncompressed",
+            ["segment.bytes"] = "67108864",
+            ["max.message.bytes"] = "16777216",
+        };
 
     /// <summary>The delay of records that have no time header.</summary>
     public long DelayMs { get; init; }

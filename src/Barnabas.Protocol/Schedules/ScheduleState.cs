@@ -30,9 +30,7 @@ public sealed class ScheduleState : IDisposable
     /// <param name="logStartOffset">The offset of the first record to apply. Earlier records of its batch are ignored.</param>
     /// <param name="nameSeed">A random seed for the hashes of names.</param>
     public ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed)
-        : this(settings, logStartOffset, nameSeed, default, default)
-    {
-    }
+        : this(settings, logStartOffset, nameSeed, default, default) { }
 
     private ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed, ScheduleFloor floor, ScheduleFloor journalFloor)
     {
@@ -91,15 +89,20 @@ public sealed class ScheduleState : IDisposable
 
     /// <summary>Finds a waiting, held or parked record that is in memory.</summary>
     public bool TryFind(long originalOffset, out ScheduleEntry entry) =>
-        Waiting.Next.TryFind(originalOffset, out entry) || Held.TryFind(originalOffset, out entry)
+        Waiting.Next.TryFind(originalOffset, out entry)
+        || Held.TryFind(originalOffset, out entry)
         || Waiting.Distant.TryFind(originalOffset, out entry);
 
     /// <summary>Applies exactly one batch, whose checksum the caller has verified.</summary>
     /// <exception cref="MalformedException">The batch cannot be parsed. The state is unusable afterwards.</exception>
     public void Apply(ReadOnlySpan<byte> batch)
     {
-        if (!RecordBatchHeader.TryRead(batch, out var header) || header.SizeBytes != batch.Length
-            || header.RecordCount > header.LastOffsetDelta + 1L || header.NextOffset < header.BaseOffset)
+        if (
+            !RecordBatchHeader.TryRead(batch, out var header)
+            || header.SizeBytes != batch.Length
+            || header.RecordCount > header.LastOffsetDelta + 1L
+            || header.NextOffset < header.BaseOffset
+        )
         {
             throw new MalformedException($"the batch at offset {NextOffset} has an invalid header");
         }
@@ -188,7 +191,10 @@ public sealed class ScheduleState : IDisposable
 
         EstimatedLiveCount++;
         var dueMs = isValid ? parsed.GetDueMs(now.TimeMs, Settings.DelayMs) : now.TimeMs;
-        var traits = !isValid ? ScheduleTraits.Undeliverable : action == ScheduleAction.Hold ? ScheduleTraits.Held : ScheduleTraits.None;
+        var traits =
+            !isValid ? ScheduleTraits.Undeliverable
+            : action == ScheduleAction.Hold ? ScheduleTraits.Held
+            : ScheduleTraits.None;
         if (header.IsTransactional)
         {
             Transactions.Entries.Add(CreateEntry(record, record.Offset, dueMs, traits));
@@ -201,15 +207,16 @@ public sealed class ScheduleState : IDisposable
 
     private bool HasWantedName(in ScheduleRecord record) => OnlyName is null || record.Name.Span.SequenceEqual(OnlyName);
 
-    private ScheduleEntry CreateEntry(in StoredRecord record, long originalOffset, long dueMs, ScheduleTraits traits) => new()
-    {
-        Name = HashName(record.Parsed.Name),
-        OriginalOffset = originalOffset,
-        DueMs = dueMs,
-        Location = new RecordLocation(record.Offset, record.Position, Crc32C.Compute(record.Bytes)),
-        PayloadBytes = record.Parsed.PayloadBytes,
-        Traits = record.HasKey ? traits | ScheduleTraits.HasKey : traits & ~ScheduleTraits.HasKey,
-    };
+    private ScheduleEntry CreateEntry(in StoredRecord record, long originalOffset, long dueMs, ScheduleTraits traits) =>
+        new()
+        {
+            Name = HashName(record.Parsed.Name),
+            OriginalOffset = originalOffset,
+            DueMs = dueMs,
+            Location = new RecordLocation(record.Offset, record.Position, Crc32C.Compute(record.Bytes)),
+            PayloadBytes = record.Parsed.PayloadBytes,
+            Traits = record.HasKey ? traits | ScheduleTraits.HasKey : traits & ~ScheduleTraits.HasKey,
+        };
 
     /// <summary>Adds a record that takes effect now, by its append or by a commit.</summary>
     private void AddNew(in ScheduleEntry entry, Moment now) =>
@@ -236,7 +243,8 @@ public sealed class ScheduleState : IDisposable
             return true;
         }
 
-        return Waiting.Next.TryRemove(originalOffset, out entry) || Waiting.Distant.TryRemove(originalOffset, out entry)
+        return Waiting.Next.TryRemove(originalOffset, out entry)
+            || Waiting.Distant.TryRemove(originalOffset, out entry)
             || Transactions.Entries.TryRemove(originalOffset, out entry);
     }
 
@@ -346,9 +354,18 @@ public sealed class ScheduleState : IDisposable
             {
                 if (Held.TryFind(sent.OriginalOffset, out var entry) && !entry.IsParked && TryRemove(sent.OriginalOffset, out _))
                 {
-                    Held.Add(outcome == ReleaseOutcome.Sent
-                        ? entry with { TimeMs = now.TimeMs + Settings.CheckIntervalMs, Attempts = (short)(entry.Attempts + 1) }
-                        : entry with { Traits = entry.Traits | ScheduleTraits.Undeliverable });
+                    Held.Add(
+                        outcome == ReleaseOutcome.Sent
+                            ? entry with
+                            {
+                                TimeMs = now.TimeMs + Settings.CheckIntervalMs,
+                                Attempts = (short)(entry.Attempts + 1),
+                            }
+                            : entry with
+                            {
+                                Traits = entry.Traits | ScheduleTraits.Undeliverable,
+                            }
+                    );
                 }
             }
         }

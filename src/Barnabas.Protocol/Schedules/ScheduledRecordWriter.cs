@@ -14,7 +14,8 @@ namespace Barnabas.Protocol.Schedules;
 /// <param name="nowMs">The timestamp of the records.</param>
 public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic, int partition, long nowMs) : IDisposable
 {
-    private readonly ByteWriter _headers = new(), _value = new();
+    private readonly ByteWriter _headers = new(),
+        _value = new();
     private int _headerCount;
 
     /// <summary>Appends a record for the target or the check topic.</summary>
@@ -53,7 +54,11 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
 
     /// <summary>Appends the journal record that opens a release. See <see cref="ScheduleRelease.Write"/>.</summary>
     public void AppendRelease(
-        in ReleaseIdentity identity, ScheduleKey firstWaitingKey, long defaultDelayMs, ReadOnlySpan<ScheduleEntry> entries)
+        in ReleaseIdentity identity,
+        ScheduleKey firstWaitingKey,
+        long defaultDelayMs,
+        ReadOnlySpan<ScheduleEntry> entries
+    )
     {
         ScheduleRelease.Write(_value, identity, firstWaitingKey, defaultDelayMs, entries);
         AddHeader(ScheduleHeaders.Journal);

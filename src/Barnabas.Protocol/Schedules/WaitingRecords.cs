@@ -23,7 +23,8 @@ public sealed class WaitingRecords : IDisposable
     /// <summary>The lowest limit that is applied, so that every replay makes progress.</summary>
     public const int MinLimit = 8;
 
-    private readonly ScheduleFloor _floor, _journalFloor;
+    private readonly ScheduleFloor _floor,
+        _journalFloor;
 
     internal WaitingRecords(ScheduleFloor floor, ScheduleFloor journalFloor) => (_floor, _journalFloor) = (floor, journalFloor);
 
@@ -75,7 +76,8 @@ public sealed class WaitingRecords : IDisposable
     /// <summary>Returns whether a record would be kept. <paramref name="sinceOffset"/> is the offset that made it wait.</summary>
     internal bool Keeps(ScheduleKey key, long locationOffset, long sinceOffset) =>
         (key.IsBefore(Horizon) || locationOffset < CompleteBelowOffset)
-        && !_floor.Covers(key, sinceOffset) && !_journalFloor.Covers(key, sinceOffset);
+        && !_floor.Covers(key, sinceOffset)
+        && !_journalFloor.Covers(key, sinceOffset);
 
     internal void Add(in ScheduleEntry entry, long sinceOffset)
     {

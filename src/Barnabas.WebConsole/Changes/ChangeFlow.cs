@@ -10,7 +10,8 @@ internal static class ChangeFlow
 {
     public const string ReviewedField = "reviewed";
 
-    private const string ExecuteField = "execute", NameField = "confirmation";
+    private const string ExecuteField = "execute",
+        NameField = "confirmation";
 
     public static async Task RunAsync(Visit visit, Route.Form route)
     {
@@ -27,8 +28,11 @@ internal static class ChangeFlow
             plan = visit.Form is not null || fields.Count == 0 ? await change.PlanAsync() : null;
             if (plan is not null && visit.Form is { } form && (!change.IsReviewed || form.ContainsKey(ExecuteField)))
             {
-                await (plan.ConfirmedName is { } name && form[NameField] != name
-                    ? throw new ArgumentException($"Type {name} to confirm.") : ExecuteAsync(visit, change, plan));
+                await (
+                    plan.ConfirmedName is { } name && form[NameField] != name
+                        ? throw new ArgumentException($"Type {name} to confirm.")
+                        : ExecuteAsync(visit, change, plan)
+                );
                 return;
             }
         }
@@ -38,31 +42,57 @@ internal static class ChangeFlow
             (status, failure) = (explained.Status, new Notice(Tone.Danger, "The change was not applied", explained.Message));
         }
 
-        var input = fields.Count == 0 ? null : new Form(visit.Link(), change.IsReviewed ? "Review" : change.Title, fields)
-        {
-            IsPost = true, Introduction = change.Introduction, Tone = plan is null || !change.IsReviewed ? Tone.Accent : Tone.None,
-            Links = plan is null || !change.IsReviewed ? [change.Parent with { Text = "Cancel" }] : [],
-        };
+        var input =
+            fields.Count == 0
+                ? null
+                : new Form(visit.Link(), change.IsReviewed ? "Review" : change.Title, fields)
+                {
+                    IsPost = true,
+                    Introduction = change.Introduction,
+                    Tone = plan is null || !change.IsReviewed ? Tone.Accent : Tone.None,
+                    Links = plan is null || !change.IsReviewed ? [change.Parent with { Text = "Cancel" }] : [],
+                };
         Block?[] review = plan is null || !change.IsReviewed ? [] : [plan.Details, CreateConfirmation(visit, change, plan, fields)];
         await PageWriter.SendAsync(
-            visit, route.Section,
-            new Page(change.Title, [failure, input, .. review]) { Parent = change.Parent, RefreshSeconds = 0, Status = status });
+            visit,
+            route.Section,
+            new Page(change.Title, [failure, input, .. review])
+            {
+                Parent = change.Parent,
+                RefreshSeconds = 0,
+                Status = status,
+            }
+        );
     }
 
-    private static Field Fill(Visit visit, Field field) => field.Kind == FieldKind.Password ? field
-        : field with { Value = visit.Form is null ? field.Value ?? visit.Get(field.Name) : visit.Get(field.Name) };
+    private static Field Fill(Visit visit, Field field) =>
+        field.Kind == FieldKind.Password
+            ? field
+            : field with
+            {
+                Value = visit.Form is null ? field.Value ?? visit.Get(field.Name) : visit.Get(field.Name),
+            };
 
     private static Form CreateConfirmation(Visit visit, Change change, ChangePlan plan, List<Field> fields) =>
-        new(visit.Link(), change.Title,
-    [
-        .. fields.Select(field => Field.Hidden(field.Name, field.Value)), Field.Hidden(ExecuteField, "1"),
-        Field.Hidden(ReviewedField, plan.Reviewed),
-        .. plan.ConfirmedName is null ? [] : (Field[])[new(NameField, $"Type {plan.ConfirmedName} to confirm") { IsRequired = true }],
-    ])
-    {
-        IsPost = true, Tone = plan.Warning is null ? Tone.Accent : Tone.Danger, Introduction = plan.Warning, Command = plan.Command,
-        Links = [change.Parent with { Text = "Cancel" }],
-    };
+        new(
+            visit.Link(),
+            change.Title,
+            [
+                .. fields.Select(field => Field.Hidden(field.Name, field.Value)),
+                Field.Hidden(ExecuteField, "1"),
+                Field.Hidden(ReviewedField, plan.Reviewed),
+                .. plan.ConfirmedName is null
+                    ? []
+                    : (Field[])[new(NameField, $"Type {plan.ConfirmedName} to confirm") { IsRequired = true }],
+            ]
+        )
+        {
+            IsPost = true,
+            Tone = plan.Warning is null ? Tone.Accent : Tone.Danger,
+            Introduction = plan.Warning,
+            Command = plan.Command,
+            Links = [change.Parent with { Text = "Cancel" }],
+        };
 
     private static async Task ExecuteAsync(Visit visit, Change change, ChangePlan plan)
     {
@@ -76,8 +106,10 @@ internal static class ChangeFlow
         {
             // A form would invite the visitor to repeat a change that the cluster may have applied.
             notice = new Notice(
-                Tone.Warning, "The outcome is unknown",
-                $"The cluster may still apply the change. Check its state before you repeat it. {error.Message}");
+                Tone.Warning,
+                "The outcome is unknown",
+                $"The cluster may still apply the change. Check its state before you repeat it. {error.Message}"
+            );
         }
         finally
         {

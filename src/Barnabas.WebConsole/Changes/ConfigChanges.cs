@@ -24,10 +24,12 @@ internal static class ConfigChanges
         var (kind, key) = (resource.Kind.ToString().ToLowerInvariant(), visit.Require("key"));
         var entries = await visit.RequireAsync(
             new($"the configuration of {kind} {resource.Name}", $"DescribeConfigs on {aclResource}"),
-            token => visit.Admin.Configs.DescribeAsync(resource, token));
+            token => visit.Admin.Configs.DescribeAsync(resource, token)
+        );
         var entry = entries.FirstOrDefault(each => each.Name == key && !each.IsSensitive)
             ?? throw new PageException(StatusCodes.Status404NotFound, $"The {kind} has no key {key} that the console can change.");
-        return new Change("Change configuration", parent, $"AlterConfigs on {aclResource}", async () =>
+
+        async Task<ChangePlan> PlanAsync()
         {
             var isGlobal = visit.Has("all") && resource.Kind == ConfigKind.Broker;
             var (target, name) = isGlobal ? (ConfigResource.AllBrokers, "all") : (resource, resource.Name);
@@ -44,12 +46,20 @@ internal static class ConfigChanges
             })
             {
                 Details = new Grid(
-                    "Plan", ["Key", "Current value", "New value"],
-                    [[Cell.Code(key), Cell.Code(entry.Value), changes[key] is null ? Cell.Muted("inherited") : Cell.Code(changes[key])]]),
-                Warning = key.Contains("retention", StringComparison.Ordinal) || key.Contains("cleanup.policy", StringComparison.Ordinal)
-                    ? "Brokers delete the records that the new value does not retain, and that cannot be undone." : null,
+                    "Plan",
+                    ["Key", "Current value", "New value"],
+                    [
+                        [Cell.Code(key), Cell.Code(entry.Value), changes[key] is null ? Cell.Muted("inherited") : Cell.Code(changes[key])],
+                    ]
+                ),
+                Warning =
+                    key.Contains("retention", StringComparison.Ordinal) || key.Contains("cleanup.policy", StringComparison.Ordinal)
+                        ? "Brokers delete the records that the new value does not retain, and that cannot be undone."
+                        : null,
             };
-        })
+        }
+
+        return new Change("Change configuration", parent, $"AlterConfigs on {aclResource}", PlanAsync)
         {
             IsReviewed = true,
             Fields =

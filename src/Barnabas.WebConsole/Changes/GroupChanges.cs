@@ -15,22 +15,31 @@ internal static class GroupChanges
     public static async Task<Change> ResetOffsetsAsync(Visit visit)
     {
         var group = await visit.RequireGroupAsync();
-        var committed = await visit.RequireAsync(
-            new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"),
-            token => visit.Admin.Groups.GetOffsetsAsync(group.Id, token));
+        var committed = await visit.RequireAsync(new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"), token =>
+            visit.Admin.Groups.GetOffsetsAsync(group.Id, token)
+        );
         var topics = committed.Keys.Select(each => each.Topic).Distinct().Order(StringComparer.Ordinal).ToList();
-        return new Change(
-            "Reset offsets", GetParent(group), $"Read on group:{group.Id} and on topic:{visit.Get("topic")}",
-            () => PlanResetAsync(visit, group, committed))
+        return new Change("Reset offsets", GetParent(group), $"Read on group:{group.Id} and on topic:{visit.Get("topic")}", () =>
+            PlanResetAsync(visit, group, committed)
+        )
         {
-            IsReviewed = true, Introduction = DescribeMembers(group),
+            IsReviewed = true,
+            Introduction = DescribeMembers(group),
             Fields =
             [
-                topics.Count > 0 ? Field.Choice("topic", "Topic", topics.Select(topic => (topic, topic)))
+                topics.Count > 0
+                    ? Field.Choice("topic", "Topic", topics.Select(topic => (topic, topic)))
                     : new("topic", "Topic") { IsRequired = true, IsShort = true },
                 new("partition", "Partition") { IsShort = true, Placeholder = "all" },
                 Field.Choice(
-                    "to", "Move to", ("start", "Oldest"), ("end", "Newest"), ("time", "Time"), ("offset", "Offset"), ("shift", "Shift by")),
+                    "to",
+                    "Move to",
+                    ("start", "Oldest"),
+                    ("end", "Newest"),
+                    ("time", "Time"),
+                    ("offset", "Offset"),
+                    ("shift", "Shift by")
+                ),
                 new("at", "Time, offset or shift") { IsShort = true, Placeholder = "-1h, 1200 or -10" },
             ],
         };
@@ -42,27 +51,30 @@ internal static class GroupChanges
         return new Change("Delete group", GetParent(group), $"Delete on group:{group.Id}", () =>
         {
             RejectIfActive(group);
-            return Task.FromResult(
-                new ChangePlan(visit.Format(new ShellCommand("group delete", group.Id).WithFlag("--execute")), async () =>
+
+            async Task<ChangeResult> ExecuteAsync()
             {
                 await visit.Visitor.Operator.Groups.DeleteAsync(group.Id);
                 return new($"Deleted the group {group.Id}", "groups");
-            })
-            {
-                Warning = $"This deletes {group.Id} and its offsets. A consumer that joins later starts where its reset policy says.",
-                ConfirmedName = VisibleText.Escape(group.Id),
-            });
-        })
-        {
-            IsReviewed = true,
-        };
+            }
+
+            return Task.FromResult(
+                new ChangePlan(visit.Format(new ShellCommand("group delete", group.Id).WithFlag("--execute")), ExecuteAsync)
+                {
+                    Warning = $"This deletes {group.Id} and its offsets. A consumer that joins later starts where its reset policy says.",
+                    ConfirmedName = VisibleText.Escape(group.Id),
+                }
+            );
+        }) { IsReviewed = true };
     }
 
     private static Link GetParent(GroupInfo group) => new(group.Id, Links.To("group", ("group", group.Id)));
 
-    private static string? DescribeMembers(GroupInfo group) => group.Members.Count == 0 ? null
-        : $"The group has {Plural.Format(group.Members.Count, "member")}. Stop these consumers first: "
-            + $"{Figures.List(group.Members.Select(member => $"{member.ClientId} on {member.Host.TrimStart('/')}"))}.";
+    private static string? DescribeMembers(GroupInfo group) =>
+        group.Members.Count == 0
+            ? null
+            : $"The group has {Plural.Format(group.Members.Count, "member")}. Stop these consumers first: "
+                + $"{Figures.List(group.Members.Select(member => $"{member.ClientId} on {member.Host.TrimStart('/')}"))}.";
 
     private static void RejectIfActive(GroupInfo group)
     {
@@ -73,13 +85,17 @@ internal static class GroupChanges
     }
 
     private static async Task<ChangePlan> PlanResetAsync(
-        Visit visit, GroupInfo group, IReadOnlyDictionary<TopicPartition, GroupOffset> committed)
+        Visit visit,
+        GroupInfo group,
+        IReadOnlyDictionary<TopicPartition, GroupOffset> committed
+    )
     {
         RejectIfActive(group);
         var (topic, to) = (await visit.RequireTopicAsync(), visit.Require("to"));
         var only = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
-        long? number = to is "start" or "end"
-            ? (visit.Has("at") ? throw new ArgumentException("Clear the value, or move to a time, an offset or a shift.") : null)
+        long? number =
+            to is "start" or "end"
+                ? (visit.Has("at") ? throw new ArgumentException("Clear the value, or move to a time, an offset or a shift.") : null)
             : !visit.Has("at") ? throw new ArgumentException($"Enter the {to}.")
             : to == "time" ? RecordQuery.ParseTime(visit.Require("at"))
             : visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
@@ -89,39 +105,57 @@ internal static class GroupChanges
         var targets = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
             ? OffsetRange.Parse(reviewed).ToDictionary(range => range.Partition, range => range.Start)
             : await FindTargetsAsync(visit, topic, only, to, number, FindCommitted);
-        var command = new ShellCommand("group seek", group.Id).With("--topic", topic.Name).With("--partition", only)
+        var command = new ShellCommand("group seek", group.Id)
+            .With("--topic", topic.Name)
+            .With("--partition", only)
             .With(to == "shift" ? "--shift-by" : "--to", to == "time" ? RecordTime.Format(number!.Value) : (object?)number ?? to)
             .WithFlag("--execute");
         return new ChangePlan(visit.Format(command), async () =>
         {
             await visit.Visitor.Operator.Groups.SetOffsetsAsync(
-                group.Id, targets.ToDictionary(each => new TopicPartition(topic.Name, each.Key), each => new GroupOffset(each.Value)));
+                group.Id,
+                targets.ToDictionary(each => new TopicPartition(topic.Name, each.Key), each => new GroupOffset(each.Value))
+            );
             return new($"Reset the offsets of {Plural.Format(targets.Count, "partition")}");
         })
         {
             Reviewed = OffsetRange.Format(targets.Select(each => new OffsetRange(each.Key, each.Value, each.Value))),
-            Details = new Grid("Plan", ["Partition", Column.Number("Current offset"), Column.Number("New offset"), "Effect"],
-            [
-                .. targets.Select(Cell[] (each) =>
+            Details = new Grid(
+                "Plan",
+                ["Partition", Column.Number("Current offset"), Column.Number("New offset"), "Effect"],
                 [
-                    $"{topic.Name}-{each.Key}", Figures.Exact(FindCommitted(each.Key)) ?? Cell.None, Figures.Exact(each.Value),
-                    (each.Value - FindCommitted(each.Key)) switch
-                    {
-                        > 0 and var skipped => Cell.Badge($"skips {Figures.Count(skipped)}", Tone.Warning),
-                        < 0 and var repeated => Cell.Badge($"reads {Figures.Count(-repeated)} again", Tone.Accent),
-                        _ => Cell.None,
-                    },
-                ]),
-            ]),
+                    .. targets.Select(
+                        Cell[] (each) =>
+                            [
+                                $"{topic.Name}-{each.Key}",
+                                Figures.Exact(FindCommitted(each.Key)) ?? Cell.None,
+                                Figures.Exact(each.Value),
+                                (each.Value - FindCommitted(each.Key)) switch
+                                {
+                                    > 0 and var skipped => Cell.Badge($"skips {Figures.Count(skipped)}", Tone.Warning),
+                                    < 0 and var repeated => Cell.Badge($"reads {Figures.Count(-repeated)} again", Tone.Accent),
+                                    _ => Cell.None,
+                                },
+                            ]
+                    ),
+                ]
+            ),
         };
     }
 
     private static async Task<Dictionary<int, long>> FindTargetsAsync(
-        Visit visit, TopicInfo topic, int? only, string to, long? number, Func<int, long?> findCommitted)
+        Visit visit,
+        TopicInfo topic,
+        int? only,
+        string to,
+        long? number,
+        Func<int, long?> findCommitted
+    )
     {
         List<int> partitions =
         [
-            .. topic.Partitions.Select(each => each.Partition)
+            .. topic
+                .Partitions.Select(each => each.Partition)
                 .Where(each => (only ?? each) == each && (to != "shift" || findCommitted(each) is not null)),
         ];
         var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.CallTimeout);
@@ -132,14 +166,25 @@ internal static class GroupChanges
         return partitions.Count == 0 ? throw new ArgumentException("The group has no committed offset to shift in these partitions.")
             : logs.Count < partitions.Count || byTime?.Count < partitions.Count
                 ? throw new PageException(
-                    StatusCodes.Status504GatewayTimeout, $"The leaders of some partitions of {topic.Name} do not respond.")
-            : logs.ToDictionary(log => log.Partition, log => (long)Int128.Clamp(to switch
-            {
-                "start" => log.Start,
-                "end" => log.End,
-                "time" => byTime![log.Partition] < 0 ? log.End : byTime[log.Partition],
-                "shift" => (Int128)findCommitted(log.Partition)!.Value + number!.Value,
-                _ => number!.Value,
-            }, log.Start, log.End));
+                    StatusCodes.Status504GatewayTimeout,
+                    $"The leaders of some partitions of {topic.Name} do not respond."
+                )
+            : logs.ToDictionary(
+                log => log.Partition,
+                log =>
+                    (long)
+                        Int128.Clamp(
+                            to switch
+                            {
+                                "start" => log.Start,
+                                "end" => log.End,
+                                "time" => byTime![log.Partition] < 0 ? log.End : byTime[log.Partition],
+                                "shift" => (Int128)findCommitted(log.Partition)!.Value + number!.Value,
+                                _ => number!.Value,
+                            },
+                            log.Start,
+                            log.End
+                        )
+            );
     }
 }

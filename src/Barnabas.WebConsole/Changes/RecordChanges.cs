@@ -24,14 +24,23 @@ internal static class RecordChanges
         var stored = visit.Has("offset") && visit.Form is null ? await RecordPage.ReadAsync(visit) : null;
         var original = stored?.Record;
         var parent = new Link(topic, Links.To("records", ("topic", topic)));
-        return new Change("Produce", parent, $"Write on topic:{visit.Get("target")}", async () =>
+
+        async Task<ChangePlan> PlanFormAsync()
         {
             var key = ParseBytes(visit, "key");
             var record = new PlainRecord(
-                topic, await HasStoredKeyAsync(visit, key) ? visit.RequireNumber("partition") : -1, -1, -1, key,
-                ParseBytes(visit, "value"), ParseHeaders(visit.Get("headers")));
+                topic,
+                await HasStoredKeyAsync(visit, key) ? visit.RequireNumber("partition") : -1,
+                -1,
+                -1,
+                key,
+                ParseBytes(visit, "value"),
+                ParseHeaders(visit.Get("headers"))
+            );
             return await PlanAsync(visit, record, FormatInput(record));
-        })
+        }
+
+        return new Change("Produce", parent, $"Write on topic:{visit.Get("target")}", PlanFormAsync)
         {
             Introduction = RecordPage.DescribeTransaction(stored?.Transaction),
             Fields =
@@ -54,11 +63,12 @@ internal static class RecordChanges
         var stored = await RecordPage.ReadAsync(visit);
         var record = stored.Record;
         var parent = new Link($"Offset {record.Offset}", Links.Record(record.Topic!, record.Partition, record.Offset));
-        return new Change(
-            "Resend", parent, $"Write on topic:{visit.Get("target")}",
-            async () => await PlanAsync(visit, record, visit.Format(await RecordPage.GetCommandAsync(visit, stored))))
+        return new Change("Resend", parent, $"Write on topic:{visit.Get("target")}", async () =>
+            await PlanAsync(visit, record, visit.Format(await RecordPage.GetCommandAsync(visit, stored)))
+        )
         {
-            Introduction = "The new record has the same key, value and headers, byte for byte, and the current time. "
+            Introduction =
+                "The new record has the same key, value and headers, byte for byte, and the current time. "
                 + RecordPage.DescribeTransaction(stored.Transaction),
             Fields = CreateTargetFields(RecordOrigin.Find(record)?.Topic ?? record.Topic!, isStored: true),
         };
@@ -69,7 +79,8 @@ internal static class RecordChanges
     {
         try
         {
-            return visit.Has("offset") && (await RecordPage.ReadAsync(visit)).Record.Key is var stored
+            return visit.Has("offset")
+                && (await RecordPage.ReadAsync(visit)).Record.Key is var stored
                 && (stored is null ? key is null : key is not null && stored.AsSpan().SequenceEqual(key));
         }
         catch (PageException missing) when (missing.Status == StatusCodes.Status404NotFound)
@@ -79,18 +90,27 @@ internal static class RecordChanges
     }
 
     private static Field[] CreateTargetFields(string topic, bool isStored) =>
-    [
-        new("target", "Topic") { Value = topic, IsRequired = true, IsShort = true },
-        new("target-partition", "Partition")
-        {
-            IsShort = true, Placeholder = isStored ? "as before" : "chosen by the key",
-            Hint = isStored ? "In another topic, or with another key, the key chooses." : null,
-        },
-    ];
+        [
+            new("target", "Topic")
+            {
+                Value = topic,
+                IsRequired = true,
+                IsShort = true,
+            },
+            new("target-partition", "Partition")
+            {
+                IsShort = true,
+                Placeholder = isStored ? "as before" : "chosen by the key",
+                Hint = isStored ? "In another topic, or with another key, the key chooses." : null,
+            },
+        ];
 
     private static Field[] CreateFields(string name, string label, byte[]? bytes, bool isNew)
     {
-        var format = bytes is null ? (isNew ? "optional" : "null") : IsEditable(bytes) ? "text" : "base64";
+        var format =
+            bytes is null ? (isNew ? "optional" : "null")
+            : IsEditable(bytes) ? "text"
+            : "base64";
         (string, string)[] optional = name == "key" ? [("optional", "Text; null if empty")] : [];
         return
         [
@@ -98,9 +118,14 @@ internal static class RecordChanges
             {
                 Value = format == "base64" ? Convert.ToBase64String(bytes!) : Encoding.UTF8.GetString(bytes ?? []),
             },
-            Field.Choice($"{name}-format", $"{label} format",
-                [.. optional, ("text", "Text"), ("base64", "Base64"), ("hex", "Hex"), ("null", "Null")])
-                with { Value = format },
+            Field.Choice(
+                $"{name}-format",
+                $"{label} format",
+                [.. optional, ("text", "Text"), ("base64", "Base64"), ("hex", "Hex"), ("null", "Null")]
+            ) with
+            {
+                Value = format,
+            },
         ];
     }
 
@@ -133,8 +158,15 @@ internal static class RecordChanges
     private static string FormatHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var lines = string.Join('\n', headers.Select(header => $"{header.Key}={Encoding.UTF8.GetString(header.Value ?? [])}"));
-        if (headers.All(header => header is { Key: [not ('[' or ' '), ..], Value: { } value } && !header.Key.Contains('=')
-            && VisibleText.Escape(header.Key) == header.Key && IsEditable(value) && !value.Contains((byte)'\n')))
+        if (
+            headers.All(header =>
+                header is { Key: [not ('[' or ' '), ..], Value: { } value }
+                && !header.Key.Contains('=')
+                && VisibleText.Escape(header.Key) == header.Key
+                && IsEditable(value)
+                && !value.Contains((byte)'\n')
+            )
+        )
         {
             return lines;
         }
@@ -147,7 +179,8 @@ internal static class RecordChanges
     {
         if (text?.TrimStart().StartsWith('[') != true)
         {
-            return TopicChanges.ParsePairs(text)
+            return TopicChanges
+                .ParsePairs(text)
                 .ConvertAll(pair => KeyValuePair.Create(pair.Name, (byte[]?)Encoding.UTF8.GetBytes(pair.Value)));
         }
 
@@ -156,16 +189,23 @@ internal static class RecordChanges
             using var json = JsonDocument.Parse(text);
             return
             [
-                .. json.RootElement.EnumerateArray().Select(header => KeyValuePair.Create(
-                    header.GetProperty("name").GetString() ?? throw new FormatException("A name is null."),
-                    header.TryGetProperty("value" + RecordJson.Base64, out var encoded) ? encoded.GetBytesFromBase64()
-                    : header.GetProperty("value").GetString() is { } value ? Encoding.UTF8.GetBytes(value) : null)),
+                .. json
+                    .RootElement.EnumerateArray()
+                    .Select(header =>
+                        KeyValuePair.Create(
+                            header.GetProperty("name").GetString() ?? throw new FormatException("A name is null."),
+                            header.TryGetProperty("value" + RecordJson.Base64, out var encoded) ? encoded.GetBytesFromBase64()
+                                : header.GetProperty("value").GetString() is { } value ? Encoding.UTF8.GetBytes(value)
+                                : null
+                        )
+                    ),
             ];
         }
         catch (Exception error) when (error is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
         {
             throw new ArgumentException(
-                $"The headers are not a JSON array such as [{{\"name\": \"a\", \"value\": \"b\"}}]. {error.Message}");
+                $"The headers are not a JSON array such as [{{\"name\": \"a\", \"value\": \"b\"}}]. {error.Message}"
+            );
         }
     }
 
@@ -184,13 +224,15 @@ internal static class RecordChanges
 
     private static string FormatInput(PlainRecord record) =>
         FormatContent(record, RecordJson.Options) is { Length: <= MaxCommandBytes } json
-        ? $"printf '%s\\n' {ShellCommand.Quote(json)}" : "cat record.jsonl";
+            ? $"printf '%s\\n' {ShellCommand.Quote(json)}"
+            : "cat record.jsonl";
 
     // Clients hash keys differently, so only the previous partition keeps the order of a key and lets compaction replace its value.
     private static int? FindPreviousPartition(PlainRecord record, TopicInfo target)
     {
         TopicPartition?[] places = [new(record.Topic!, record.Partition), record.Partition >= 0 ? RecordOrigin.Find(record) : null];
-        return places.FirstOrDefault(place => place?.Topic == target.Name && (uint)place.Value.Partition < target.Partitions.Count)
+        return places
+            .FirstOrDefault(place => place?.Topic == target.Name && (uint)place.Value.Partition < target.Partitions.Count)
             ?.Partition;
     }
 
@@ -204,8 +246,12 @@ internal static class RecordChanges
         {
             await using var producer = visit.Visitor.CreateProducer();
             var place = await producer.SendAsync(
-                new ProduceRecord<byte[]?, byte[]?>(
-                    topic.Name, record.Key, record.Value) { Partition = partition, Headers = record.Headers });
+                new ProduceRecord<byte[]?, byte[]?>(topic.Name, record.Key, record.Value)
+                {
+                    Partition = partition,
+                    Headers = record.Headers,
+                }
+            );
             return new($"Wrote offset {place.Offset} of partition {place.Partition}", Links.To("records", ("topic", topic.Name)));
         });
     }

@@ -30,13 +30,7 @@ internal static class ScheduleChanges
                 await using var producer = visit.Visitor.CreateProducer();
                 await ScheduleActions.WriteToAllPartitionsAsync(producer, topic, action, id, CancellationToken.None);
                 return new($"Wrote the {action} of {id}");
-            })
-            {
-                Warning = $"This {effect} named {id}.",
-            };
-        })
-        {
-            IsReviewed = true,
-        };
+            }) { Warning = $"This {effect} named {id}." };
+        }) { IsReviewed = true };
     }
 }

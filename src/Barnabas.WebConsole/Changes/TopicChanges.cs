@@ -11,21 +11,25 @@ namespace Barnabas.WebConsole.Changes;
 /// <summary>Creates, grows, empties and deletes topics. Stateless.</summary>
 internal static class TopicChanges
 {
-    public static Task<Change> CreateAsync(Visit visit) => Task.FromResult(
-        new Change("Create topic", new("Topics", "topics"), $"Create on topic:{visit.Get("name")}",
-            () => Task.FromResult(PlanCreation(visit)))
-        {
-            Fields =
-            [
-                new("name", "Name") { IsRequired = true, Hint = "Letters, digits, '.', '_' and '-'." },
-                new("partitions", "Partitions") { IsShort = true, Placeholder = "broker default" },
-                new("replicas", "Replication factor") { IsShort = true, Placeholder = "broker default" },
-                new("configuration", "Configuration", FieldKind.Lines)
-                {
-                    Placeholder = "retention.ms=604800000", Hint = "One KEY=VALUE on each line.",
-                },
-            ],
-        });
+    public static Task<Change> CreateAsync(Visit visit) =>
+        Task.FromResult(
+            new Change("Create topic", new("Topics", "topics"), $"Create on topic:{visit.Get("name")}", () =>
+                Task.FromResult(PlanCreation(visit))
+            )
+            {
+                Fields =
+                [
+                    new("name", "Name") { IsRequired = true, Hint = "Letters, digits, '.', '_' and '-'." },
+                    new("partitions", "Partitions") { IsShort = true, Placeholder = "broker default" },
+                    new("replicas", "Replication factor") { IsShort = true, Placeholder = "broker default" },
+                    new("configuration", "Configuration", FieldKind.Lines)
+                    {
+                        Placeholder = "retention.ms=604800000",
+                        Hint = "One KEY=VALUE on each line.",
+                    },
+                ],
+            }
+        );
 
     public static async Task<Change> AddPartitionsAsync(Visit visit)
     {
@@ -33,23 +37,37 @@ internal static class TopicChanges
         InternalTopicGuard.CheckNewPartitions(topic.Name);
         return new Change("Add partitions", GetParent(topic), $"Alter on topic:{topic.Name}", () =>
         {
-            var count = (int)(visit.GetNumber("total", min: topic.Partitions.Count + 1)
-                ?? throw new ArgumentException("The total is missing."));
-            return Task.FromResult(
-                new ChangePlan(visit.Format(new ShellCommand("topic alter", topic.Name).With("--partitions", count)), async () =>
+            var count = (int)(
+                visit.GetNumber("total", min: topic.Partitions.Count + 1) ?? throw new ArgumentException("The total is missing.")
+            );
+
+            async Task<ChangeResult> ExecuteAsync()
             {
                 await visit.Visitor.Operator.Topics.SetPartitionCountAsync(topic.Name, count);
                 return new($"{topic.Name} now has {count} partitions");
-            })
-            {
-                Warning = $"{topic.Name} will have {Figures.Count(count)} partitions instead of {Figures.Count(topic.Partitions.Count)}. "
-                    + $"A key may then "
-                    + "map to another partition, and partitions cannot be removed.",
-            });
+            }
+
+            return Task.FromResult(
+                new ChangePlan(visit.Format(new ShellCommand("topic alter", topic.Name).With("--partitions", count)), ExecuteAsync)
+                {
+                    Warning =
+                        $"{topic.Name} will have {Figures.Count(count)} partitions instead of {Figures.Count(topic.Partitions.Count)}. "
+                        + $"A key may then "
+                        + "map to another partition, and partitions cannot be removed.",
+                }
+            );
         })
         {
             IsReviewed = true,
-            Fields = [new("total", "New total") { IsRequired = true, IsShort = true, Value = $"{topic.Partitions.Count + 1}" }],
+            Fields =
+            [
+                new("total", "New total")
+                {
+                    IsRequired = true,
+                    IsShort = true,
+                    Value = $"{topic.Partitions.Count + 1}",
+                },
+            ],
         };
     }
 
@@ -60,24 +78,26 @@ internal static class TopicChanges
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
             // Records that arrive after the review are not deleted.
-            var logs = visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"
-                ? OffsetRange.Parse(reviewed) : await ReadLogsAsync(visit, topic);
+            var logs =
+                visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"
+                    ? OffsetRange.Parse(reviewed)
+                    : await ReadLogsAsync(visit, topic);
             return new ChangePlan(visit.Format(new ShellCommand("topic purge", topic.Name).WithFlag("--execute")), async () =>
             {
                 RejectIfRecreated(visit, topic);
                 await visit.Visitor.Operator.Topics.DeleteRecordsAsync(
-                    logs.ToDictionary(log => new TopicPartition(topic.Name, log.Partition), log => log.End));
+                    logs.ToDictionary(log => new TopicPartition(topic.Name, log.Partition), log => log.End)
+                );
                 return new($"Deleted the records of {topic.Name}");
             })
             {
-                Warning = $"This deletes {Plural.Format(logs.Sum(log => log.Length), "offset")} of {topic.Name}, and cannot be undone. "
+                Warning =
+                    $"This deletes {Plural.Format(logs.Sum(log => log.Length), "offset")} of {topic.Name}, and cannot be undone. "
                     + $"The topic remains.",
-                ConfirmedName = topic.Name, Reviewed = $"{topic.Id} {OffsetRange.Format(logs)}",
+                ConfirmedName = topic.Name,
+                Reviewed = $"{topic.Id} {OffsetRange.Format(logs)}",
             };
-        })
-        {
-            IsReviewed = true,
-        };
+        }) { IsReviewed = true };
     }
 
     public static async Task<Change> DeleteAsync(Visit visit)
@@ -91,23 +111,31 @@ internal static class TopicChanges
             return new($"Deleted the topic {topic.Name}", "topics");
         })
         {
-            Warning = $"This deletes {topic.Name} with its {Plural.Format(topic.Partitions.Count, "partition")} and all their records, "
+            Warning =
+                $"This deletes {topic.Name} with its {Plural.Format(topic.Partitions.Count, "partition")} and all their records, "
                 + $"and cannot be undone.",
-            ConfirmedName = topic.Name, Reviewed = $"{topic.Id}",
+            ConfirmedName = topic.Name,
+            Reviewed = $"{topic.Id}",
         };
-        return new Change(
-            "Delete topic", GetParent(topic), $"Delete on topic:{topic.Name}", () => Task.FromResult(plan)) { IsReviewed = true };
+        return new Change("Delete topic", GetParent(topic), $"Delete on topic:{topic.Name}", () => Task.FromResult(plan))
+        {
+            IsReviewed = true,
+        };
     }
 
     /// <summary>Parses lines of <c>NAME=VALUE</c>, and ignores empty lines.</summary>
     /// <exception cref="ArgumentException">A line has no name or no equals sign.</exception>
     public static List<(string Name, string Value)> ParsePairs(string? lines) =>
-    [
-        .. (lines ?? "").Split(['\r', '\n']).Where(line => line.Trim().Length > 0).Select(line =>
-            line.Split('=', 2) is [{ Length: > 0 } name, var value]
-                ? (name, value)
-                : throw new ArgumentException($"'{line}' is not NAME=VALUE.")),
-    ];
+        [
+            .. (lines ?? "")
+                .Split(['\r', '\n'])
+                .Where(line => line.Trim().Length > 0)
+                .Select(line =>
+                    line.Split('=', 2) is [{ Length: > 0 } name, var value]
+                        ? (name, value)
+                        : throw new ArgumentException($"'{line}' is not NAME=VALUE.")
+                ),
+        ];
 
     private static Link GetParent(TopicInfo topic) => new(topic.Name, Links.To("topic", ("topic", topic.Name)));
 
@@ -124,16 +152,20 @@ internal static class TopicChanges
         var configs = new Dictionary<string, string>();
         ParsePairs(visit.Get("configuration")).ForEach(pair => configs[pair.Name.Trim()] = pair.Value.Trim());
         var topic = new NewTopic(
-            visit.Require("name").Trim(), (int?)visit.GetNumber("partitions", min: 1),
-            (int?)visit.GetNumber("replicas", min: 1, max: short.MaxValue))
+            visit.Require("name").Trim(),
+            (int?)visit.GetNumber("partitions", min: 1),
+            (int?)visit.GetNumber("replicas", min: 1, max: short.MaxValue)
+        )
         {
             Configs = configs,
         };
         InternalTopicGuard.CheckCreation(topic);
         var command = configs.Aggregate(
-            new ShellCommand("topic create", topic.Name).With("--partitions", topic.Partitions)
+            new ShellCommand("topic create", topic.Name)
+                .With("--partitions", topic.Partitions)
                 .With("--replication-factor", topic.ReplicationFactor),
-            (each, config) => each.With("--config", $"{config.Key}={config.Value}"));
+            (each, config) => each.With("--config", $"{config.Key}={config.Value}")
+        );
         return new ChangePlan(visit.Format(command), async () =>
         {
             await visit.Visitor.Operator.Topics.CreateAsync(topic);
@@ -143,10 +175,15 @@ internal static class TopicChanges
 
     private static async Task<List<OffsetRange>> ReadLogsAsync(Visit visit, TopicInfo topic)
     {
-        var logs = await new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout)
-            .GetRangesAsync([.. topic.Partitions.Select(each => each.Partition)], visit.CancellationToken);
-        return logs.Count == topic.Partitions.Count ? logs
+        var logs = await new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout).GetRangesAsync(
+            [.. topic.Partitions.Select(each => each.Partition)],
+            visit.CancellationToken
+        );
+        return logs.Count == topic.Partitions.Count
+            ? logs
             : throw new PageException(
-                StatusCodes.Status504GatewayTimeout, $"The leaders of some partitions of {topic.Name} do not respond.");
+                StatusCodes.Status504GatewayTimeout,
+                $"The leaders of some partitions of {topic.Name} do not respond."
+            );
     }
 }

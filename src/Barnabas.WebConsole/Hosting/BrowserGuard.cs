@@ -5,7 +5,8 @@ namespace Barnabas.WebConsole.Hosting;
 /// <summary>Protects the console against other websites that are open in a visitor's browser. Stateless.</summary>
 internal static class BrowserGuard
 {
-    private const string Policy = "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; "
+    private const string Policy =
+        "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; "
         + "require-trusted-types-for 'script'; trusted-types fragments";
 
     /// <summary>Sets the headers that every response has.</summary>
@@ -17,8 +18,11 @@ internal static class BrowserGuard
 
     /// <summary>Whether a request names this server. Another name may have been rebound to its address by a website's DNS server.</summary>
     public static bool IsKnownHost(HttpRequest request, ConsoleOptions options) =>
-        request.Host.Host is var host && (IPAddress.TryParse(host, out _)
-            || options.HostNames.Append("localhost").Append(options.Url?.IdnHost).Contains(host, StringComparer.OrdinalIgnoreCase));
+        request.Host.Host is var host
+        && (
+            IPAddress.TryParse(host, out _)
+            || options.HostNames.Append("localhost").Append(options.Url?.IdnHost).Contains(host, StringComparer.OrdinalIgnoreCase)
+        );
 
     /// <summary>
     /// Whether a page of the console sent a request, or a program that is not a browser. A <c>SameSite</c> cookie is not enough, because
@@ -27,7 +31,8 @@ internal static class BrowserGuard
     public static bool IsSameOrigin(HttpRequest request, ConsoleOptions options)
     {
         var (site, origin) = ((string?)request.Headers["Sec-Fetch-Site"], (string?)request.Headers.Origin);
-        return site is not null ? site == "same-origin"
+        return site is not null
+            ? site == "same-origin"
             : origin is null || origin == $"{request.Scheme}://{request.Host}" || origin == options.Url?.GetLeftPart(UriPartial.Authority);
     }
 

@@ -28,15 +28,17 @@ internal sealed class KestrelHost(WebApplication application, VisitorStore visit
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions { ContentRootPath = AppContext.BaseDirectory });
         builder.Services.AddSingleton<IHostLifetime>(new ExternalLifetime());
-        builder.WebHost.UseKestrelCore().UseSockets(transport => transport.CreateBoundListenSocket = _ => socket)
+        builder
+            .WebHost.UseKestrelCore()
+            .UseSockets(transport => transport.CreateBoundListenSocket = _ => socket)
             .ConfigureKestrel(kestrel =>
-        {
-            kestrel.AddServerHeader = false;
-            (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxRequestBodySize) = (MaxConnections, MaxFormBytes);
-            (kestrel.Limits.MaxRequestLineSize, kestrel.Limits.MaxRequestHeadersTotalSize) = (MaxHeadBytes, MaxHeadBytes);
-            kestrel.Limits.Http2.MaxRequestHeaderFieldSize = MaxHeadBytes;
-            kestrel.Listen((IPEndPoint)socket.LocalEndPoint!, listener => ConfigureProtocols(listener, options.GetCertificate));
-        });
+            {
+                kestrel.AddServerHeader = false;
+                (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxRequestBodySize) = (MaxConnections, MaxFormBytes);
+                (kestrel.Limits.MaxRequestLineSize, kestrel.Limits.MaxRequestHeadersTotalSize) = (MaxHeadBytes, MaxHeadBytes);
+                kestrel.Limits.Http2.MaxRequestHeaderFieldSize = MaxHeadBytes;
+                kestrel.Listen((IPEndPoint)socket.LocalEndPoint!, listener => ConfigureProtocols(listener, options.GetCertificate));
+            });
         var application = builder.Build();
         var visitors = new VisitorStore(options);
         application.Run(new RequestHandler(options, visitors).HandleAsync);
@@ -58,11 +60,13 @@ internal sealed class KestrelHost(WebApplication application, VisitorStore visit
         listener.Protocols = getCertificate is null ? HttpProtocols.Http1 : HttpProtocols.Http1AndHttp2;
         if (getCertificate is not null)
         {
-            listener.UseHttps(new TlsHandshakeCallbackOptions
-            {
-                OnConnection = _ =>
-                    ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = getCertificate() }),
-            });
+            listener.UseHttps(
+                new TlsHandshakeCallbackOptions
+                {
+                    OnConnection = _ =>
+                        ValueTask.FromResult(new SslServerAuthenticationOptions { ServerCertificateContext = getCertificate() }),
+                }
+            );
         }
     }
 

@@ -19,9 +19,12 @@ internal static class PageWriter
         Block[] outcome = visit.Visitor.Outcomes.Find(visit.Get(ChangeOutcomes.Parameter)) is { } notice ? [notice] : [];
         page = page with
         {
-            Blocks = [.. outcome, .. visit.Problems, .. page.Blocks], Actions = visit.FilterActions(page.Actions),
-            RefreshSeconds = visit.IsWaiting && visit.Form is null ? 1
-                : visit.WasDenied && page.RefreshSeconds > 0 ? DeniedRefreshSeconds : page.RefreshSeconds,
+            Blocks = [.. outcome, .. visit.Problems, .. page.Blocks],
+            Actions = visit.FilterActions(page.Actions),
+            RefreshSeconds =
+                visit.IsWaiting && visit.Form is null ? 1
+                : visit.WasDenied && page.RefreshSeconds > 0 ? DeniedRefreshSeconds
+                : page.RefreshSeconds,
         };
         var frame = new Frame(page, section, visit.Visitor.Principal, visit.Visitor.HasCookie, visit.Options.IsReadOnly);
         return SendAsync(visit.Http, page.Status, IsRefresh(visit.Http.Request) ? PageView.Create(page) : FrameView.Create(frame));

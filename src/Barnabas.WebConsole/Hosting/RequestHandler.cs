@@ -22,8 +22,10 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         catch (Exception error) when (error is BadHttpRequestException or InvalidDataException && !http.Response.HasStarted)
         {
             await SendTextAsync(
-                http, (error as BadHttpRequestException)?.StatusCode ?? StatusCodes.Status400BadRequest,
-                $"The request is malformed, or larger than {KestrelHost.MaxFormBytes >> 20} MiB: {error.Message}");
+                http,
+                (error as BadHttpRequestException)?.StatusCode ?? StatusCodes.Status400BadRequest,
+                $"The request is malformed, or larger than {KestrelHost.MaxFormBytes >> 20} MiB: {error.Message}"
+            );
         }
         catch (Exception error)
         {
@@ -43,8 +45,10 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         }
     }
 
-    private static bool WantsJson(HttpRequest request) => request.Headers.Accept.ToString() is var accepted
-        && accepted.Contains("application/json", StringComparison.Ordinal) && !accepted.Contains("text/html", StringComparison.Ordinal);
+    private static bool WantsJson(HttpRequest request) =>
+        request.Headers.Accept.ToString() is var accepted
+        && accepted.Contains("application/json", StringComparison.Ordinal)
+        && !accepted.Contains("text/html", StringComparison.Ordinal);
 
     private static Task SendTextAsync(HttpContext http, int status, string message)
     {
@@ -53,7 +57,8 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         var isJson = WantsJson(http.Request);
         http.Response.ContentType = isJson ? "application/json" : "text/plain; charset=utf-8";
         return http.Response.WriteAsync(
-            isJson ? $"{{\"error\": \"{JsonEncodedText.Encode(VisibleText.Escape(message))}\"}}\n" : message + "\n");
+            isJson ? $"{{\"error\": \"{JsonEncodedText.Encode(VisibleText.Escape(message))}\"}}\n" : message + "\n"
+        );
     }
 
     private Task GuardAsync(HttpContext http)
@@ -62,8 +67,10 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         if (!BrowserGuard.IsKnownHost(request, options))
         {
             return SendTextAsync(
-                http, StatusCodes.Status421MisdirectedRequest,
-                "The console does not serve this host name. Use its IP address, or set barnabas.console.url (--url) to this address.");
+                http,
+                StatusCodes.Status421MisdirectedRequest,
+                "The console does not serve this host name. Use its IP address, or set barnabas.console.url (--url) to this address."
+            );
         }
 
         var isRead = HttpMethods.IsGet(request.Method) || HttpMethods.IsHead(request.Method);
@@ -105,9 +112,8 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
 
         if (visitor is not null)
         {
-            var form = HttpMethods.IsPost(http.Request.Method) && http.Request.HasFormContentType
-                ? await http.Request.ReadFormAsync()
-                : null;
+            var form =
+                HttpMethods.IsPost(http.Request.Method) && http.Request.HasFormContentType ? await http.Request.ReadFormAsync() : null;
             using var visit = new Visit(http, path, form, visitor, options);
             await ServeAsync(visit, route);
         }
@@ -133,7 +139,11 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
                     break;
                 case Route.View { GetCommand: { } getCommand } when WantsJson(http.Request):
                     var json = await options.Commands.GetJsonAsync(
-                        visit.Visitor.Operator, visit.Visitor.Configure, getCommand(visit), visit.CancellationToken);
+                        visit.Visitor.Operator,
+                        visit.Visitor.Configure,
+                        getCommand(visit),
+                        visit.CancellationToken
+                    );
                     http.Response.ContentType = "application/json";
                     await http.Response.Body.WriteAsync(json);
                     break;
@@ -142,8 +152,10 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
                 case Route.View view:
                     var page = await view.CreateAsync(visit);
                     await PageWriter.SendAsync(
-                        visit, route.Section,
-                        view.GetCommand is null ? page : page with { Command = visit.Format(view.GetCommand(visit)) });
+                        visit,
+                        route.Section,
+                        view.GetCommand is null ? page : page with { Command = visit.Format(view.GetCommand(visit)) }
+                    );
                     break;
                 case Route.Form form:
                     await ChangeFlow.RunAsync(visit, form);
@@ -153,8 +165,11 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
         catch (Exception error) when (error is PageException or BarnabasException or ArgumentException && !http.Response.HasStarted)
         {
             var failure = visit.Explain(error);
-            await (WantsJson(http.Request) || route is Route.Data ? SendTextAsync(http, failure.Status, failure.Message)
-                : PageWriter.SendAsync(visit, route.Section, failure.ToPage()));
+            await (
+                WantsJson(http.Request) || route is Route.Data
+                    ? SendTextAsync(http, failure.Status, failure.Message)
+                    : PageWriter.SendAsync(visit, route.Section, failure.ToPage())
+            );
         }
     }
 }

@@ -5,8 +5,9 @@ namespace Barnabas.WebConsole.Hosting;
 /// <summary>Serves the style sheet, the scripts and the icons from the assembly's resources. Stateless.</summary>
 internal static class StaticAssets
 {
-    private static readonly Dictionary<string, (byte[] Bytes, string Tag)> Files =
-        typeof(StaticAssets).Assembly.GetManifestResourceNames().ToDictionary(name => name, Read);
+    private static readonly Dictionary<string, (byte[] Bytes, string Tag)> Files = typeof(StaticAssets)
+        .Assembly.GetManifestResourceNames()
+        .ToDictionary(name => name, Read);
 
     public static bool Contains(string name) => Files.ContainsKey(name);
 

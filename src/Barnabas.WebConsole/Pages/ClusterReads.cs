@@ -26,8 +26,9 @@ internal static class ClusterReads
     public static Task<TopicInfo> RequireTopicAsync(this Visit visit, string parameter = "topic")
     {
         var name = visit.Require(parameter);
-        return visit.RequireAsync(
-            new($"the topic {name}", $"Describe on topic:{name}"), token => visit.Admin.Topics.DescribeAsync(name, token));
+        return visit.RequireAsync(new($"the topic {name}", $"Describe on topic:{name}"), token =>
+            visit.Admin.Topics.DescribeAsync(name, token)
+        );
     }
 
     /// <summary>Describes the group that the request names.</summary>
@@ -45,9 +46,9 @@ internal static class ClusterReads
     public static async Task<QuorumInfo?> ReadQuorumAsync(this Visit visit)
     {
         var timeout = visit.GetElectionTimeout();
-        var found = await visit.ReadAsync(
-            new("the controller quorum", DescribeCluster),
-            async token => new[] { await visit.Visitor.Operator.Quorum.FindAsync(timeout, token) });
+        var found = await visit.ReadAsync(new("the controller quorum", DescribeCluster), async token =>
+            new[] { await visit.Visitor.Operator.Quorum.FindAsync(timeout, token) }
+        );
         if (found is [null])
         {
             visit.Report(NoController);
@@ -78,7 +79,12 @@ internal static class ClusterReads
         try
         {
             var found = await visitor.Cache.GetAsync(
-                "the active controller", TimeSpan.FromSeconds(5), ReadAsync, visit.RemainingTime, visit.CancellationToken);
+                "the active controller",
+                TimeSpan.FromSeconds(5),
+                ReadAsync,
+                visit.RemainingTime,
+                visit.CancellationToken
+            );
             if (found is not [null])
             {
                 return false;
@@ -104,8 +110,12 @@ internal static class ClusterReads
         try
         {
             var running = await visit.Visitor.Cache.GetAsync(
-                Reassignments.Name, TimeSpan.Zero, () => visit.Visitor.Operator.Replicas.ListReassignmentsAsync(visit.Visitor.Ended),
-                visit.PartialTime, visit.CancellationToken);
+                Reassignments.Name,
+                TimeSpan.Zero,
+                () => visit.Visitor.Operator.Replicas.ListReassignmentsAsync(visit.Visitor.Ended),
+                visit.PartialTime,
+                visit.CancellationToken
+            );
             var byPartition = running.ToDictionary(each => each.Partition);
             return [.. topics.Select(topic => topic.WithReassignments(byPartition))];
         }
@@ -119,8 +129,8 @@ internal static class ClusterReads
         visit.ReadAsync(Reassignments, visit.Visitor.Operator.Replicas.ListReassignmentsAsync);
 
     /// <summary>Returns the log directories of the brokers that respond. Without the permission, there are none.</summary>
-    public static Task<List<LogDirInfo>> ReadLogDirsAsync(this Visit visit) => visit.ReadFromBrokersAsync(
-        "the disks", maxAgeSeconds: 4, async Task<IReadOnlyList<LogDirInfo>> (id, token) =>
+    public static Task<List<LogDirInfo>> ReadLogDirsAsync(this Visit visit) =>
+        visit.ReadFromBrokersAsync("the disks", maxAgeSeconds: 4, async Task<IReadOnlyList<LogDirInfo>> (id, token) =>
         {
             try
             {
@@ -135,23 +145,30 @@ internal static class ClusterReads
 
     /// <summary>Returns the groups of the brokers that respond.</summary>
     public static async Task<List<GroupSummary>> ReadGroupsAsync(this Visit visit) =>
-    [
-        .. (await visit.ReadFromBrokersAsync(
-            "the groups", maxAgeSeconds: 0, (id, token) => visit.Admin.Groups.ListAsync(id, visit.Admin.Calls.Begin(token))))
-            .DistinctBy(group => group.Id),
-    ];
+        [
+            .. (
+                await visit.ReadFromBrokersAsync("the groups", maxAgeSeconds: 0, (id, token) =>
+                    visit.Admin.Groups.ListAsync(id, visit.Admin.Calls.Begin(token))
+                )
+            ).DistinctBy(group => group.Id),
+        ];
 
     /// <summary>Returns the current rates and lag, or null if no broker provides them.</summary>
     public static async Task<ClusterSummary?> ReadSummaryAsync(this Visit visit)
     {
-        var summary =
-            await visit.ReadStatisticsAsync("the rates and the lag", visit.Admin.Statistics.GetSummaryAsync, each => each.Coverage);
+        var summary = await visit.ReadStatisticsAsync("the rates and the lag", visit.Admin.Statistics.GetSummaryAsync, each =>
+            each.Coverage
+        );
         return summary?.Coverage.Responded.Count > 0 ? summary : null;
     }
 
     /// <summary>Reads statistics, and names the brokers that do not respond.</summary>
     public static async Task<T?> ReadStatisticsAsync<T>(
-        this Visit visit, string name, Func<TimeSpan, CancellationToken, Task<T>> read, Func<T, Coverage> getCoverage)
+        this Visit visit,
+        string name,
+        Func<TimeSpan, CancellationToken, Task<T>> read,
+        Func<T, Coverage> getCoverage
+    )
         where T : class
     {
         var timeout = visit.PartialTime;
@@ -162,17 +179,25 @@ internal static class ClusterReads
             visit.WasDenied = true;
         }
 
-        visit.ReportMissing(coverage is null || coverage.IsUnsupported ? []
-            : coverage.Missing.Where(node => node.Reason != UnknownReason.NoPermission));
+        visit.ReportMissing(
+            coverage is null || coverage.IsUnsupported ? [] : coverage.Missing.Where(node => node.Reason != UnknownReason.NoPermission)
+        );
         return result;
     }
 
     /// <summary>Returns the exact lag of some groups, and names the brokers that do not respond.</summary>
     public static async Task<IReadOnlyDictionary<string, GroupBacklog>> ReadBacklogsAsync(
-        this Visit visit, IReadOnlyCollection<string> groups, IReadOnlyCollection<string>? assignedTopics = null)
+        this Visit visit,
+        IReadOnlyCollection<string> groups,
+        IReadOnlyCollection<string>? assignedTopics = null
+    )
     {
         var backlogs = await visit.Admin.Statistics.GetBacklogsAsync(
-            groups, assignedTopics ?? [], visit.RemainingTime, visit.CancellationToken);
+            groups,
+            assignedTopics ?? [],
+            visit.RemainingTime,
+            visit.CancellationToken
+        );
         visit.ReportMissing(backlogs.Missing);
         return backlogs.Groups;
     }
@@ -181,21 +206,27 @@ internal static class ClusterReads
     public static async Task<IReadOnlyCollection<GroupBacklog>> ReadCommitsAsync(this Visit visit, string topic)
     {
         var timeout = visit.PartialTime;
-        var commits = await visit.ReadAsync(
-            new($"the groups of {topic}", "Describe on the groups", MaxAgeSeconds: 4),
-            token => visit.Admin.Statistics.GetTopicCommitsAsync(topic, timeout, token));
+        var commits = await visit.ReadAsync(new($"the groups of {topic}", "Describe on the groups", MaxAgeSeconds: 4), token =>
+            visit.Admin.Statistics.GetTopicCommitsAsync(topic, timeout, token)
+        );
         visit.ReportMissing(commits?.Missing ?? []);
         return [.. commits?.Groups.Values.OrderBy(group => group.Id, StringComparer.Ordinal) ?? Enumerable.Empty<GroupBacklog>()];
     }
 
     /// <summary>Joins the lists of the live brokers.</summary>
     public static async Task<List<T>> ReadFromBrokersAsync<T>(
-        this Visit visit, string name, int maxAgeSeconds, Func<int, CancellationToken, Task<IReadOnlyList<T>>> read)
+        this Visit visit,
+        string name,
+        int maxAgeSeconds,
+        Func<int, CancellationToken, Task<IReadOnlyList<T>>> read
+    )
     {
-        var brokers = await visit.RequireAsync(
-            new("the live brokers", DescribeCluster), token => visit.Admin.Calls.GetBrokerIdsAsync(visit.Admin.Calls.Begin(token)));
+        var brokers = await visit.RequireAsync(new("the live brokers", DescribeCluster), token =>
+            visit.Admin.Calls.GetBrokerIdsAsync(visit.Admin.Calls.Begin(token))
+        );
         var lists = await Task.WhenAll(
-            brokers.Select(id => visit.ReadAsync(new($"{name} of broker {id}", DescribeCluster, maxAgeSeconds), token => read(id, token))));
+            brokers.Select(id => visit.ReadAsync(new($"{name} of broker {id}", DescribeCluster, maxAgeSeconds), token => read(id, token)))
+        );
         return [.. lists.SelectMany(list => list ?? [])];
     }
 
@@ -203,14 +234,19 @@ internal static class ClusterReads
     {
         foreach (var node in nodes)
         {
-            visit.Report(node.Reason switch
-            {
-                UnknownReason.NotSupported => new(Tone.Neutral, $"Broker {node.NodeId} provides no statistics", "The figures omit it."),
-                UnknownReason.NoResponse => new(
-                    Tone.Warning, $"Broker {node.NodeId} does not respond", "The figures that depend on it are unknown or omit it."),
-                UnknownReason.NoPermission => new(Tone.Neutral, $"Broker {node.NodeId} denies a request", node.Message),
-                _ => new(Tone.Warning, $"Broker {node.NodeId} returns an error", node.Message),
-            });
+            visit.Report(
+                node.Reason switch
+                {
+                    UnknownReason.NotSupported => new(Tone.Neutral, $"Broker {node.NodeId} provides no statistics", "The figures omit it."),
+                    UnknownReason.NoResponse => new(
+                        Tone.Warning,
+                        $"Broker {node.NodeId} does not respond",
+                        "The figures that depend on it are unknown or omit it."
+                    ),
+                    UnknownReason.NoPermission => new(Tone.Neutral, $"Broker {node.NodeId} denies a request", node.Message),
+                    _ => new(Tone.Warning, $"Broker {node.NodeId} returns an error", node.Message),
+                }
+            );
         }
     }
 }

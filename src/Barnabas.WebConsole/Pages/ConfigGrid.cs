@@ -17,31 +17,42 @@ internal static class ConfigGrid
     {
         var entries = await visit.ReadAsync(
             new($"the configuration of {resource.Kind.ToString().ToLowerInvariant()} {resource.Name}", $"DescribeConfigs on {aclResource}"),
-            token => visit.Admin.Configs.DescribeAsync(resource, token));
-        return entries is null ? null : new Listing<ConfigEntry>(
-            visit, "keys",
-            entries.OrderBy(entry => entry.Source == ConfigSource.Default).ThenBy(entry => entry.Name, StringComparer.Ordinal),
-            entry => entry.Name,
-            new("Key", entry => Cell.Code(entry.Name), entry => entry.Name),
-            new("Value", FormatValue),
-            new("Source", entry => FormatSource(entry.Source), entry => entry.Source),
-            new(Column.Actions, entry => Cell.From(
-                entry.IsReadOnly || entry.IsSensitive ? [] : visit.FilterActions(Link.Change("Edit", getEditUrl(entry.Name))))))
-            .ToGrid(new("search", "There is no configuration."));
+            token => visit.Admin.Configs.DescribeAsync(resource, token)
+        );
+        return entries is null
+            ? null
+            : new Listing<ConfigEntry>(
+                visit,
+                "keys",
+                entries.OrderBy(entry => entry.Source == ConfigSource.Default).ThenBy(entry => entry.Name, StringComparer.Ordinal),
+                entry => entry.Name,
+                new("Key", entry => Cell.Code(entry.Name), entry => entry.Name),
+                new("Value", FormatValue),
+                new("Source", entry => FormatSource(entry.Source), entry => entry.Source),
+                new(Column.Actions, entry =>
+                    Cell.From(entry.IsReadOnly || entry.IsSensitive ? [] : visit.FilterActions(Link.Change("Edit", getEditUrl(entry.Name))))
+                )
+            ).ToGrid(new("search", "There is no configuration."));
     }
 
-    private static Cell FormatValue(ConfigEntry entry) => entry.IsSensitive ? Cell.Muted("(secret)") : Cell.Code(entry.Value) with
-    {
-        Detail = !long.TryParse(entry.Value, CultureInfo.InvariantCulture, out var number) || number is < 1000 or long.MaxValue ? null
-            : entry.Name.EndsWith(".ms", StringComparison.Ordinal) ? Figures.Duration(number / 1000.0)
-            : entry.Name.EndsWith(".bytes", StringComparison.Ordinal) ? Figures.Bytes(number) : null,
-    };
+    private static Cell FormatValue(ConfigEntry entry) =>
+        entry.IsSensitive
+            ? Cell.Muted("(secret)")
+            : Cell.Code(entry.Value) with
+            {
+                Detail =
+                    !long.TryParse(entry.Value, CultureInfo.InvariantCulture, out var number) || number is < 1000 or long.MaxValue ? null
+                    : entry.Name.EndsWith(".ms", StringComparison.Ordinal) ? Figures.Duration(number / 1000.0)
+                    : entry.Name.EndsWith(".bytes", StringComparison.Ordinal) ? Figures.Bytes(number)
+                    : null,
+            };
 
-    private static Cell FormatSource(ConfigSource source) => source switch
-    {
-        ConfigSource.Default => Cell.Muted("default"),
-        ConfigSource.AllBrokers => Cell.Badge("all brokers"),
-        ConfigSource.File => Cell.Badge("broker's file"),
-        _ => Cell.Badge($"{source}".ToLowerInvariant(), Tone.Accent),
-    };
+    private static Cell FormatSource(ConfigSource source) =>
+        source switch
+        {
+            ConfigSource.Default => Cell.Muted("default"),
+            ConfigSource.AllBrokers => Cell.Badge("all brokers"),
+            ConfigSource.File => Cell.Badge("broker's file"),
+            _ => Cell.Badge($"{source}".ToLowerInvariant(), Tone.Accent),
+        };
 }

@@ -18,17 +18,20 @@ internal sealed class Listing<T>
 {
     public const int PageSize = 50;
 
-    private static readonly Comparer<IComparable?> KeyComparer = Comparer<IComparable?>.Create((left, right) =>
-        left is string first && right is string second
-            ? string.CompareOrdinal(first, second)
-            : Comparer<IComparable?>.Default.Compare(left, right));
+    private static readonly Comparer<IComparable?> KeyComparer = Comparer<IComparable?>.Create(
+        (left, right) =>
+            left is string first && right is string second
+                ? string.CompareOrdinal(first, second)
+                : Comparer<IComparable?>.Default.Compare(left, right)
+    );
 
     private readonly Visit _visit;
     private readonly string _noun;
     private readonly IReadOnlyList<ListColumn<T>> _columns;
     private readonly ListColumn<T>? _sorted;
     private readonly bool _isDescending;
-    private readonly int _page, _total;
+    private readonly int _page,
+        _total;
 
     /// <summary>Selects the rows of the requested page.</summary>
     /// <param name="visit">The request.</param>
@@ -40,15 +43,20 @@ internal sealed class Listing<T>
     {
         (_visit, _noun, _columns) = (visit, noun, [.. columns.OfType<ListColumn<T>>()]);
         var (search, sort) = (visit.Get("q")?.Trim() ?? "", visit.Get("sort") ?? "");
-        (_sorted, _isDescending) =
-            (_columns.FirstOrDefault(each => each.GetKey is not null && each.Id == sort.TrimStart('-')), sort is ['-', ..]);
-        var found = search.Length == 0
-            ? [.. items]
-            : items.Where(item => getText(item).Contains(search, StringComparison.OrdinalIgnoreCase)).ToList();
+        (_sorted, _isDescending) = (
+            _columns.FirstOrDefault(each => each.GetKey is not null && each.Id == sort.TrimStart('-')),
+            sort is ['-', ..]
+        );
+        var found =
+            search.Length == 0
+                ? [.. items]
+                : items.Where(item => getText(item).Contains(search, StringComparison.OrdinalIgnoreCase)).ToList();
         _total = found.Count;
         _page = (int)Math.Min(visit.GetNumber("page", min: 1) ?? 1, Math.Max((_total + PageSize - 1) / PageSize, 1));
-        IEnumerable<T> ordered = _sorted?.GetKey is not { } getKey ? found
-            : _isDescending ? found.OrderByDescending(getKey, KeyComparer) : found.OrderBy(getKey, KeyComparer);
+        IEnumerable<T> ordered =
+            _sorted?.GetKey is not { } getKey ? found
+            : _isDescending ? found.OrderByDescending(getKey, KeyComparer)
+            : found.OrderBy(getKey, KeyComparer);
         Items = [.. ordered.Skip((_page - 1) * PageSize).Take(PageSize)];
     }
 
@@ -61,27 +69,46 @@ internal sealed class Listing<T>
     {
         var (first, search) = ((_page - 1) * PageSize, _visit.Get("q"));
         return new Grid(
-            char.ToUpperInvariant(_noun[0]) + _noun[1..], [.. _columns.Select(CreateHeading)],
-            [.. Items.Select(item => _columns.Select(column => column.GetCell(item)).ToArray())])
+            char.ToUpperInvariant(_noun[0]) + _noun[1..],
+            [.. _columns.Select(CreateHeading)],
+            [.. Items.Select(item => _columns.Select(column => column.GetCell(item)).ToArray())]
+        )
         {
             Empty = search is null ? empty : new EmptyState("search", $"No {_noun} match '{search}'."),
             Search = new SearchBox(
-                $"Search {_noun}", search, _visit.Link().Split('?')[0],
+                $"Search {_noun}",
+                search,
+                _visit.Link().Split('?')[0],
                 [
-                    .. _visit.Http.Request.Query.Where(each => each.Key is not ("q" or "page" or ChangeOutcomes.Parameter))
+                    .. _visit
+                        .Http.Request.Query.Where(each => each.Key is not ("q" or "page" or ChangeOutcomes.Parameter))
                         .Select(each => (each.Key, each.Value.ToString())),
-                ]),
-            Pager = _total <= PageSize ? null : new Pager(
-                $"{Figures.Count(first + 1)}–{Figures.Count(first + Items.Count)} of {Figures.Count(_total)}",
-                _page > 1 ? _visit.Link(("page", _page - 1)) : null, first + PageSize < _total ? _visit.Link(("page", _page + 1)) : null),
+                ]
+            ),
+            Pager =
+                _total <= PageSize
+                    ? null
+                    : new Pager(
+                        $"{Figures.Count(first + 1)}–{Figures.Count(first + Items.Count)} of {Figures.Count(_total)}",
+                        _page > 1 ? _visit.Link(("page", _page - 1)) : null,
+                        first + PageSize < _total ? _visit.Link(("page", _page + 1)) : null
+                    ),
         };
     }
 
     // The first click on a column of numbers shows the largest first.
-    private Column CreateHeading(ListColumn<T> column) => column.GetKey is null ? column.Heading : column.Heading with
-    {
-        SortUrl = _visit.Link(
-            ("sort", ((column == _sorted ? !_isDescending : column.Heading.IsNumber) ? "-" : "") + column.Id), ("page", null)),
-        SortOrder = column != _sorted ? null : _isDescending ? "descending" : "ascending",
-    };
+    private Column CreateHeading(ListColumn<T> column) =>
+        column.GetKey is null
+            ? column.Heading
+            : column.Heading with
+            {
+                SortUrl = _visit.Link(
+                    ("sort", ((column == _sorted ? !_isDescending : column.Heading.IsNumber) ? "-" : "") + column.Id),
+                    ("page", null)
+                ),
+                SortOrder =
+                    column != _sorted ? null
+                    : _isDescending ? "descending"
+                    : "ascending",
+            };
 }

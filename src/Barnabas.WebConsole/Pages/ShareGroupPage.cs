@@ -25,24 +25,33 @@ internal static class ShareGroupPage
 
     public static async Task<Block?[]> CreateBlocksAsync(Visit visit, GroupInfo group)
     {
-        var offsets = await visit.ReadAsync(
-            new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"),
-            token => visit.Admin.ShareGroups.GetOffsetsAsync(group.Id, token));
-        var owners = group.Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
+        var offsets = await visit.ReadAsync(new($"the offsets of group {group.Id}", $"Describe on group:{group.Id}"), token =>
+            visit.Admin.ShareGroups.GetOffsetsAsync(group.Id, token)
+        );
+        var owners = group
+            .Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
             .ToLookup(each => each.partition, each => each.member.ClientId);
         var partitions = new Listing<TopicPartition>(
-            visit, "partitions", (offsets?.Keys ?? []).Union(owners.Select(each => each.Key)).Order(), each => $"{each}",
+            visit,
+            "partitions",
+            (offsets?.Keys ?? []).Union(owners.Select(each => each.Key)).Order(),
+            each => $"{each}",
             new("Topic", each => Links.Topic(each.Topic), each => each.Topic),
             new(Column.Number("Partition"), each => $"{each.Partition}", each => each.Partition),
             new("Clients", each => owners.Contains(each) ? Figures.List(owners[each]) : Cell.Muted("unassigned")),
             new(Column.Number("Start offset"), each => Figures.Exact(Find(each)?.StartOffset) ?? GetPlaceholder()),
-            new(Column.Number("Lag"), each => Find(each)?.Lag is { } lag ? StateCells.Lag(lag, hasExpired: false) : GetPlaceholder(),
-                each => Find(each)?.Lag));
+            new(
+                Column.Number("Lag"),
+                each => Find(each)?.Lag is { } lag ? StateCells.Lag(lag, hasExpired: false) : GetPlaceholder(),
+                each => Find(each)?.Lag
+            )
+        );
         return
         [
             new Tiles(
                 new("Lag", FormatLag(offsets), "records neither accepted nor archived"),
-                new("Members", Figures.Count(group.Members.Count))),
+                new("Members", Figures.Count(group.Members.Count))
+            ),
             partitions.ToGrid(new("topics", "The group has no partition that you may describe.")),
         ];
 

@@ -16,12 +16,16 @@ internal static class StateCells
     public static int CountUnhealthy(IReadOnlyList<PartitionInfo> partitions) =>
         partitions.Count(each => each.Leader is null || each.IsUnderReplicated);
 
-    public static Cell Group(GroupState state) => Cell.Badge($"{state}", state switch
-    {
-        GroupState.Stable => Tone.Good,
-        GroupState.Empty or GroupState.Dead or GroupState.Unknown => Tone.Neutral,
-        _ => Tone.Warning,
-    });
+    public static Cell Group(GroupState state) =>
+        Cell.Badge(
+            $"{state}",
+            state switch
+            {
+                GroupState.Stable => Tone.Good,
+                GroupState.Empty or GroupState.Dead or GroupState.Unknown => Tone.Neutral,
+                _ => Tone.Warning,
+            }
+        );
 
     /// <summary>Formats a lag in records.</summary>
     /// <param name="records">The lag, or null if it is unknown.</param>
@@ -52,8 +56,13 @@ internal static class StateCells
     /// <summary>Formats the age of the oldest unread record.</summary>
     public static Cell LagTime(long? records, double? seconds) => records == 0 ? Cell.None : Figures.Duration(seconds);
 
-    public static Cell Trend(GroupLagSummary? lag) => lag is null || lag.Direction == LagDirection.Unknown ? Cell.None
-        : Cell.Muted($"{lag.Direction}".ToLowerInvariant()) with { Sparkline = Chart.DrawSparkline(lag.Trend) };
+    public static Cell Trend(GroupLagSummary? lag) =>
+        lag is null || lag.Direction == LagDirection.Unknown
+            ? Cell.None
+            : Cell.Muted($"{lag.Direction}".ToLowerInvariant()) with
+            {
+                Sparkline = Chart.DrawSparkline(lag.Trend),
+            };
 
     /// <summary>Formats the used part of some disks.</summary>
     public static Cell DiskUsage(IReadOnlyCollection<LogDirInfo> dirs) =>
@@ -64,9 +73,9 @@ internal static class StateCells
     /// <summary>Lists partitions by topic, such as <c>orders (0, 1)</c>.</summary>
     public static Cell Partitions(IEnumerable<Client.TopicPartition> partitions) =>
         partitions.Order().GroupBy(each => each.Topic).ToList() switch
-    {
-        [] => Cell.None,
-        { Count: > 3 } topics => $"{Plural.Format(topics.Sum(topic => topic.Count()), "partition")} of {topics.Count} topics",
-        var topics => string.Join("; ", topics.Select(topic => $"{topic.Key} ({Figures.List(topic.Select(each => each.Partition))})")),
-    };
+        {
+            [] => Cell.None,
+            { Count: > 3 } topics => $"{Plural.Format(topics.Sum(topic => topic.Count()), "partition")} of {topics.Count} topics",
+            var topics => string.Join("; ", topics.Select(topic => $"{topic.Key} ({Figures.List(topic.Select(each => each.Partition))})")),
+        };
 }

@@ -17,25 +17,38 @@ internal static class TopicListPage
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
         var topics = (await visit.MarkAddingAsync(topicsTask.Result)).Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
         var listing = new Listing<TopicInfo>(
-            visit, "topics", topics, topic => topic.Name,
-            new("Topic", topic => Links.Topic(topic.Name) with { Detail = marksTask.Result.GetValueOrDefault(topic.Name) },
-                topic => topic.Name),
-            new("ISR", topic => isStaleTask.Result ? Cell.Unknown : StateCells.Replication(topic.Partitions),
-                topic => -StateCells.CountUnhealthy(topic.Partitions)),
+            visit,
+            "topics",
+            topics,
+            topic => topic.Name,
+            new(
+                "Topic",
+                topic => Links.Topic(topic.Name) with { Detail = marksTask.Result.GetValueOrDefault(topic.Name) },
+                topic => topic.Name
+            ),
+            new(
+                "ISR",
+                topic => isStaleTask.Result ? Cell.Unknown : StateCells.Replication(topic.Partitions),
+                topic => -StateCells.CountUnhealthy(topic.Partitions)
+            ),
             new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
             new(Column.Number("Replicas"), topic => StateCells.ReplicationFactor(topic.Partitions), topic => CountReplicas(topic)),
             new(Column.Number("Size"), topic => Figures.Bytes(sizes.Find(topic)), topic => sizes.Find(topic)),
-            summary is null ? null
+            summary is null
+                ? null
                 : new(Column.Number("Records"), topic => Figures.Rate(GetRates(topic)?.RecordsIn), topic => GetRates(topic)?.RecordsIn),
             summary is null
                 ? null
                 : new(Column.Number("In"), topic => Figures.ByteRate(GetRates(topic)?.BytesIn), topic => GetRates(topic)?.BytesIn),
             summary is null ? null : new(Column.Number("Groups"), FormatGroups, topic => lags[topic.Name].Count()),
-            summary is null ? null : new(Column.Number("Max lag"), FormatLag, topic => lags[topic.Name].Max(lag => lag.Records)));
-        var grid = listing.ToGrid(new EmptyState("topics", "There is no topic that you may describe.")
-        {
-            Command = visit.Format(new("topic create", "greetings")),
-        });
+            summary is null ? null : new(Column.Number("Max lag"), FormatLag, topic => lags[topic.Name].Max(lag => lag.Records))
+        );
+        var grid = listing.ToGrid(
+            new EmptyState("topics", "There is no topic that you may describe.")
+            {
+                Command = visit.Format(new("topic create", "greetings")),
+            }
+        );
         Link[] choices =
         [
             new("Application", visit.Link(("internal", null), ("page", null))) { IsCurrent = !visit.Has("internal") },
@@ -43,20 +56,28 @@ internal static class TopicListPage
         ];
         return new Page("Topics", [grid with { Choices = choices }])
         {
-            Badges = [Cell.Badge(Figures.Count(topics.Count)!)], Actions = [Link.Change("Create topic", "create-topic", Tone.Accent)],
+            Badges = [Cell.Badge(Figures.Count(topics.Count)!)],
+            Actions = [Link.Change("Create topic", "create-topic", Tone.Accent)],
         };
 
         async Task<Dictionary<string, string>> ReadMarksAsync() => await MirrorsPage.ReadMarksAsync(visit, await topicsTask);
 
         TopicRates? GetRates(TopicInfo topic) => summary!.GetRates(topic.Name, topic.Partitions.Select(each => each.Leader).OfType<int>());
 
-        Cell FormatGroups(TopicInfo topic) => lags[topic.Name].Count() is > 0 and var count
-            ? Cell.Link(Figures.Count(count)!, Links.To("topic-groups", ("topic", topic.Name)))
-            : summary!.Coverage.IsComplete ? Cell.None : Cell.Unknown;
+        Cell FormatGroups(TopicInfo topic) =>
+            lags[topic.Name].Count() is > 0 and var count
+                ? Cell.Link(Figures.Count(count)!, Links.To("topic-groups", ("topic", topic.Name)))
+            : summary!.Coverage.IsComplete ? Cell.None
+            : Cell.Unknown;
 
-        Cell FormatLag(TopicInfo topic) => !lags.Contains(topic.Name) ? FormatGroups(topic) : StateCells.Lag(
-            lags[topic.Name].All(lag => lag.Records is not null) ? lags[topic.Name].Max(lag => lag.Records) : null, hasExpired: false,
-            lags[topic.Name].Max(lag => lag.Uncommitted));
+        Cell FormatLag(TopicInfo topic) =>
+            !lags.Contains(topic.Name)
+                ? FormatGroups(topic)
+                : StateCells.Lag(
+                    lags[topic.Name].All(lag => lag.Records is not null) ? lags[topic.Name].Max(lag => lag.Records) : null,
+                    hasExpired: false,
+                    lags[topic.Name].Max(lag => lag.Uncommitted)
+                );
     }
 
     private static int? CountReplicas(TopicInfo topic) => topic.Partitions.Max(partition => (int?)partition.ReplicationFactor);

@@ -12,19 +12,45 @@ internal static class BrowserPage
     {
         var topic = await visit.RequireTopicAsync();
         var isLive = visit.Has("live");
-        var form = new Form("records", "Search",
-        [
-            Field.Hidden("topic", topic.Name),
-            new("filter", "Filter") { Value = visit.Get("filter"), Placeholder = "Text, or key == \"42\" && value.amount > 10" },
-            Field.Choice("from", "Start", RecordQuery.Starts) with { Value = visit.Get("from") },
-            new("at", "At") { Value = visit.Get("at"), IsShort = true, Placeholder = "1200, -1h" },
-            new("until", "Stop at time") { Value = visit.Get("until"), IsShort = true, Placeholder = "-1h" },
-            new("partition", "Partition") { Value = visit.Get("partition"), IsShort = true, Placeholder = "all" },
-            Field.Choice("count", "Page size",
-                new[] { 20, RecordQuery.DefaultCount, 200, RecordQuery.MaxCount }.Select(count => ($"{count}", $"{count}")))
-                with { Value = visit.Get("count") ?? $"{RecordQuery.DefaultCount}" },
-            new("uncommitted", "Include uncommitted and aborted records", FieldKind.Checkbox) { Value = visit.Get("uncommitted") },
-        ])
+        var form = new Form(
+            "records",
+            "Search",
+            [
+                Field.Hidden("topic", topic.Name),
+                new("filter", "Filter") { Value = visit.Get("filter"), Placeholder = "Text, or key == \"42\" && value.amount > 10" },
+                Field.Choice("from", "Start", RecordQuery.Starts) with
+                {
+                    Value = visit.Get("from"),
+                },
+                new("at", "At")
+                {
+                    Value = visit.Get("at"),
+                    IsShort = true,
+                    Placeholder = "1200, -1h",
+                },
+                new("until", "Stop at time")
+                {
+                    Value = visit.Get("until"),
+                    IsShort = true,
+                    Placeholder = "-1h",
+                },
+                new("partition", "Partition")
+                {
+                    Value = visit.Get("partition"),
+                    IsShort = true,
+                    Placeholder = "all",
+                },
+                Field.Choice(
+                    "count",
+                    "Page size",
+                    new[] { 20, RecordQuery.DefaultCount, 200, RecordQuery.MaxCount }.Select(count => ($"{count}", $"{count}"))
+                ) with
+                {
+                    Value = visit.Get("count") ?? $"{RecordQuery.DefaultCount}",
+                },
+                new("uncommitted", "Include uncommitted and aborted records", FieldKind.Checkbox) { Value = visit.Get("uncommitted") },
+            ]
+        )
         {
             Buttons = [isLive ? new("Stop live tail") : new("Live tail") { Name = "live" }, new("Export JSONL") { Url = "export" }],
         };
@@ -37,20 +63,37 @@ internal static class BrowserPage
             }
 
             return await TopicPages.CreateAsync(
-                visit, topic, "records", [form, new RecordTable(visit.LinkTo(isLive ? "tail" : "search", ("live", null)), isLive)])
-                with { RefreshSeconds = 0, Command = FormatCommand(visit, query, topic.Name, isLive) };
+                visit,
+                topic,
+                "records",
+                [form, new RecordTable(visit.LinkTo(isLive ? "tail" : "search", ("live", null)), isLive)]
+            ) with
+            {
+                RefreshSeconds = 0,
+                Command = FormatCommand(visit, query, topic.Name, isLive),
+            };
         }
         catch (ArgumentException error)
         {
-            return await TopicPages.CreateAsync(visit, topic, "records", [form, new Notice(Tone.Danger, "Cannot search", error.Message)])
-                with { RefreshSeconds = 0, Status = StatusCodes.Status400BadRequest };
+            return await TopicPages.CreateAsync(
+                visit,
+                topic,
+                "records",
+                [form, new Notice(Tone.Danger, "Cannot search", error.Message)]
+            ) with
+            {
+                RefreshSeconds = 0,
+                Status = StatusCodes.Status400BadRequest,
+            };
         }
     }
 
     // The command reads only forward, and cannot start at a group's position without joining the group.
     private static string? FormatCommand(Visit visit, RecordQuery query, string topic, bool isLive)
     {
-        var command = new ShellCommand("consume", topic).With("--partition", query.Partition).With("--where", visit.Get("filter"))
+        var command = new ShellCommand("consume", topic)
+            .With("--partition", query.Partition)
+            .With("--where", visit.Get("filter"))
             .With("-X", visit.Has("uncommitted") ? "isolation.level=read_uncommitted" : null);
         var (from, until) = query.From switch
         {
@@ -60,6 +103,7 @@ internal static class BrowserPage
             _ => (visit.Get("at"), visit.Get("until")),
         };
         return isLive ? visit.Format(command)
-            : from is null ? null : visit.Format(command.With("--from", from).With("--until", until).WithFlag("--exit"));
+            : from is null ? null
+            : visit.Format(command.With("--from", from).With("--until", until).WithFlag("--exit"));
     }
 }

@@ -13,7 +13,9 @@ namespace Barnabas.WebConsole.Records;
 /// </summary>
 internal static class PayloadText
 {
-    private const int PreviewBytes = 240, HexLineBytes = 16, MaxJsonDepth = 32;
+    private const int PreviewBytes = 240,
+        HexLineBytes = 16,
+        MaxJsonDepth = 32;
 
     /// <summary>Returns the beginning of some bytes on one line, as text or else as hexadecimal digits.</summary>
     public static Cell Preview(byte[]? bytes)
@@ -39,10 +41,11 @@ internal static class PayloadText
         : ("binary", [new(null, FormatHex(bytes))]);
 
     /// <summary>Returns why bytes are shown as a hexadecimal dump.</summary>
-    public static string ExplainBinary(ReadOnlySpan<byte> bytes) => bytes is [0, _, _, _, _, _, ..]
-        ? $"The bytes are not text. If a schema registry's serializer wrote them, "
-            + $"their schema ID is {BinaryPrimitives.ReadUInt32BigEndian(bytes[1..])}."
-        : "The bytes are not UTF-8 text.";
+    public static string ExplainBinary(ReadOnlySpan<byte> bytes) =>
+        bytes is [0, _, _, _, _, _, ..]
+            ? $"The bytes are not text. If a schema registry's serializer wrote them, "
+                + $"their schema ID is {BinaryPrimitives.ReadUInt32BigEndian(bytes[1..])}."
+            : "The bytes are not UTF-8 text.";
 
     /// <summary>Returns null for bytes that are not UTF-8, or that contain NUL, as binary numbers do.</summary>
     private static string? DecodeText(ReadOnlySpan<byte> bytes, bool isTruncated)
@@ -62,8 +65,11 @@ internal static class PayloadText
         }
 
         var (tokens, previous) = (new List<Token>(), JsonTokenType.None);
-        var reader =
-            new Utf8JsonReader(bytes, isFinalBlock: !isTruncated, new JsonReaderState(new JsonReaderOptions { MaxDepth = MaxJsonDepth }));
+        var reader = new Utf8JsonReader(
+            bytes,
+            isFinalBlock: !isTruncated,
+            new JsonReaderState(new JsonReaderOptions { MaxDepth = MaxJsonDepth })
+        );
         try
         {
             for (; reader.Read(); previous = reader.TokenType)
@@ -71,16 +77,23 @@ internal static class PayloadText
                 var isEnd = reader.TokenType is JsonTokenType.EndObject or JsonTokenType.EndArray;
                 var isFirst = previous is JsonTokenType.StartObject or JsonTokenType.StartArray;
                 tokens.Add(
-                    new(null, previous == JsonTokenType.PropertyName ? ": " : previous == JsonTokenType.None || (isEnd && isFirst) ? ""
-                    : $"{(isEnd || isFirst ? "" : ",")}\n{new string(' ', 2 * reader.CurrentDepth)}"));
+                    new(
+                        null,
+                        previous == JsonTokenType.PropertyName ? ": "
+                            : previous == JsonTokenType.None || (isEnd && isFirst) ? ""
+                            : $"{(isEnd || isFirst ? "" : ",")}\n{new string(' ', 2 * reader.CurrentDepth)}"
+                    )
+                );
                 var text = VisibleText.Escape(Encoding.UTF8.GetString(reader.ValueSpan));
-                tokens.Add(reader.TokenType switch
-                {
-                    JsonTokenType.PropertyName => new("property", $"\"{text}\""),
-                    JsonTokenType.String => new("string", $"\"{text}\""),
-                    JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False or JsonTokenType.Null => new("constant", text),
-                    _ => new(null, text),
-                });
+                tokens.Add(
+                    reader.TokenType switch
+                    {
+                        JsonTokenType.PropertyName => new("property", $"\"{text}\""),
+                        JsonTokenType.String => new("string", $"\"{text}\""),
+                        JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False or JsonTokenType.Null => new("constant", text),
+                        _ => new(null, text),
+                    }
+                );
             }
         }
         catch (JsonException)
@@ -94,7 +107,15 @@ internal static class PayloadText
     }
 
     private static string FormatHex(ReadOnlySpan<byte> bytes) =>
-        string.Join('\n', bytes.ToArray().Chunk(HexLineBytes).Select((line, index) =>
-        $"{index * HexLineBytes:x6}  {string.Join(' ', line.Select(each => $"{each:x2}")),-47}  "
-        + string.Concat(line.Select(each => each is >= 32 and < 127 ? (char)each : '.'))));
+        string.Join(
+            '\n',
+            bytes
+                .ToArray()
+                .Chunk(HexLineBytes)
+                .Select(
+                    (line, index) =>
+                        $"{index * HexLineBytes:x6}  {string.Join(' ', line.Select(each => $"{each:x2}")), -47}  "
+                        + string.Concat(line.Select(each => each is >= 32 and < 127 ? (char)each : '.'))
+                )
+        );
 }

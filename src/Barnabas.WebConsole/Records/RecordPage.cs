@@ -10,7 +10,8 @@ namespace Barnabas.WebConsole.Records;
 /// <summary>The permanent page of one record: its bytes, its headers, and the groups that have committed past it. Stateless.</summary>
 internal static class RecordPage
 {
-    private const int MaxShownBytes = 256 << 10, MaxRows = 200;
+    private const int MaxShownBytes = 256 << 10,
+        MaxRows = 200;
 
     private static readonly (string? Value, string Label)[] Views = [(null, "Decoded"), ("text", "Text"), ("hex", "Hex")];
 
@@ -23,33 +24,50 @@ internal static class RecordPage
             .SelectMany(group => group.Partitions.Where(each => each.Partition == name), (group, each) => (group.Id, each.Committed))
             .ToList();
         var facts = new Facts(
-            "Position", ("Topic", Links.Topic(topic)), ("Partition", $"{record.Partition}"), ("Offset", Figures.Exact(record.Offset)),
-            ("Time (UTC)", new Cell(Figures.Time(record.TimestampMs)) { Detail = Figures.Exact(record.TimestampMs) }));
+            "Position",
+            ("Topic", Links.Topic(topic)),
+            ("Partition", $"{record.Partition}"),
+            ("Offset", Figures.Exact(record.Offset)),
+            ("Time (UTC)", new Cell(Figures.Time(record.TimestampMs)) { Detail = Figures.Exact(record.TimestampMs) })
+        );
         var headers = new Grid(
-            "Headers", ["Name", "Value"],
-            [.. record.Headers.Take(MaxRows).Select(Cell[] (each) => [Cell.Code(each.Key), PayloadText.Preview(each.Value)])])
+            "Headers",
+            ["Name", "Value"],
+            [.. record.Headers.Take(MaxRows).Select(Cell[] (each) => [Cell.Code(each.Key), PayloadText.Preview(each.Value)])]
+        )
         {
             Empty = new("info", "The record has no header."),
             Note = record.Headers.Count > MaxRows ? "The command below prints all headers." : null,
         };
         var passed = stored.Transaction is null ? Cell.Badge("committed past it", Tone.Good) : Cell.Badge("past its offset");
         var notice = DescribeTransaction(stored.Transaction) is { } text ? new Notice(Tone.Warning, "Not committed", text) : null;
-        var groups = new Grid("Groups", ["Group", "This record", Column.Number("Committed offset")],
-        [
-            .. commits.Take(MaxRows).Select(Cell[] (each) =>
+        var groups = new Grid(
+            "Groups",
+            ["Group", "This record", Column.Number("Committed offset")],
             [
-                Links.Group(each.Id), each.Committed > record.Offset ? passed : Cell.Badge("not reached"), Figures.Exact(each.Committed),
-            ]),
-        ])
+                .. commits
+                    .Take(MaxRows)
+                    .Select(
+                        Cell[] (each) =>
+                            [
+                                Links.Group(each.Id),
+                                each.Committed > record.Offset ? passed : Cell.Badge("not reached"),
+                                Figures.Exact(each.Committed),
+                            ]
+                    ),
+            ]
+        )
         {
             Empty = new("groups", "No group that you may describe has committed an offset for this partition."),
             Note = commits.Count > MaxRows ? $"These are {MaxRows} of {Figures.Count(commits.Count)} groups." : null,
         };
         return new Page(
             $"Offset {record.Offset} of {name}",
-            [notice, facts, Decode(visit, "Key", record.Key), Decode(visit, "Value", record.Value), new Columns(headers, groups)])
+            [notice, facts, Decode(visit, "Key", record.Key), Decode(visit, "Value", record.Value), new Columns(headers, groups)]
+        )
         {
-            Parent = new(topic, Links.To("records", ("topic", topic))), RefreshSeconds = 0,
+            Parent = new(topic, Links.To("records", ("topic", topic))),
+            RefreshSeconds = 0,
             Command = visit.Format(await GetCommandAsync(visit, stored)),
             Actions =
             [
@@ -77,8 +95,12 @@ internal static class RecordPage
 
         // A form has its own field for a partition.
         var query = visit.Http.Request.Query;
-        if (!int.TryParse(query["partition"], out var partition) || !long.TryParse(query["offset"], out var offset)
-            || (uint)partition >= topic.Partitions.Count || offset is < 0 or long.MaxValue)
+        if (
+            !int.TryParse(query["partition"], out var partition)
+            || !long.TryParse(query["offset"], out var offset)
+            || (uint)partition >= topic.Partitions.Count
+            || offset is < 0 or long.MaxValue
+        )
         {
             throw new PageException(StatusCodes.Status404NotFound, $"The topic {topic.Name} has no such partition or offset.");
         }
@@ -86,18 +108,26 @@ internal static class RecordPage
         try
         {
             var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.PageTimeout) { MarksTransactions = true };
-            var log = await reader.GetRangesAsync([partition], visit.CancellationToken) is [var found] ? found
+            var log = await reader.GetRangesAsync([partition], visit.CancellationToken) is [var found]
+                ? found
                 : throw new PageException(StatusCodes.Status504GatewayTimeout, $"No leader responds for partition {partition}.");
             using var scan = new RecordScan(
-                reader, [log with { Start = Math.Max(log.Start, offset), End = Math.Min(log.End, offset + 1) }],
-                new() { MaxFieldBytes = int.MaxValue });
+                reader,
+                [log with { Start = Math.Max(log.Start, offset), End = Math.Min(log.End, offset + 1) }],
+                new() { MaxFieldBytes = int.MaxValue }
+            );
             return await scan.ReadToEndAsync(visit.CancellationToken) is [var match] ? match
-                : scan.Report.Problems.Count > 0 ? throw new PageException(
-                    StatusCodes.Status502BadGateway, $"The record cannot be read: {scan.Report.Problems[partition]}.")
+                : scan.Report.Problems.Count > 0
+                    ? throw new PageException(
+                        StatusCodes.Status502BadGateway,
+                        $"The record cannot be read: {scan.Report.Problems[partition]}."
+                    )
                 : throw new PageException(
-                    StatusCodes.Status404NotFound, offset < log.Start ? $"The record was deleted. The log starts at offset {log.Start}."
-                    : offset >= log.End ? $"The log ends before offset {log.End}."
-                    : $"Offset {offset} has no record. Compaction has removed it, or it is a transaction marker.");
+                    StatusCodes.Status404NotFound,
+                    offset < log.Start ? $"The record was deleted. The log starts at offset {log.Start}."
+                        : offset >= log.End ? $"The log ends before offset {log.End}."
+                        : $"Offset {offset} has no record. Compaction has removed it, or it is a transaction marker."
+                );
         }
         catch (BarnabasException error)
         {
@@ -111,20 +141,26 @@ internal static class RecordPage
         // A read_committed consumer waits before an open transaction, also for a later record that belongs to no transaction.
         var record = stored.Record;
         var reader = new TopicReader(visit.Admin, await visit.RequireTopicAsync(), readsCommitted: true, visit.Options.PageTimeout);
-        var isStable = stored.Transaction is null
-            && await reader.GetRangesAsync([record.Partition], visit.CancellationToken) is [var log] && record.Offset < log.End;
+        var isStable =
+            stored.Transaction is null
+            && await reader.GetRangesAsync([record.Partition], visit.CancellationToken) is [var log]
+            && record.Offset < log.End;
         return new ShellCommand("consume", record.Topic!)
-            .With("--partition", record.Partition).With("--from", record.Offset).With("--count", 1).With("--output", "jsonl")
+            .With("--partition", record.Partition)
+            .With("--from", record.Offset)
+            .With("--count", 1)
+            .With("--output", "jsonl")
             .With("-X", isStable ? null : "isolation.level=read_uncommitted");
     }
 
     /// <summary>Explains a value of <see cref="FoundRecord.Transaction"/>. Returns null for a committed record.</summary>
-    public static string? DescribeTransaction(string? transaction) => transaction switch
-    {
-        null => null,
-        RecordJson.Aborted => "The transaction of this record was aborted, so read_committed consumers never receive the record.",
-        _ => "The transaction of this record, or an earlier one, is still open. The record may yet be aborted.",
-    };
+    public static string? DescribeTransaction(string? transaction) =>
+        transaction switch
+        {
+            null => null,
+            RecordJson.Aborted => "The transaction of this record was aborted, so read_committed consumers never receive the record.",
+            _ => "The transaction of this record, or an earlier one, is still open. The record may yet be aborted.",
+        };
 
     private static Payload Decode(Visit visit, string title, byte[]? bytes)
     {
@@ -139,12 +175,11 @@ internal static class RecordPage
         return new Payload(title, tokens)
         {
             Badges = [Cell.Badge(format, Tone.Accent), Cell.Muted(Figures.Bytes(bytes.Length)!)],
-            Note = isTruncated ? $"These are the first {Figures.Bytes(MaxShownBytes)}. The download has all bytes."
-                : format == "binary" && view != "hex" ? PayloadText.ExplainBinary(bytes) : null,
-            Views =
-            [
-                .. Views.Select(each => new Link(each.Label, visit.Link((part, each.Value))) { IsCurrent = each.Value == view }),
-            ],
+            Note =
+                isTruncated ? $"These are the first {Figures.Bytes(MaxShownBytes)}. The download has all bytes."
+                : format == "binary" && view != "hex" ? PayloadText.ExplainBinary(bytes)
+                : null,
+            Views = [.. Views.Select(each => new Link(each.Label, visit.Link((part, each.Value))) { IsCurrent = each.Value == view })],
             Actions = [new("Download", visit.LinkTo("download", ("part", part)))],
         };
     }

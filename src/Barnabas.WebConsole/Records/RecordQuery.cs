@@ -9,15 +9,23 @@ namespace Barnabas.WebConsole.Records;
 /// <summary>The parameters of the record browser, and the offsets that they select. Used by one request.</summary>
 internal sealed class RecordQuery
 {
-    public const int DefaultCount = 50, MaxCount = 500;
+    public const int DefaultCount = 50,
+        MaxCount = 500;
 
     /// <summary>The values of the parameter <c>from</c>. The first is the default.</summary>
     public static readonly (string Value, string Label)[] Starts =
-        [("newest", "Newest"), ("oldest", "Oldest"), ("offset", "Offset"), ("time", "Time"), ("group", "Group")];
+    [
+        ("newest", "Newest"),
+        ("oldest", "Oldest"),
+        ("offset", "Offset"),
+        ("time", "Time"),
+        ("group", "Group"),
+    ];
 
     private readonly Visit _visit;
     private readonly TopicInfo _topic;
-    private readonly long? _startNumber, _untilMs;
+    private readonly long? _startNumber,
+        _untilMs;
 
     /// <exception cref="ArgumentException">A parameter is invalid.</exception>
     public RecordQuery(Visit visit, TopicInfo topic)
@@ -29,12 +37,13 @@ internal sealed class RecordQuery
         _untilMs = visit.Get("until") is { } until ? ParseTime(until) : null;
         _startNumber = From switch
         {
-            "newest" or "oldest" when visit.Has("at") =>
-                throw new ArgumentException(
-                    $"At has no meaning for the start '{From}'. Clear it, or start at an offset, a time or a group."),
+            "newest" or "oldest" when visit.Has("at") => throw new ArgumentException(
+                $"At has no meaning for the start '{From}'. Clear it, or start at an offset, a time or a group."
+            ),
             "newest" or "oldest" => null,
             "offset" or "time" or "group" when !visit.Has("at") => throw new ArgumentException($"Enter the {From} at which to start."),
-            "offset" => long.TryParse(visit.Get("at"), out var offset) && offset >= 0 ? offset
+            "offset" => long.TryParse(visit.Get("at"), out var offset) && offset >= 0
+                ? offset
                 : throw new ArgumentException($"'{visit.Get("at")}' is not an offset."),
             "time" => ParseTime(visit.Get("at")!),
             "group" => null,
@@ -58,14 +67,23 @@ internal sealed class RecordQuery
 
     public int[] Partitions => Partition is { } only ? [only] : [.. _topic.Partitions.Select(each => each.Partition)];
 
-    public ScanOptions ScanOptions => new() { IsNewestFirst = From == "newest", Filter = Filter, MaxMatches = Count };
+    public ScanOptions ScanOptions =>
+        new()
+        {
+            IsNewestFirst = From == "newest",
+            Filter = Filter,
+            MaxMatches = Count,
+        };
 
     /// <summary>Parses a time in UTC, or a duration before now such as <c>-1h</c>, into Unix milliseconds.</summary>
     /// <exception cref="ArgumentException">The text is neither.</exception>
-    public static long ParseTime(string text) => Math.Max(0,
-        RecordTime.TryParseDuration(text.Trim().TrimStart('-'), out var ageMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - ageMs
-        : RecordTime.TryParse(text, out var timeMs) ? timeMs
-        : throw new ArgumentException($"'{text}' is not a time. Write 2026-01-31 10:00 for UTC, or -1h30m for a time before now."));
+    public static long ParseTime(string text) =>
+        Math.Max(
+            0,
+            RecordTime.TryParseDuration(text.Trim().TrimStart('-'), out var ageMs) ? DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - ageMs
+                : RecordTime.TryParse(text, out var timeMs) ? timeMs
+                : throw new ArgumentException($"'{text}' is not a time. Write 2026-01-31 10:00 for UTC, or -1h30m for a time before now.")
+        );
 
     /// <summary>Rejects the parameters that a live tail cannot use.</summary>
     /// <exception cref="ArgumentException">The query has a start or a stop.</exception>
@@ -92,8 +110,9 @@ internal sealed class RecordQuery
         {
             var committed = await _visit.Admin.Groups.GetOffsetsAsync(_visit.Require("at"), token);
             ranges = committed.Keys.Any(each => each.Topic == _topic.Name)
-                ? ranges.ConvertAll(
-                    range => StartAt(range, committed.GetValueOrDefault(new TopicPartition(_topic.Name, range.Partition))?.Offset ?? 0))
+                ? ranges.ConvertAll(range =>
+                    StartAt(range, committed.GetValueOrDefault(new TopicPartition(_topic.Name, range.Partition))?.Offset ?? 0)
+                )
                 : throw new ArgumentException($"The group {_visit.Get("at")} has no committed offset for this topic.");
         }
         else if (_startNumber is { } start)
@@ -113,9 +132,9 @@ internal sealed class RecordQuery
         return
         [
             .. from range in ranges
-               where found.ContainsKey(range.Partition)
-               let offset = found[range.Partition] < 0 ? range.End : Math.Min(found[range.Partition], range.End)
-               select keepsLater ? StartAt(range, offset) : range with { End = offset },
+            where found.ContainsKey(range.Partition)
+            let offset = found[range.Partition] < 0 ? range.End : Math.Min(found[range.Partition], range.End)
+            select keepsLater ? StartAt(range, offset) : range with { End = offset },
         ];
     }
 }

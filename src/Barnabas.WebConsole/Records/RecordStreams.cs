@@ -17,100 +17,126 @@ internal static class RecordStreams
     private static readonly TimeSpan ProgressInterval = TimeSpan.FromMilliseconds(250);
 
     public static Task SearchAsync(Visit visit) => StreamAsync(visit, isTail: false, async (query, events) =>
-    {
-        var (ranges, unavailable) = await query.FindRangesAsync();
-        using var scan = new RecordScan(query.Reader, ranges, query.ScanOptions);
-        var total = ranges.Sum(range => (double)range.Length);
-        for (var reported = Stopwatch.GetTimestamp(); !scan.IsFinished;)
         {
-            await SendRowsAsync(events, await scan.ReadAsync(visit.CancellationToken));
-            if (Stopwatch.GetElapsedTime(reported) >= ProgressInterval)
+            var (ranges, unavailable) = await query.FindRangesAsync();
+            using var scan = new RecordScan(query.Reader, ranges, query.ScanOptions);
+            var total = ranges.Sum(range => (double)range.Length);
+            for (var reported = Stopwatch.GetTimestamp(); !scan.IsFinished; )
             {
-                await events.SendAsync(
-                    "status", ScanStatusView.Create(new ScanStatus(Tone.Pending, $"Searching. {DescribeCoverage(scan, query, total)}")));
-                reported = Stopwatch.GetTimestamp();
+                await SendRowsAsync(events, await scan.ReadAsync(visit.CancellationToken));
+                if (Stopwatch.GetElapsedTime(reported) >= ProgressInterval)
+                {
+                    await events.SendAsync(
+                        "status",
+                        ScanStatusView.Create(new ScanStatus(Tone.Pending, $"Searching. {DescribeCoverage(scan, query, total)}"))
+                    );
+                    reported = Stopwatch.GetTimestamp();
+                }
             }
-        }
 
-        var (remaining, notes) = (scan.Remaining, ListOmissions(scan.Report, unavailable));
-        var text = total == 0 && unavailable.Count == 0 ? "There are no records in this range." : DescribeCoverage(scan, query, total);
-        await events.SendAsync("done", ScanStatusView.Create(new ScanStatus(notes.Count > 0 ? Tone.Warning : Tone.Good, text)
-        {
-            Notes = notes,
-            Next = remaining.Count == 0 ? null : new Link(
-                query.Filter is not null ? "Continue the search" : query.From == "newest" ? "Older records" : "Newer records",
-                visit.LinkTo("records", ("cursor", OffsetRange.Format(remaining)))),
-        }));
-    });
+            var (remaining, notes) = (scan.Remaining, ListOmissions(scan.Report, unavailable));
+            var text = total == 0 && unavailable.Count == 0 ? "There are no records in this range." : DescribeCoverage(scan, query, total);
+            await events.SendAsync(
+                "done",
+                ScanStatusView.Create(
+                    new ScanStatus(notes.Count > 0 ? Tone.Warning : Tone.Good, text)
+                    {
+                        Notes = notes,
+                        Next =
+                            remaining.Count == 0
+                                ? null
+                                : new Link(
+                                    query.Filter is not null ? "Continue the search"
+                                        : query.From == "newest" ? "Older records"
+                                        : "Newer records",
+                                    visit.LinkTo("records", ("cursor", OffsetRange.Format(remaining)))
+                                ),
+                    }
+                )
+            );
+        });
 
     public static Task TailAsync(Visit visit) => StreamAsync(visit, isTail: true, async (query, events) =>
-    {
-        query.RejectBounds();
-        var positions = (string?)visit.Http.Request.Headers["Last-Event-ID"] ?? visit.Get("positions") ?? "";
-        var tail = new RecordTail(query.Reader, query.Partitions, query.Filter, OffsetRange.Parse(positions));
-        for (var (skipped, polls, shown) = (0L, 0, default(ScanStatus)); ; polls++)
         {
-            var result = await tail.PollAsync(visit.CancellationToken);
-            skipped += result.Skipped;
-            var id = OffsetRange.Format(tail.Positions);
-            await SendRowsAsync(events, result.Records, id);
-            var status = new ScanStatus(Tone.Accent, "Live. New records appear at the top.")
+            query.RejectBounds();
+            var positions = (string?)visit.Http.Request.Headers["Last-Event-ID"] ?? visit.Get("positions") ?? "";
+            var tail = new RecordTail(query.Reader, query.Partitions, query.Filter, OffsetRange.Parse(positions));
+            for (var (skipped, polls, shown) = (0L, 0, default(ScanStatus)); ; polls++)
             {
-                Notes =
-                [
-                    .. skipped == 0 ? [] : (string[])
+                var result = await tail.PollAsync(visit.CancellationToken);
+                skipped += result.Skipped;
+                var id = OffsetRange.Format(tail.Positions);
+                await SendRowsAsync(events, result.Records, id);
+                var status = new ScanStatus(Tone.Accent, "Live. New records appear at the top.")
+                {
+                    Notes =
                     [
-                        $"Skipped {Plural.Format(skipped, "offset")} to stay at the end. "
-                            + $"The tail shows at most {RecordTail.MaxRecordsPerSecond} records a second.",
+                        .. skipped == 0
+                            ? []
+                            : (string[])
+                                [
+                                    $"Skipped {Plural.Format(skipped, "offset")} to stay at the end. "
+                                        + $"The tail shows at most {RecordTail.MaxRecordsPerSecond} records a second.",
+                                ],
+                        .. DescribeUnavailable(result.Unavailable),
                     ],
-                    .. DescribeUnavailable(result.Unavailable),
-                ],
-            };
+                };
 
-            // The occasional repetition keeps a proxy from closing an idle stream.
-            if (shown?.Notes.SequenceEqual(status.Notes) != true || polls % 40 == 0)
-            {
-                await events.SendAsync("status", ScanStatusView.Create(shown = status), id);
+                // The occasional repetition keeps a proxy from closing an idle stream.
+                if (shown?.Notes.SequenceEqual(status.Notes) != true || polls % 40 == 0)
+                {
+                    await events.SendAsync("status", ScanStatusView.Create(shown = status), id);
+                }
+
+                await Task.Delay(RecordTail.Interval, visit.CancellationToken);
             }
-
-            await Task.Delay(RecordTail.Interval, visit.CancellationToken);
-        }
-    });
+        });
 
     /// <summary>Sends all matches, oldest first, in the format of <c>barnabas consume -o jsonl</c>.</summary>
-    public static Task ExportAsync(Visit visit) => visit.Visitor.Slots.RunAsync(isTail: false, async () =>
-    {
-        var query = new RecordQuery(visit, await visit.RequireTopicAsync());
-        var (ranges, unavailable) = await query.FindRangesAsync();
-        using var scan = new RecordScan(
-            query.Reader, ranges,
-            new ScanOptions
+    public static Task ExportAsync(Visit visit) =>
+        visit.Visitor.Slots.RunAsync(
+            isTail: false,
+            async () =>
             {
-                Filter = query.Filter, MaxMatches = int.MaxValue, MaxFieldBytes = int.MaxValue, MaxBytes = long.MaxValue,
-                MaxDuration = TimeSpan.MaxValue,
-            });
-        var (response, line) = (visit.Http.Response, new ArrayBufferWriter<byte>());
-        (response.ContentType, response.Headers.ContentDisposition) =
-            ("application/jsonl", $"attachment; filename=\"{query.Reader.Topic.Name}.jsonl\"");
-        do
-        {
-            var records = await scan.ReadAsync(visit.CancellationToken);
+                var query = new RecordQuery(visit, await visit.RequireTopicAsync());
+                var (ranges, unavailable) = await query.FindRangesAsync();
+                using var scan = new RecordScan(
+                    query.Reader,
+                    ranges,
+                    new ScanOptions
+                    {
+                        Filter = query.Filter,
+                        MaxMatches = int.MaxValue,
+                        MaxFieldBytes = int.MaxValue,
+                        MaxBytes = long.MaxValue,
+                        MaxDuration = TimeSpan.MaxValue,
+                    }
+                );
+                var (response, line) = (visit.Http.Response, new ArrayBufferWriter<byte>());
+                (response.ContentType, response.Headers.ContentDisposition) = (
+                    "application/jsonl",
+                    $"attachment; filename=\"{query.Reader.Topic.Name}.jsonl\""
+                );
+                do
+                {
+                    var records = await scan.ReadAsync(visit.CancellationToken);
 
-            // A file that lacks records must not look complete. Once the download has begun, the exception breaks it off.
-            if (unavailable.Count > 0 || scan.Report.Problems.Count > 0)
-            {
-                throw new PageException(StatusCodes.Status502BadGateway, string.Join(' ', ListOmissions(scan.Report, unavailable)));
-            }
+                    // A file that lacks records must not look complete. Once the download has begun, the exception breaks it off.
+                    if (unavailable.Count > 0 || scan.Report.Problems.Count > 0)
+                    {
+                        throw new PageException(StatusCodes.Status502BadGateway, string.Join(' ', ListOmissions(scan.Report, unavailable)));
+                    }
 
-            foreach (var found in records)
-            {
-                line.ResetWrittenCount();
-                RecordJson.Write(found.Record, found.Transaction, line);
-                await response.Body.WriteAsync(line.WrittenMemory, visit.CancellationToken);
-            }
-        }
-        while (!scan.IsFinished);
-    }, visit.CancellationToken);
+                    foreach (var found in records)
+                    {
+                        line.ResetWrittenCount();
+                        RecordJson.Write(found.Record, found.Transaction, line);
+                        await response.Body.WriteAsync(line.WrittenMemory, visit.CancellationToken);
+                    }
+                } while (!scan.IsFinished);
+            },
+            visit.CancellationToken
+        );
 
     // A script cannot read the body of a failed event stream, so errors are events too.
     private static async Task StreamAsync(Visit visit, bool isTail, Func<RecordQuery, EventStream, Task> send)
@@ -119,18 +145,25 @@ internal static class RecordStreams
         try
         {
             await visit.Visitor.Slots.RunAsync(
-                isTail, async () => await send(new RecordQuery(visit, await visit.RequireTopicAsync()), events), visit.CancellationToken);
+                isTail,
+                async () => await send(new RecordQuery(visit, await visit.RequireTopicAsync()), events),
+                visit.CancellationToken
+            );
         }
         catch (Exception error) when (error is PageException or BarnabasException or ArgumentException)
         {
-            var permission = (error as BarnabasException)?.Error == Base.ErrorCode.GroupAuthorizationFailed
-                ? $"Describe on group:{visit.Get("at")}" : $"Read on topic:{visit.Get("topic")}";
+            var permission =
+                (error as BarnabasException)?.Error == Base.ErrorCode.GroupAuthorizationFailed
+                    ? $"Describe on group:{visit.Get("at")}"
+                    : $"Read on topic:{visit.Get("topic")}";
             await events.SendAsync("done", ScanStatusView.Create(new ScanStatus(Tone.Danger, visit.Explain(error, permission).Message)));
         }
     }
 
-    private static Task SendRowsAsync(EventStream events, IReadOnlyList<FoundRecord> records, string? id = null) => records.Count == 0
-        ? Task.CompletedTask : events.SendAsync("rows", RecordRowsView.Create(new RecordRows([.. records.Select(CreateRow)])), id);
+    private static Task SendRowsAsync(EventStream events, IReadOnlyList<FoundRecord> records, string? id = null) =>
+        records.Count == 0
+            ? Task.CompletedTask
+            : events.SendAsync("rows", RecordRowsView.Create(new RecordRows([.. records.Select(CreateRow)])), id);
 
     private static RecordRow CreateRow(FoundRecord found)
     {
@@ -138,9 +171,15 @@ internal static class RecordStreams
         var isTruncated = found.ValueLength > record.Value?.Length;
         var value = string.Concat(PayloadText.Decode(record.Value, isTruncated).Tokens.Select(token => token.Text));
         return new RecordRow(
-            Links.Record(record.Topic!, record.Partition, record.Offset), Figures.Time(record.TimestampMs), record.Partition, record.Offset,
-            PayloadText.Preview(record.Key), PayloadText.Preview(record.Value), isTruncated ? $"{value}…" : value,
-            found.ValueLength < 0 ? "" : Figures.Bytes(found.ValueLength)!)
+            Links.Record(record.Topic!, record.Partition, record.Offset),
+            Figures.Time(record.TimestampMs),
+            record.Partition,
+            record.Offset,
+            PayloadText.Preview(record.Key),
+            PayloadText.Preview(record.Value),
+            isTruncated ? $"{value}…" : value,
+            found.ValueLength < 0 ? "" : Figures.Bytes(found.ValueLength)!
+        )
         {
             Headers = [.. record.Headers.Select(header => (header.Key, PayloadText.Preview(header.Value)))],
             Transaction = found.Transaction,
@@ -150,26 +189,32 @@ internal static class RecordStreams
     private static string DescribeCoverage(RecordScan scan, RecordQuery query, double total)
     {
         var (report, left) = (scan.Report, scan.Remaining.Sum(range => range.Length));
-        var rest = left == 0
-            ? "That is the whole range."
-            : $"{Plural.Format(left, "offset")} of the range {(left == 1 ? "remains" : "remain")}.";
-        return query.Filter is null ? $"{Plural.Format(report.Matches, "record")}. {rest}"
+        var rest =
+            left == 0 ? "That is the whole range." : $"{Plural.Format(left, "offset")} of the range {(left == 1 ? "remains" : "remain")}.";
+        return query.Filter is null
+            ? $"{Plural.Format(report.Matches, "record")}. {rest}"
             : $"{Plural.Format(report.Matches, "record")} "
                 + $"{(query.Filter.IsExpression ? "matched the expression" : "contained the text")} in "
                 + $"{Math.Floor(100 * (total - left) / Math.Max(total, 1))}% of the range ({Figures.Bytes(report.Bytes)} read). {rest}";
     }
 
     private static List<string> ListOmissions(ScanReport report, IReadOnlyList<int> unavailable) =>
-    [
-        .. DescribeUnavailable(unavailable),
-        .. report.Problems.Take(5).Select(problem => $"Partition {problem.Key} is incomplete: {problem.Value}."),
-        .. report.Problems.Count > 5 ? [$"{report.Problems.Count - 5} more partitions are incomplete."] : (string[])[],
-        .. report.Expired > 0
-            ? [$"Retention deleted {Plural.Format(report.Expired, "offset")} before the search reached them."]
-            : (string[])[],
-        .. report.Undecodable > 0 ? [$"The filter found no JSON in {Plural.Format(report.Undecodable, "record")}."] : (string[])[],
-    ];
+        [
+            .. DescribeUnavailable(unavailable),
+            .. report.Problems.Take(5).Select(problem => $"Partition {problem.Key} is incomplete: {problem.Value}."),
+            .. report.Problems.Count > 5 ? [$"{report.Problems.Count - 5} more partitions are incomplete."] : (string[])[],
+            .. report.Expired > 0
+                ? [$"Retention deleted {Plural.Format(report.Expired, "offset")} before the search reached them."]
+                : (string[])[],
+            .. report.Undecodable > 0 ? [$"The filter found no JSON in {Plural.Format(report.Undecodable, "record")}."] : (string[])[],
+        ];
 
-    private static string[] DescribeUnavailable(IReadOnlyList<int> partitions) => partitions.Count == 0 ? []
-        : [$"No leader responds for partition{(partitions.Count == 1 ? "" : "s")} {Figures.List(partitions)}, whose records are omitted."];
+    private static string[] DescribeUnavailable(IReadOnlyList<int> partitions) =>
+        partitions.Count == 0
+            ? []
+            :
+            [
+                $"No leader responds for partition{(partitions.Count == 1 ? "" : "s")} {Figures.List(partitions)}, "
+                    + "whose records are omitted.",
+            ];
 }

@@ -41,11 +41,17 @@ internal sealed record ChartUnit(Func<double, string> Format, int Step = 1000)
 /// <param name="FirstMs">The time of the first point, in Unix milliseconds.</param>
 /// <param name="StepMs">The time between two points.</param>
 public sealed record Chart(
-    string Title, IReadOnlyList<ChartLine> Lines, IReadOnlyList<string> ValueLabels, IReadOnlyList<string> TimeLabels, long FirstMs,
-    int StepMs)
+    string Title,
+    IReadOnlyList<ChartLine> Lines,
+    IReadOnlyList<string> ValueLabels,
+    IReadOnlyList<string> TimeLabels,
+    long FirstMs,
+    int StepMs
+)
 {
     /// <summary>The size of the coordinate system of the paths.</summary>
-    public const int Width = 1000, Height = 200;
+    public const int Width = 1000,
+        Height = 200;
 
     /// <summary>The step of the samples that brokers always take.</summary>
     private const int SampleMs = 10_000;
@@ -59,21 +65,34 @@ public sealed record Chart(
         series = [.. series.Select(each => (each.Name, Smooth(each.Values, SampleMs / grid.StepMs)))];
         var top = RoundUp(series.SelectMany(each => each.Values).Where(double.IsFinite).DefaultIfEmpty().Max(), unit.Step);
         var span = (long)grid.StepMs * (grid.Count - 1);
-        var format = span > 86_400_000 ? "MMM d" : span > 1_800_000 ? "HH:mm" : "HH:mm:ss";
+        var format =
+            span > 86_400_000 ? "MMM d"
+            : span > 1_800_000 ? "HH:mm"
+            : "HH:mm:ss";
         return new Chart(
             title,
             [
                 .. series.Select(each => new ChartLine(
-                    each.Name, each.Values.Where(double.IsFinite).Select(unit.Format).LastOrDefault("–"),
-                    Draw(each.Values, top, isArea: false, IsBetweenSamples), Draw(each.Values, top, isArea: true, IsBetweenSamples),
-                    string.Join('|', each.Values.Select(value => double.IsFinite(value) ? unit.Format(value) : "–")))),
+                    each.Name,
+                    each.Values.Where(double.IsFinite).Select(unit.Format).LastOrDefault("–"),
+                    Draw(each.Values, top, isArea: false, IsBetweenSamples),
+                    Draw(each.Values, top, isArea: true, IsBetweenSamples),
+                    string.Join('|', each.Values.Select(value => double.IsFinite(value) ? unit.Format(value) : "–"))
+                )),
             ],
             [unit.Format(top), unit.Format(top / 2), "0"],
             [
-                .. Enumerable.Range(0, 3).Select(index => DateTimeOffset.FromUnixTimeMilliseconds(grid.GetTimeMs(0) + (span * index / 2))
-                    .ToString(format, CultureInfo.InvariantCulture)),
+                .. Enumerable
+                    .Range(0, 3)
+                    .Select(index =>
+                        DateTimeOffset
+                            .FromUnixTimeMilliseconds(grid.GetTimeMs(0) + (span * index / 2))
+                            .ToString(format, CultureInfo.InvariantCulture)
+                    ),
             ],
-            grid.GetTimeMs(0), grid.StepMs);
+            grid.GetTimeMs(0),
+            grid.StepMs
+        );
 
         bool IsBetweenSamples(int index) => grid.GetTimeMs(index) % SampleMs != 0;
     }
@@ -84,11 +103,16 @@ public sealed record Chart(
 
     // Brokers take one-second samples only while a page is open, and older points repeat a ten-second sample. The mean over the last ten
     // seconds gives both parts the same resolution, and still moves every second.
-    private static double[] Smooth(double[] values, int count) => count <= 1 ? values :
-    [
-        .. values.Select((value, i) =>
-            double.IsFinite(value) ? values[Math.Max(i + 1 - count, 0)..(i + 1)].Where(double.IsFinite).Average() : value),
-    ];
+    private static double[] Smooth(double[] values, int count) =>
+        count <= 1
+            ? values
+            :
+            [
+                .. values.Select(
+                    (value, i) =>
+                        double.IsFinite(value) ? values[Math.Max(i + 1 - count, 0)..(i + 1)].Where(double.IsFinite).Average() : value
+                ),
+            ];
 
     private static double RoundUp(double value, int step)
     {
@@ -100,7 +124,9 @@ public sealed record Chart(
         var unit = Math.Pow(step, Math.Max(Math.Floor(Math.Log(value, step)), 0));
         var magnitude = unit * Math.Pow(10, Math.Floor(Math.Log10(value / unit)));
         return Math.Min(
-            magnitude * new[] { 1.2, 1.6, 2, 3, 4, 6, 8, 10.0 }.FirstOrDefault(factor => factor * magnitude >= value, 10), unit * step);
+            magnitude * new[] { 1.2, 1.6, 2, 3, 4, 6, 8, 10.0 }.FirstOrDefault(factor => factor * magnitude >= value, 10),
+            unit * step
+        );
     }
 
     private static string Draw(IReadOnlyList<double> values, double top, bool isArea, Func<int, bool>? maySkip = null)

@@ -21,24 +21,26 @@ internal static class Figures
     public static string? Rate(double? rate) => rate is >= 0 ? $"{Compact(rate.Value)}/s" : null;
 
     /// <summary>Formats a number with about three digits, such as <c>12.5k</c>.</summary>
-    public static string Compact(double number) => number switch
-    {
-        >= 1e9 => Round(number / 1e9, "G"),
-        >= 1e6 => Round(number / 1e6, "M"),
-        >= 1e3 => Round(number / 1e3, "k"),
-        _ => Round(number, ""),
-    };
+    public static string Compact(double number) =>
+        number switch
+        {
+            >= 1e9 => Round(number / 1e9, "G"),
+            >= 1e6 => Round(number / 1e6, "M"),
+            >= 1e3 => Round(number / 1e3, "k"),
+            _ => Round(number, ""),
+        };
 
-    public static string? Duration(double? seconds) => seconds switch
-    {
-        >= 172_800 => Round(seconds.Value / 86_400, " d"),
-        >= 3600 => Round(seconds.Value / 3600, " h"),
-        >= 60 => Round(seconds.Value / 60, " min"),
-        >= 1 or 0 => Round(seconds.Value, " s"),
-        >= 0.001 => Round(seconds.Value * 1000, " ms"),
-        > 0 => Round(seconds.Value * 1e6, " µs"),
-        _ => null,
-    };
+    public static string? Duration(double? seconds) =>
+        seconds switch
+        {
+            >= 172_800 => Round(seconds.Value / 86_400, " d"),
+            >= 3600 => Round(seconds.Value / 3600, " h"),
+            >= 60 => Round(seconds.Value / 60, " min"),
+            >= 1 or 0 => Round(seconds.Value, " s"),
+            >= 0.001 => Round(seconds.Value * 1000, " ms"),
+            > 0 => Round(seconds.Value * 1e6, " µs"),
+            _ => null,
+        };
 
     /// <summary>Formats the time since an event, such as <c>3 min ago</c>.</summary>
     public static string? Age(DateTimeOffset? time) =>

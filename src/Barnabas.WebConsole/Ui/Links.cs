@@ -5,8 +5,12 @@ internal static class Links
 {
     /// <summary>Returns the URL of a page. Parameters whose value is null are omitted.</summary>
     public static string To(string page, params (string Name, object? Value)[] parameters) =>
-        (page.Length == 0 ? "./" : page) + string.Concat(parameters.Where(each => each.Value is not null).Select((each, index) =>
-            $"{(index == 0 ? '?' : '&')}{Encode(each.Name)}={Encode(each.Value)}"));
+        (page.Length == 0 ? "./" : page)
+        + string.Concat(
+            parameters
+                .Where(each => each.Value is not null)
+                .Select((each, index) => $"{(index == 0 ? '?' : '&')}{Encode(each.Name)}={Encode(each.Value)}")
+        );
 
     /// <summary>Returns a link to the records of a topic.</summary>
     public static Cell Topic(string topic) => Cell.Link(topic, To("records", ("topic", topic)));

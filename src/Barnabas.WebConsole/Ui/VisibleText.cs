@@ -20,14 +20,18 @@ internal static class VisibleText
         foreach (var rune in text.EnumerateRunes())
         {
             var isKept = ShellCommand.IsPrintable(rune) || (keepsLines && rune.Value is '\n' or '\t');
-            escaped.Append(isKept ? rune.ToString() : rune.Value switch
-            {
-                '\n' => @"\n",
-                '\r' => @"\r",
-                '\t' => @"\t",
-                <= char.MaxValue => $@"\u{rune.Value:x4}",
-                _ => $@"\U{rune.Value:x8}",
-            });
+            escaped.Append(
+                isKept
+                    ? rune.ToString()
+                    : rune.Value switch
+                    {
+                        '\n' => @"\n",
+                        '\r' => @"\r",
+                        '\t' => @"\t",
+                        <= char.MaxValue => $@"\u{rune.Value:x4}",
+                        _ => $@"\U{rune.Value:x8}",
+                    }
+            );
         }
 
         return escaped.ToString();

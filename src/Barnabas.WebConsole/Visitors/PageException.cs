@@ -20,7 +20,8 @@ internal sealed class PageException(int status, string message) : Exception(mess
         };
         return new Page(title, [new EmptyState(icon, Message)])
         {
-            Status = status, RefreshSeconds = status >= StatusCodes.Status500InternalServerError ? 2 : 0,
+            Status = status,
+            RefreshSeconds = status >= StatusCodes.Status500InternalServerError ? 2 : 0,
         };
     }
 }

@@ -89,7 +89,13 @@ internal sealed class ReadCache(TimeProvider time)
 
         public bool IsDelivered { get; set; }
 
-        public bool IsExpired => Result.IsCompleted && _time.GetElapsedTime(_completedTimestamp)
-            >= (!IsDelivered ? MaxUndeliveredAge : Result.IsCompletedSuccessfully ? _maxAge : TimeSpan.Zero);
+        public bool IsExpired =>
+            Result.IsCompleted
+            && _time.GetElapsedTime(_completedTimestamp)
+                >= (
+                    !IsDelivered ? MaxUndeliveredAge
+                    : Result.IsCompletedSuccessfully ? _maxAge
+                    : TimeSpan.Zero
+                );
     }
 }

@@ -13,7 +13,8 @@ namespace Barnabas.WebConsole.Visitors;
 /// <summary>Identifies the visitor of a request. Only the cluster validates credentials, through SASL. Thread-safe.</summary>
 internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
 {
-    public const string Path = "sign-in", OutPath = "sign-out";
+    public const string Path = "sign-in",
+        OutPath = "sign-out";
 
     private const int MaxCredentialLength = 16 << 10;
 
@@ -32,8 +33,8 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     /// <exception cref="PageException">The cluster rejects the credentials of a header.</exception>
     public async Task<Visitor?> FindVisitorAsync(HttpContext http, bool isActive)
     {
-        var visitor = options.Mechanisms.Count == 0 ? visitors.GetShared()
-            : await VerifyAsync(FindByCookie(http)) ?? await FindByHeaderAsync(http);
+        var visitor =
+            options.Mechanisms.Count == 0 ? visitors.GetShared() : await VerifyAsync(FindByCookie(http)) ?? await FindByHeaderAsync(http);
         if (isActive)
         {
             visitor?.MarkActive();
@@ -49,10 +50,10 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
         var sending = send(visit);
         try
         {
-            while (await Task.WhenAny(sending, timer.WaitForNextTickAsync().AsTask()) != sending
-                && await VerifyAsync(visit.Visitor) is not null)
-            {
-            }
+            while (
+                await Task.WhenAny(sending, timer.WaitForNextTickAsync().AsTask()) != sending
+                && await VerifyAsync(visit.Visitor) is not null
+            ) { }
         }
         catch (PageException)
         {
@@ -105,7 +106,8 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     // Only the path of a known page is accepted, so that a link cannot send a visitor to another website.
     private static string? GetLocalUrl(string? text) =>
         text?.Split('?', 2) is [{ Length: > 0 } path, ..] && Routes.Find(path) is not null && text.All(each => each is > ' ' and < '\x7f')
-            ? text : null;
+            ? text
+            : null;
 
     // Browsers share cookies among the ports of a host.
     private static string GetCookieName(HttpContext http) => $"barnabas-{http.Connection.LocalPort}";
@@ -125,9 +127,10 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     }
 
     // Without a Path attribute, the cookie applies to the directory that the browser sees, including a proxy's prefix.
-    private void SetCookie(HttpContext http, string? value) => http.Response.Headers.SetCookie =
-        $"{GetCookieName(http)}={value}; HttpOnly; SameSite=Strict{(value is null ? "; Max-Age=0" : "")}"
-        + (http.Request.IsHttps || options.Url?.Scheme == Uri.UriSchemeHttps ? "; Secure" : "");
+    private void SetCookie(HttpContext http, string? value) =>
+        http.Response.Headers.SetCookie =
+            $"{GetCookieName(http)}={value}; HttpOnly; SameSite=Strict{(value is null ? "; Max-Age=0" : "")}"
+            + (http.Request.IsHttps || options.Url?.Scheme == Uri.UriSchemeHttps ? "; Secure" : "");
 
     private Visitor? FindByCookie(HttpContext http) =>
         http.Request.Cookies[GetCookieName(http)] is { } cookie ? visitors.Find($"cookie {cookie}") : null;
@@ -135,31 +138,46 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     private async Task<Visitor?> FindByHeaderAsync(HttpContext http)
     {
         var acceptsTokens = options.Mechanisms.Contains(SaslMechanism.OAuthBearer);
-        var header = acceptsTokens && (string?)http.Request.Headers["X-Forwarded-Access-Token"] is { } forwarded
-            ? $"Bearer {forwarded}" : http.Request.Headers.Authorization.ToString();
+        var header =
+            acceptsTokens && (string?)http.Request.Headers["X-Forwarded-Access-Token"] is { } forwarded
+                ? $"Bearer {forwarded}"
+                : http.Request.Headers.Authorization.ToString();
         var (secret, decoded) = ($"header {header}", new byte[header.Length]);
-        return await VerifyAsync(visitors.Find(secret)) ?? header.Split(' ', 2) switch
-        {
-            ["Bearer", var token] when acceptsTokens => visitors.Add(secret, await AuthenticateAsync(
-                http, GetTokenSubject(token), token, [SaslMechanism.OAuthBearer], hasCookie: false)),
-            ["Basic", var pair] when Convert.TryFromBase64String(pair, decoded, out var length)
-                && Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var user, var password] =>
-                visitors.Add(secret, await AuthenticateAsync(http, user, password, hasCookie: false)),
-            _ => null,
-        };
+        return await VerifyAsync(visitors.Find(secret))
+            ?? header.Split(' ', 2) switch
+            {
+                ["Bearer", var token] when acceptsTokens => visitors.Add(
+                    secret,
+                    await AuthenticateAsync(http, GetTokenSubject(token), token, [SaslMechanism.OAuthBearer], hasCookie: false)
+                ),
+                ["Basic", var pair]
+                    when Convert.TryFromBase64String(pair, decoded, out var length)
+                        && Encoding.UTF8.GetString(decoded, 0, length).Split(':', 2) is [var user, var password] => visitors.Add(
+                    secret,
+                    await AuthenticateAsync(http, user, password, hasCookie: false)
+                ),
+                _ => null,
+            };
     }
 
     private Task<Visitor> AuthenticateAsync(HttpContext http, string user, string password, bool hasCookie) =>
         AuthenticateAsync(http, user, password, user.Length > 0 ? PasswordMechanisms : [], hasCookie);
 
     private async Task<Visitor> AuthenticateAsync(
-        HttpContext http, string user, string secret, IEnumerable<SaslMechanism> mechanisms, bool hasCookie)
+        HttpContext http,
+        string user,
+        string secret,
+        IEnumerable<SaslMechanism> mechanisms,
+        bool hasCookie
+    )
     {
         var address = http.Connection.RemoteIpAddress ?? IPAddress.None;
         if (!_throttle.TryBegin(address))
         {
             throw new PageException(
-                StatusCodes.Status429TooManyRequests, "Too many sign-ins from this address have failed. Wait a minute.");
+                StatusCodes.Status429TooManyRequests,
+                "Too many sign-ins from this address have failed. Wait a minute."
+            );
         }
 
         await _attempts.WaitAsync(http.RequestAborted);

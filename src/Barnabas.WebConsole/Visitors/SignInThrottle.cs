@@ -53,7 +53,8 @@ internal sealed class SignInThrottle(TimeProvider time)
     }
 
     // One IPv6 host can use a whole /64 network.
-    private static IPAddress GetNetwork(IPAddress address) => address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
+    private static IPAddress GetNetwork(IPAddress address) =>
+        address.IsIPv4MappedToIPv6 ? address.MapToIPv4()
         : address.AddressFamily == AddressFamily.InterNetworkV6 ? new IPAddress([.. address.GetAddressBytes()[..8], .. new byte[8]])
         : address;
 }

@@ -9,7 +9,8 @@ internal sealed class StreamSlots(int searches, int tails, StreamSlots? parent =
     // A browser starts its next search before the server has noticed that it left the previous one.
     private static readonly TimeSpan Wait = TimeSpan.FromSeconds(2);
 
-    private readonly SemaphoreSlim _searches = new(searches), _tails = new(tails);
+    private readonly SemaphoreSlim _searches = new(searches),
+        _tails = new(tails);
 
     /// <summary>Runs an operation in a free slot.</summary>
     /// <exception cref="PageException">No slot is free.</exception>
@@ -22,7 +23,8 @@ internal sealed class StreamSlots(int searches, int tails, StreamSlots? parent =
                 StatusCodes.Status429TooManyRequests,
                 $"{(parent is null ? "The console" : "This principal")} already runs "
                     + $"{(isTail ? $"{tails} live tails" : $"{searches} searches")}. "
-                + "Close one, or wait until it ends.");
+                    + "Close one, or wait until it ends."
+            );
         }
 
         try

@@ -16,8 +16,10 @@ internal readonly record struct Subject(string Name, string Permission, int MaxA
 /// <summary>One request of a visitor: its parameters, its time limit, and what it could not read. Its reads may run concurrently.</summary>
 internal sealed class Visit(HttpContext http, string path, IFormCollection? form, Visitor visitor, ConsoleOptions options) : IDisposable
 {
-    private readonly CancellationTokenSource _cancellation =
-        CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, visitor.Ended);
+    private readonly CancellationTokenSource _cancellation = CancellationTokenSource.CreateLinkedTokenSource(
+        http.RequestAborted,
+        visitor.Ended
+    );
     private readonly long _startTimestamp = Stopwatch.GetTimestamp();
     private readonly SortedSet<string> _late = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Notice> _problems = new(StringComparer.Ordinal);
@@ -41,7 +43,8 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     /// <summary>The time that a read may still take. A read that depends on a late one still gets a short time.</summary>
     public TimeSpan RemainingTime =>
         TimeSpan.FromTicks(
-            Math.Max((options.PageTimeout - Stopwatch.GetElapsedTime(_startTimestamp)).Ticks, options.PageTimeout.Ticks / 10));
+            Math.Max((options.PageTimeout - Stopwatch.GetElapsedTime(_startTimestamp)).Ticks, options.PageTimeout.Ticks / 10)
+        );
 
     /// <summary>The time for a read that returns partial results at its timeout. They must arrive while the page still waits.</summary>
     public TimeSpan PartialTime => RemainingTime * 0.75;
@@ -53,8 +56,12 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     public bool WasDenied { get; set; }
 
     /// <summary>The notices about what is missing from the page.</summary>
-    public IEnumerable<Notice> Problems => !IsWaiting ? _problems.Values : _problems.Values.Prepend(
-        new Notice(Tone.Pending, "Waiting for the cluster", $"It has not returned {Figures.List(_late)} yet. This page retries."));
+    public IEnumerable<Notice> Problems =>
+        !IsWaiting
+            ? _problems.Values
+            : _problems.Values.Prepend(
+                new Notice(Tone.Pending, "Waiting for the cluster", $"It has not returned {Figures.List(_late)} yet. This page retries.")
+            );
 
     /// <summary>Returns a form field or else a query parameter, or null if it is missing or empty.</summary>
     public string? Get(string name) =>
@@ -66,10 +73,12 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     public string Require(string name) => Get(name) ?? throw new ArgumentException($"The {name} is missing.");
 
     /// <exception cref="ArgumentException">The parameter is not a whole number in the range.</exception>
-    public long? GetNumber(string name, long min = 0, long max = int.MaxValue) => Get(name) is not { } text ? null
+    public long? GetNumber(string name, long min = 0, long max = int.MaxValue) =>
+        Get(name) is not { } text ? null
         : long.TryParse(text, NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max ? number
         : throw new ArgumentException(
-            $"The {name} must be a whole number from {Figures.Count(min)} to {Figures.Count(max)}, not '{text}'.");
+            $"The {name} must be a whole number from {Figures.Count(min)} to {Figures.Count(max)}, not '{text}'."
+        );
 
     /// <exception cref="ArgumentException">The parameter is missing, or not a number from 0 to <see cref="int.MaxValue"/>.</exception>
     public int RequireNumber(string name) => (int?)GetNumber(name) ?? throw new ArgumentException($"The {name} is missing.");
@@ -78,12 +87,16 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
     public string Link(params (string Name, object? Value)[] changes) => LinkTo(path, changes);
 
     /// <summary>Returns the URL of another page, with the parameters of this one and some changes.</summary>
-    public string LinkTo(string page, params (string Name, object? Value)[] changes) => Links.To(page,
-    [
-        .. http.Request.Query.Where(each => each.Key != ChangeOutcomes.Parameter && !changes.Any(change => change.Name == each.Key))
-            .Select(each => (each.Key, (object?)each.Value[0])),
-        .. changes,
-    ]);
+    public string LinkTo(string page, params (string Name, object? Value)[] changes) =>
+        Links.To(
+            page,
+            [
+                .. http
+                    .Request.Query.Where(each => each.Key != ChangeOutcomes.Parameter && !changes.Any(change => change.Name == each.Key))
+                    .Select(each => (each.Key, (object?)each.Value[0])),
+                .. changes,
+            ]
+        );
 
     /// <summary>Removes the links to changes if the console is read-only.</summary>
     public IReadOnlyList<Link> FilterActions(params IEnumerable<Link> links) =>
@@ -119,9 +132,13 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
         catch (BarnabasException error)
         {
             var failure = Explain(error, subject.Permission);
-            Report(new Notice(
-                failure.Status == StatusCodes.Status403Forbidden ? Tone.Neutral : Tone.Warning, $"Cannot show {subject.Name}",
-                failure.Message));
+            Report(
+                new Notice(
+                    failure.Status == StatusCodes.Status403Forbidden ? Tone.Neutral : Tone.Warning,
+                    $"Cannot show {subject.Name}",
+                    failure.Message
+                )
+            );
         }
 
         return null;
@@ -143,7 +160,8 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
         catch (BarnabasException error)
         {
             var failure = Explain(error, subject.Permission);
-            throw failure.Status != StatusCodes.Status404NotFound ? failure
+            throw failure.Status != StatusCodes.Status404NotFound
+                ? failure
                 : new PageException(failure.Status, $"The cluster does not have {subject.Name}. It may have been deleted.");
         }
     }
@@ -159,19 +177,28 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
                 return error as PageException ?? new(StatusCodes.Status400BadRequest, error.Message);
             case ErrorCode.SaslAuthenticationFailed:
                 visitor.MarkRejected();
-                return new(StatusCodes.Status401Unauthorized,
-                    $"The cluster rejects the credentials of {visitor.Principal}: {error.Message}");
-            case ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed
-                or ErrorCode.TransactionalIdAuthorizationFailed:
+                return new(
+                    StatusCodes.Status401Unauthorized,
+                    $"The cluster rejects the credentials of {visitor.Principal}: {error.Message}"
+                );
+            case ErrorCode.TopicAuthorizationFailed
+            or ErrorCode.GroupAuthorizationFailed
+            or ErrorCode.ClusterAuthorizationFailed
+            or ErrorCode.TransactionalIdAuthorizationFailed:
                 WasDenied = true;
-                return new(StatusCodes.Status403Forbidden, permission is null
-                    ? $"{visitor.Principal} is not authorized: {error.Message}" : $"{visitor.Principal} needs {permission}.");
+                return new(
+                    StatusCodes.Status403Forbidden,
+                    permission is null
+                        ? $"{visitor.Principal} is not authorized: {error.Message}"
+                        : $"{visitor.Principal} needs {permission}."
+                );
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.GroupIdNotFound or ErrorCode.ResourceNotFound:
                 return new(StatusCodes.Status404NotFound, error.Message);
             case { } code:
-                return new(code.IsRetriable()
-                    ? StatusCodes.Status504GatewayTimeout
-                    : StatusCodes.Status422UnprocessableEntity, error.Message);
+                return new(
+                    code.IsRetriable() ? StatusCodes.Status504GatewayTimeout : StatusCodes.Status422UnprocessableEntity,
+                    error.Message
+                );
         }
     }
 
@@ -179,6 +206,14 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
 
     // A change is planned from the current state, and waits as long as the cluster needs.
     private Task<T> GetCachedAsync<T>(Subject subject, Func<CancellationToken, Task<T>> read)
-        where T : class => form is not null ? read(CancellationToken) : visitor.Cache.GetAsync(
-        subject.Name, TimeSpan.FromSeconds(subject.MaxAgeSeconds), () => read(visitor.Ended), RemainingTime, CancellationToken);
+        where T : class =>
+        form is not null
+            ? read(CancellationToken)
+            : visitor.Cache.GetAsync(
+                subject.Name,
+                TimeSpan.FromSeconds(subject.MaxAgeSeconds),
+                () => read(visitor.Ended),
+                RemainingTime,
+                CancellationToken
+            );
 }

@@ -17,7 +17,8 @@ internal sealed class Visitor : IAsyncDisposable
     private readonly Lock _lock = new();
     private Admin? _operator;
     private Task<bool>? _verification;
-    private long _lastActiveTimestamp, _verificationTimestamp;
+    private long _lastActiveTimestamp,
+        _verificationTimestamp;
 
     /// <summary>Creates the clients, which connect on first use.</summary>
     /// <param name="options">The settings of the console.</param>
@@ -91,8 +92,10 @@ internal sealed class Visitor : IAsyncDisposable
 
         lock (_lock)
         {
-            if (_verification is null or { IsFaulted: true }
-                || (_verification.IsCompleted && _options.Time.GetElapsedTime(_verificationTimestamp) >= VerificationInterval))
+            if (
+                _verification is null or { IsFaulted: true }
+                || (_verification.IsCompleted && _options.Time.GetElapsedTime(_verificationTimestamp) >= VerificationInterval)
+            )
             {
                 _verificationTimestamp = _options.Time.GetTimestamp();
                 _verification = Task.Run(AuthenticateAsync);
@@ -115,7 +118,9 @@ internal sealed class Visitor : IAsyncDisposable
     {
         var options = new ProducerOptions
         {
-            Linger = TimeSpan.Zero, MaxBlockTime = _options.CallTimeout, DeliveryTimeout = _options.CallTimeout,
+            Linger = TimeSpan.Zero,
+            MaxBlockTime = _options.CallTimeout,
+            DeliveryTimeout = _options.CallTimeout,
             RequestTimeout = _options.CallTimeout / 2,
         };
         Configure(options);
@@ -159,7 +164,8 @@ internal sealed class Visitor : IAsyncDisposable
         // If the first broker hangs, a second must have time to respond while the page still waits.
         var options = new AdminOptions
         {
-            CallTimeout = _options.CallTimeout, HedgeDelayMs = (int)(_options.PageTimeout.TotalMilliseconds / 5),
+            CallTimeout = _options.CallTimeout,
+            HedgeDelayMs = (int)(_options.PageTimeout.TotalMilliseconds / 5),
         };
         Configure(options);
         return new Admin(options);

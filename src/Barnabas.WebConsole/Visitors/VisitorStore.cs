@@ -64,9 +64,11 @@ internal sealed class VisitorStore : IAsyncDisposable
 
             // Concurrent requests with the same credentials authenticate concurrently.
             End(visitor);
-            return _visitors.GetValueOrDefault(Hash(secret)) ?? throw new PageException(
-                StatusCodes.Status503ServiceUnavailable,
-                $"The console already has {MaxVisitors} visitors. Try again when one has signed out.");
+            return _visitors.GetValueOrDefault(Hash(secret))
+                ?? throw new PageException(
+                    StatusCodes.Status503ServiceUnavailable,
+                    $"The console already has {MaxVisitors} visitors. Try again when one has signed out."
+                );
         }
     }
 

@@ -24,16 +24,22 @@ public sealed class AdminNetworkTests
         Assert.Equal(6, (await admin.Topics.GetEndOffsetsAsync(partitions)).Count);
 
         string[] groups = [.. Enumerable.Range(0, 6).Select(i => $"g{i}")];
-        await Task.WhenAll(groups.Select(group =>
-            admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(topicPartition => topicPartition, _ => new GroupOffset(0)))));
+        await Task.WhenAll(
+            groups.Select(group =>
+                admin.Groups.SetOffsetsAsync(group, partitions.ToDictionary(topicPartition => topicPartition, _ => new GroupOffset(0)))
+            )
+        );
         Assert.Equal(groups, (await admin.Groups.ListAsync()).Select(group => group.Id));
         Assert.Equal(3, (await admin.Replicas.ListLogDirsAsync()).Count);
         Assert.Equal("3", (await admin.Configs.DescribeAsync(ConfigResource.Broker(3))).Single(entry => entry.Name == "node.id").Value);
 
         var other = topic.Partitions[0].Leader % 3 + 1;
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partitions[0]] = [other!.Value] });
-        Polling.Until(() => admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader }
-            && only == other && leader == other);
+        Polling.Until(() =>
+            admin.Topics.DescribeAsync("t").Result.Partitions[0] is { Replicas: [var only], Leader: var leader }
+            && only == other
+            && leader == other
+        );
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
         Assert.Equal(0, (await admin.Topics.GetEndOffsetsAsync(partitions))[partitions[0]]);
     }
@@ -87,11 +93,14 @@ public sealed class AdminNetworkTests
         var admin = new Admin(new AdminOptions { BootstrapServers = $"127.0.0.1:{broker.Port}", CallTimeoutMs = 1000 });
         var isConnected = false;
         await Polling.Until(
-            () => isConnected, async () => isConnected = await Record.ExceptionAsync(() => admin.Topics.ListAsync()) is null);
+            () => isConnected,
+            async () => isConnected = await Record.ExceptionAsync(() => admin.Topics.ListAsync()) is null
+        );
         await broker.DisposeAsync();
         Func<Task>[] calls =
         [
-            () => admin.Topics.ListAsync(), () => admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]),
+            () => admin.Topics.ListAsync(),
+            () => admin.Topics.GetEndOffsetsAsync([new TopicPartition("t", 0)]),
             () => admin.Groups.ListAsync(),
             () => admin.Groups.DescribeAsync("g"),
         ];
@@ -106,6 +115,9 @@ public sealed class AdminNetworkTests
         await admin.DisposeAsync();
         Assert.Contains("disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => pending)).Message, StringComparison.Ordinal);
         Assert.Contains(
-            "disposed", (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message, StringComparison.Ordinal);
+            "disposed",
+            (await Assert.ThrowsAnyAsync<BarnabasException>(() => admin.Groups.ListAsync())).Message,
+            StringComparison.Ordinal
+        );
     }
 }

@@ -18,14 +18,29 @@ public sealed class BacklogTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind, partitions: 2);
         await using var admin = Admins.To(brokers.Port(kind));
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", Compression = compression, LingerMs = 1000 });
+            new ProducerOptions
+            {
+                BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}",
+                Compression = compression,
+                LingerMs = 1000,
+            }
+        );
 
         // The record at offset N is 10 - N hours old. The batches exceed the size of the first fetch.
-        var sends = Enumerable.Range(0, 20).Select(n => producer.SendAsync(
-            new ProduceRecord<string, string>(topic, "k", Random.Shared.GetHexString(5000))
-            {
-                Partition = n / 10, Timestamp = DateTimeOffset.UtcNow.AddHours((n % 10) - 10),
-            }).AsTask()).ToArray();
+        var sends = Enumerable
+            .Range(0, 20)
+            .Select(n =>
+                producer
+                    .SendAsync(
+                        new ProduceRecord<string, string>(topic, "k", Random.Shared.GetHexString(5000))
+                        {
+                            Partition = n / 10,
+                            Timestamp = DateTimeOffset.UtcNow.AddHours((n % 10) - 10),
+                        }
+                    )
+                    .AsTask()
+            )
+            .ToArray();
         await producer.FlushAsync();
         await Task.WhenAll(sends);
         await admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 2, [new(topic, 1)] = 2 });
@@ -40,8 +55,10 @@ public sealed class BacklogTests(BrokersFixture brokers)
         Assert.Empty(result.Missing);
         Assert.Equal(
             [(16, 8, true), (14, 7, false), (6, 3, false), (0, 0, false), (0, 0, false)],
-            commits.Select(offset => result.Groups[$"{topic}-{offset}"])
-                .Select(group => (group.Records!.Value, (int)group.Seconds!.Value / 3600, group.HasExpired)));
+            commits
+                .Select(offset => result.Groups[$"{topic}-{offset}"])
+                .Select(group => (group.Records!.Value, (int)group.Seconds!.Value / 3600, group.HasExpired))
+        );
         Assert.All(result.Groups[$"{topic}-0"].Partitions, each => Assert.Equal((2, 10, 2), (each.Start, each.End, each.ExpiredOffsets)));
         Assert.Equal((null, null), (result.Groups["absent"].Records, result.Groups["absent"].Seconds));
 
@@ -55,16 +72,20 @@ public sealed class BacklogTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind);
         await using var admin = Admins.To(brokers.Port(kind));
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic });
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic }
+        );
         async Task<PartitionBacklog> WriteAsync(int hoursOld, bool commits, long expectedEnd)
         {
             await using var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync(
-                new ProduceRecord<string, string>(topic, "k", "v") { Timestamp = DateTimeOffset.UtcNow.AddHours(-hoursOld) });
+                new ProduceRecord<string, string>(topic, "k", "v") { Timestamp = DateTimeOffset.UtcNow.AddHours(-hoursOld) }
+            );
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
             PartitionBacklog? read = null;
-            await Polling.Until(() => read?.End == expectedEnd,
-                async () => read = (await admin.Statistics.GetBacklogsAsync([topic], Timeout)).Groups[topic].Partitions.Single());
+            await Polling.Until(
+                () => read?.End == expectedEnd,
+                async () => read = (await admin.Statistics.GetBacklogsAsync([topic], Timeout)).Groups[topic].Partitions.Single()
+            );
             return read!;
         }
 
@@ -88,6 +109,9 @@ public sealed class BacklogTests(BrokersFixture brokers)
         Assert.Equal((true, null, null), (summary.Coverage.IsUnsupported, summary.Age, summary.GetRates("any", [])));
     }
 
-    internal static Task CommitAsync(Admin admin, string group, string topic, params long[] offsets) => admin.Groups.SetOffsetsAsync(
-        group, offsets.Index().ToDictionary(each => new TopicPartition(topic, each.Index), each => new GroupOffset(each.Item)));
+    internal static Task CommitAsync(Admin admin, string group, string topic, params long[] offsets) =>
+        admin.Groups.SetOffsetsAsync(
+            group,
+            offsets.Index().ToDictionary(each => new TopicPartition(topic, each.Index), each => new GroupOffset(each.Item))
+        );
 }

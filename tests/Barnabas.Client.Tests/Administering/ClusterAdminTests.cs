@@ -27,11 +27,14 @@ public sealed class ClusterAdminTests(BrokersFixture brokers)
         await Change(ConfigResource.Topic(topic), "max.message.bytes", "5000", ConfigSource.Topic, "1048588");
         await Change(ConfigResource.Broker(1), "log.cleaner.backoff.ms", "14000", ConfigSource.Broker, "15000");
         await Change(ConfigResource.Group($"group-{topic}"), "consumer.session.timeout.ms", "50000", ConfigSource.Group, null);
-        Assert.Equal("compact",
-            (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic))).Single(entry => entry.Name == "cleanup.policy").Value);
+        Assert.Equal(
+            "compact",
+            (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic))).Single(entry => entry.Name == "cleanup.policy").Value
+        );
         Assert.Contains(topic, await admin.Configs.ListAsync(ConfigKind.Topic));
-        var rejected = await Assert.ThrowsAsync<AdminException>(
-            () => admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { ["retention.ms"] = "soon" }));
+        var rejected = await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { ["retention.ms"] = "soon" })
+        );
         Assert.Equal(ErrorCode.InvalidConfig, rejected.Error);
 
         async Task Change(ConfigResource resource, string name, string value, ConfigSource source, string? inherited)

@@ -21,11 +21,22 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         foreach (var protocol in new[] { GroupKind.Classic, GroupKind.Consumer })
         {
             var group = $"{protocol}-of-{topic}";
-            await using (var consumer = new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings
-            {
-                Reset = OffsetReset.Earliest, UsesConsumerProtocol = protocol == GroupKind.Consumer,
-                Member = new MemberSettings { GroupId = group, HeartbeatIntervalMs = 100, Assignors = [new RangeAssignor()] },
-            }))
+            await using (
+                var consumer = new Consumer<string, string>(
+                    brokers.Connect(kind),
+                    new ConsumerSettings
+                    {
+                        Reset = OffsetReset.Earliest,
+                        UsesConsumerProtocol = protocol == GroupKind.Consumer,
+                        Member = new MemberSettings
+                        {
+                            GroupId = group,
+                            HeartbeatIntervalMs = 100,
+                            Assignors = [new RangeAssignor()],
+                        },
+                    }
+                )
+            )
             {
                 consumer.Subscribe(topic);
                 await foreach (var record in consumer.ReadAsync())
@@ -34,16 +45,21 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
                     break;
                 }
 
-                Polling.Until(
-                    () => admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] });
+                Polling.Until(() =>
+                    admin.Groups.DescribeAsync(group).Result is { State: GroupState.Stable, Members: [{ Partitions.Count: 2 }] }
+                );
                 var described = await admin.Groups.DescribeAsync(group);
                 Assert.Equal((protocol, "tests"), (described.Kind, described.Members[0].ClientId));
                 Assert.Equal(brokers.Port(kind), (await admin.Groups.FindCoordinatorAsync(group)).Port);
                 Assert.Contains(
-                    new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" }, await admin.Groups.ListAsync());
+                    new GroupSummary(group, protocol, GroupState.Stable) { ProtocolType = "consumer" },
+                    await admin.Groups.ListAsync()
+                );
                 var lag = await admin.Groups.GetLagAsync(group);
-                Assert.Equal([(0, null), (1, 2L)],
-                    lag.Select(entry => (entry.Partition.Partition, entry.Partition.Partition == 0 ? null : entry.Lag)));
+                Assert.Equal(
+                    [(0, null), (1, 2L)],
+                    lag.Select(entry => (entry.Partition.Partition, entry.Partition.Partition == 0 ? null : entry.Lag))
+                );
                 Assert.All(lag, entry => Assert.Equal(described.Members[0].Id, entry.Member!.Id));
                 var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync(group));
                 Assert.Equal(ErrorCode.NonEmptyGroup, rejected.Error);
@@ -69,7 +85,8 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
 
         // The records of an open transaction are not readable yet.
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic });
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic }
+        );
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "k", "10");
         Assert.Equal(2, Assert.Single(await admin.Groups.GetLagAsync(topic)).Lag);
@@ -82,15 +99,18 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         var (group, first, second) = ($"offsets-of-{topic}", new TopicPartition(topic, 0), new TopicPartition(topic, 1));
         await using var admin = Admins.To(brokers.Port(kind));
         await admin.Groups.SetOffsetsAsync(
-            group, new Dictionary<TopicPartition, GroupOffset> { [first] = new(7, "by hand"), [second] = new(8) });
+            group,
+            new Dictionary<TopicPartition, GroupOffset> { [first] = new(7, "by hand"), [second] = new(8) }
+        );
         Assert.Equal(new GroupOffset(7, "by hand"), (await admin.Groups.GetOffsetsAsync(group))[first]);
         await admin.Groups.DeleteOffsetsAsync(group, [first]);
         Assert.Equal(second, Assert.Single(await admin.Groups.GetOffsetsAsync(group)).Key);
 
         // Offsets can outlive their topic, and computing the lag must not wait for a leader of the deleted topic.
         await admin.Topics.DeleteAsync(topic);
-        Polling.Until(
-            () => admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]);
+        Polling.Until(() =>
+            admin.Groups.GetOffsetsAsync(group).Result.Count == 0 || admin.Groups.GetLagAsync(group).Result is [{ End: null }]
+        );
         var missing = await Assert.ThrowsAsync<AdminException>(() => admin.Groups.DeleteAsync([$"no-{group}"]));
         Assert.Equal(ErrorCode.GroupIdNotFound, missing.Error);
     }
@@ -101,13 +121,19 @@ public sealed class GroupAdminTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind);
         var group = $"left-of-{topic}";
         await using var admin = Admins.To(brokers.Port(kind));
-        var consumer = new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings
-        {
-            Member = new MemberSettings
+        var consumer = new Consumer<string, string>(
+            brokers.Connect(kind),
+            new ConsumerSettings
             {
-                GroupId = group, InstanceId = "static", HeartbeatIntervalMs = 100, Assignors = [new RangeAssignor()],
-            },
-        });
+                Member = new MemberSettings
+                {
+                    GroupId = group,
+                    InstanceId = "static",
+                    HeartbeatIntervalMs = 100,
+                    Assignors = [new RangeAssignor()],
+                },
+            }
+        );
         consumer.Subscribe(topic);
         var reading = consumer.ReadAsync().GetAsyncEnumerator();
         var next = reading.MoveNextAsync().AsTask();

@@ -16,11 +16,16 @@ public sealed class LostMarkerTests
         var partition = new TopicPartition("lossy", 0);
         await using var cluster = await EmbeddedCluster.StartAsync(3);
         await using var admin = Admins.To(cluster.GetPort(3));
-        await admin.Topics.CreateAsync(new NewTopic(partition.Topic)
-        {
-            ReplicaAssignment = [[1, 2]],
-            Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1" },
-        });
+        await admin.Topics.CreateAsync(
+            new NewTopic(partition.Topic)
+            {
+                ReplicaAssignment =
+                [
+                    [1, 2],
+                ],
+                Configs = new Dictionary<string, string> { ["min.insync.replicas"] = "1" },
+            }
+        );
         await using (var producer = Producers.To(cluster.GetPort(3), new ProducerSettings { TransactionalId = id }))
         {
             var transaction = await producer.BeginTransactionAsync();

@@ -9,8 +9,11 @@ namespace Barnabas.Client.Tests.Administering;
 internal sealed class MinimumMoves
 {
     // A unit of flow is a replica. The costs rank the spread over racks above even counts, and even counts above moves.
-    private const long CountCost = 10_000, RackCost = 1_000_000_000;
-    private const int Source = 0, Sink = 1, FirstBroker = 2;
+    private const long CountCost = 10_000,
+        RackCost = 1_000_000_000;
+    private const int Source = 0,
+        Sink = 1,
+        FirstBroker = 2;
 
     private readonly List<(int To, long Cost)> _edges = [];
     private readonly List<bool> _isOpen = [];
@@ -44,14 +47,17 @@ internal sealed class MinimumMoves
             counts.Add((index, network.AddEdge(FirstBroker + index, Sink, count * CountCost)));
         }
 
-        while (network.Augment())
-        {
-        }
+        while (network.Augment()) { }
 
         return (
-            [.. counts.GroupBy(each => each.Broker, each => each.Edge).Select(edges => edges.Count(edge => !network._isOpen[edge]))
-                .Order()],
-            moves.Count(edge => !network._isOpen[edge]));
+            [
+                .. counts
+                    .GroupBy(each => each.Broker, each => each.Edge)
+                    .Select(edges => edges.Count(edge => !network._isOpen[edge]))
+                    .Order(),
+            ],
+            moves.Count(edge => !network._isOpen[edge])
+        );
     }
 
     private int AddNode()
@@ -74,7 +80,7 @@ internal sealed class MinimumMoves
     {
         var (distances, entries, isQueued) = (new long[_outgoing.Count], new int[_outgoing.Count], new bool[_outgoing.Count]);
         Array.Fill(distances, long.MaxValue, 1, distances.Length - 1);
-        for (var queue = new Queue<int>([Source]); queue.TryDequeue(out var from);)
+        for (var queue = new Queue<int>([Source]); queue.TryDequeue(out var from); )
         {
             isQueued[from] = false;
             foreach (var edge in _outgoing[from])

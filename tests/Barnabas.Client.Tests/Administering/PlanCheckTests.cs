@@ -13,8 +13,19 @@ public sealed class PlanCheckTests
 
     private readonly List<BrokerInfo> _brokers = [.. Enumerable.Range(1, 3).Select(id => new BrokerInfo(id, "host", 9092, null, false))];
     private readonly List<Reassignment> _running = [];
-    private readonly List<LogDirInfo> _dirs = [.. Enumerable.Range(1, 3).Select(id =>
-        new LogDirInfo(id, "/data", 100 * GiB, 50 * GiB, false, id < 3 ? [new ReplicaInfo(Orders, 10 * GiB, 0, false)] : []))];
+    private readonly List<LogDirInfo> _dirs =
+    [
+        .. Enumerable
+            .Range(1, 3)
+            .Select(id => new LogDirInfo(
+                id,
+                "/data",
+                100 * GiB,
+                50 * GiB,
+                false,
+                id < 3 ? [new ReplicaInfo(Orders, 10 * GiB, 0, false)] : []
+            )),
+    ];
 
     private PartitionInfo _partition = new(0, 1, 0, [1, 2], [1, 2], []);
 
@@ -32,9 +43,9 @@ public sealed class PlanCheckTests
     public void Down_broker_blocks_every_plan_that_needs_it_but_not_its_own_drain()
     {
         _brokers[1] = _brokers[1] with { IsFenced = true };
-        Assert.All(
-            [Planner.Rebalance(false), Planner.Drain([1]), Planner.Reassign([Orders], null, 3), Assign(2, 3)],
-            plan => AssertProblem("broker 2 is down", plan));
+        Assert.All([Planner.Rebalance(false), Planner.Drain([1]), Planner.Reassign([Orders], null, 3), Assign(2, 3)], plan =>
+            AssertProblem("broker 2 is down", plan)
+        );
         AssertProblem("broker 2 is down", Planner.Reassign([Orders], null, factor: 2));
         Assert.Empty(Planner.Drain([2]).Problems);
         Assert.Empty(Assign(1, 3).Problems);
@@ -104,8 +115,19 @@ public sealed class PlanCheckTests
         Assert.True(problem is null ? found is null : found?.Contains(problem, StringComparison.Ordinal), found);
     }
 
-    private static QuorumInfo CreateQuorum(string voters) => new(1, 1, 0, [.. voters.Select((state, i) =>
-        new QuorumNode(i + 1, new Uuid(1, (ulong)i), 0, DateTimeOffset.UnixEpoch.AddMinutes(state == '+' ? 1 : 0), null))], []);
+    private static QuorumInfo CreateQuorum(string voters) =>
+        new(
+            1,
+            1,
+            0,
+            [
+                .. voters.Select(
+                    (state, i) =>
+                        new QuorumNode(i + 1, new Uuid(1, (ulong)i), 0, DateTimeOffset.UnixEpoch.AddMinutes(state == '+' ? 1 : 0), null)
+                ),
+            ],
+            []
+        );
 
     private static void AssertProblem(string expected, MovePlan plan) => Assert.Contains(expected, Assert.Single(plan.Problems));
 

@@ -18,8 +18,9 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
         await admin.Replicas.MoveToLogDirAsync(1, dir.Path, [partition]);
 
         await admin.Replicas.ElectPreferredLeadersAsync([partition]);
-        var unknown = await Assert.ThrowsAsync<AdminException>(
-            () => admin.Replicas.ElectPreferredLeadersAsync([partition, partition with { Partition = 9 }]));
+        var unknown = await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Replicas.ElectPreferredLeadersAsync([partition, partition with { Partition = 9 }])
+        );
         Assert.Equal($"{partition.Topic}-9", Assert.Single(unknown.Failures).Item);
 
         var successors = Assert.Single(await admin.Replicas.GetEligibleLeadersAsync(partition.Topic));
@@ -27,8 +28,9 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
 
         Assert.Empty(await admin.Replicas.ListReassignmentsAsync());
         await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [1] });
-        var rejected = await Assert.ThrowsAsync<AdminException>(
-            () => admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [1, 77] }));
+        var rejected = await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [partition] = [1, 77] })
+        );
         Assert.Equal(ErrorCode.InvalidReplicaAssignment, rejected.Error);
     }
 
@@ -39,8 +41,9 @@ public sealed class ReplicaAdminTests(BrokersFixture brokers)
         var quorum = await admin.Quorum.DescribeAsync();
         Assert.Equal((1, 1), (quorum.Leader, Assert.Single(quorum.Voters).Id));
         Assert.True(quorum.HighWatermark > 0 && quorum.Voters[0].LogEnd >= quorum.HighWatermark);
-        await Assert.ThrowsAsync<AdminException>(
-            () => admin.Quorum.AddVoterAsync(1, quorum.Voters[0].DirectoryId, [new("CONTROLLER", "127.0.0.1", 1)]));
+        await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Quorum.AddVoterAsync(1, quorum.Voters[0].DirectoryId, [new("CONTROLLER", "127.0.0.1", 1)])
+        );
         await Assert.ThrowsAsync<AdminException>(() => admin.Quorum.RemoveVoterAsync(55, quorum.Voters[0].DirectoryId));
 
         var feature = Assert.Single(await admin.Cluster.ListFeaturesAsync(), found => found.Name == "transaction.version");

@@ -24,15 +24,22 @@ public sealed class ReplicaPlannerTests(ITestOutputHelper output)
             // Equal replica counts can always be shared out equally if every partition has the same number of replicas.
             var leaders = Sum(brokers, [.. plan.Select(replicas => replicas[..1])], _ => 1);
             Assert.True(
-                bestCounts[^1] > bestCounts[0] + 1 || partitions.DistinctBy(each => each.ReplicationFactor).Count() > 1
-                    || leaders.Max() <= leaders.Min() + 1, $"seed {seed}: leaders {string.Join(' ', leaders)}");
+                bestCounts[^1] > bestCounts[0] + 1
+                    || partitions.DistinctBy(each => each.ReplicationFactor).Count() > 1
+                    || leaders.Max() <= leaders.Min() + 1,
+                $"seed {seed}: leaders {string.Join(' ', leaders)}"
+            );
             Assert.Equal(plan, new ReplicaPlanner(brokers, BalanceGoal.EvenCounts).Plan(Apply(partitions, plan)));
-            (totalMoves, totalBound, withinOne) =
-                (totalMoves + moves, totalBound + bound, withinOne + (bestCounts[^1] <= bestCounts[0] + 1 ? 1 : 0));
+            (totalMoves, totalBound, withinOne) = (
+                totalMoves + moves,
+                totalBound + bound,
+                withinOne + (bestCounts[^1] <= bestCounts[0] + 1 ? 1 : 0)
+            );
         }
 
         output.WriteLine(
-            $"{totalMoves} moves for a lower bound of {totalBound}; the racks of {withinOne} clusters allow counts within one");
+            $"{totalMoves} moves for a lower bound of {totalBound}; the racks of {withinOne} clusters allow counts within one"
+        );
         Assert.InRange(withinOne, 500, 950);
     }
 
@@ -42,8 +49,12 @@ public sealed class ReplicaPlannerTests(ITestOutputHelper output)
         for (var seed = 0; seed < 200; seed++)
         {
             var (brokers, partitions) = Generate(new Random(seed));
-            partitions =
-                partitions.ConvertAll(each => each with { ReplicationFactor = 1 + ((seed + each.Name.Topic[^1]) % brokers.Count) });
+            partitions = partitions.ConvertAll(each =>
+                each with
+                {
+                    ReplicationFactor = 1 + ((seed + each.Name.Topic[^1]) % brokers.Count),
+                }
+            );
             foreach (var (partition, replicas) in partitions.Zip(new ReplicaPlanner(brokers, BalanceGoal.RequiredMoves).Plan(partitions)))
             {
                 var staying = partition.Replicas.Intersect(brokers.Select(broker => broker.Id)).ToList();
@@ -58,8 +69,9 @@ public sealed class ReplicaPlannerTests(ITestOutputHelper output)
     public void Cordoned_broker_receives_no_replica()
     {
         var partitions = CreatePartitions(12, i => [1], _ => 0);
-        var plan = new ReplicaPlanner([new(1, null), new(2, null, AcceptsReplicas: false), new(3, null)], BalanceGoal.EvenCounts)
-            .Plan(partitions);
+        var plan = new ReplicaPlanner([new(1, null), new(2, null, AcceptsReplicas: false), new(3, null)], BalanceGoal.EvenCounts).Plan(
+            partitions
+        );
         Assert.Equal([1, 3], plan.Select(replicas => replicas[0]).Distinct().Order());
     }
 
@@ -103,26 +115,39 @@ public sealed class ReplicaPlannerTests(ITestOutputHelper output)
     private static (List<PlannedBroker> Brokers, List<PlannedPartition> Partitions) Generate(Random random)
     {
         var (count, racks, areRacksEqual) = (random.Next(2, 11), random.Next(0, 5), random.Next(2) == 0);
-        var brokers = Enumerable.Range(0, count)
-            .Select(i => new PlannedBroker(10 + i, racks == 0 ? null : $"rack{(areRacksEqual ? i % racks : random.Next(racks))}")).ToList();
-        var holders = Enumerable.Range(10 - random.Next(2), random.Next(2, count + 1)).Select(id => (Id: id, Weight: random.Next(1, 5)))
+        var brokers = Enumerable
+            .Range(0, count)
+            .Select(i => new PlannedBroker(10 + i, racks == 0 ? null : $"rack{(areRacksEqual ? i % racks : random.Next(racks))}"))
+            .ToList();
+        var holders = Enumerable
+            .Range(10 - random.Next(2), random.Next(2, count + 1))
+            .Select(id => (Id: id, Weight: random.Next(1, 5)))
             .ToList();
         var partitions = new List<PlannedPartition>();
         for (var topic = random.Next(1, 6); topic > 0; topic--)
         {
             var (factor, scale) = (random.Next(1, Math.Min(holders.Count, 5) + 1), 1L << random.Next(34));
-            partitions.AddRange(Enumerable.Range(0, random.Next(1, 16)).Select(number => new PlannedPartition(
-                new($"t{topic}", number),
-                [.. holders.OrderBy(each => random.NextDouble() * each.Weight).Take(factor).Select(each => each.Id)],
-                factor, random.NextInt64(scale))));
+            partitions.AddRange(
+                Enumerable
+                    .Range(0, random.Next(1, 16))
+                    .Select(number => new PlannedPartition(
+                        new($"t{topic}", number),
+                        [.. holders.OrderBy(each => random.NextDouble() * each.Weight).Take(factor).Select(each => each.Id)],
+                        factor,
+                        random.NextInt64(scale)
+                    ))
+            );
         }
 
         return (brokers, partitions);
     }
 
     private static List<PlannedPartition> CreatePartitions(int count, Func<int, int[]> getReplicas, Func<int, long> getSize) =>
-        [.. Enumerable.Range(0, count)
-            .Select(i => new PlannedPartition(new($"t{i / 40}", i % 40), getReplicas(i), getReplicas(i).Length, getSize(i)))];
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(i => new PlannedPartition(new($"t{i / 40}", i % 40), getReplicas(i), getReplicas(i).Length, getSize(i))),
+        ];
 
     private static List<PlannedPartition> Apply(List<PlannedPartition> partitions, int[][] plan) =>
         [.. partitions.Zip(plan, (partition, replicas) => partition with { Replicas = replicas })];
@@ -144,11 +169,15 @@ public sealed class ReplicaPlannerTests(ITestOutputHelper output)
     {
         foreach (var (partition, replicas) in partitions.Zip(plan))
         {
-            var racks = brokers.GroupBy(broker => broker.Rack)
-                .Select(rack => (Used: rack.Count(broker => replicas.Contains(broker.Id)), Size: rack.Count())).ToList();
+            var racks = brokers
+                .GroupBy(broker => broker.Rack)
+                .Select(rack => (Used: rack.Count(broker => replicas.Contains(broker.Id)), Size: rack.Count()))
+                .ToList();
             Assert.Equal((partition.ReplicationFactor, partition.ReplicationFactor), (replicas.Length, racks.Sum(rack => rack.Used)));
-            Assert.True(racks.TrueForAll(rack => rack.Used == rack.Size || rack.Used + 1 >= racks.Max(other => other.Used)),
-                $"seed {seed}");
+            Assert.True(
+                racks.TrueForAll(rack => rack.Used == rack.Size || rack.Used + 1 >= racks.Max(other => other.Used)),
+                $"seed {seed}"
+            );
         }
     }
 }

@@ -11,7 +11,8 @@ namespace Barnabas.Client.Tests.Administering;
 public sealed class ScheduleAdminTests(BrokersFixture brokers) : IDisposable
 {
     private readonly Admin _admin = Admins.To(brokers.Port(BrokerKind.Barnabas));
-    private readonly string _name = $"later-{Guid.NewGuid():N}", _missing = $"missing-{Guid.NewGuid():N}";
+    private readonly string _name = $"later-{Guid.NewGuid():N}",
+        _missing = $"missing-{Guid.NewGuid():N}";
 
     public void Dispose() => _admin.Dispose();
 
@@ -20,8 +21,12 @@ public sealed class ScheduleAdminTests(BrokersFixture brokers) : IDisposable
     {
         var schedule = new ScheduleTopic(_name, brokers.NewTopic(BrokerKind.Barnabas, partitions: 3))
         {
-            Delay = TimeSpan.FromMinutes(30), MaxDelay = TimeSpan.FromDays(2), CheckTopic = _missing, CheckAfter = TimeSpan.FromSeconds(1),
-            CheckInterval = TimeSpan.FromSeconds(2), CheckAttempts = 3,
+            Delay = TimeSpan.FromMinutes(30),
+            MaxDelay = TimeSpan.FromDays(2),
+            CheckTopic = _missing,
+            CheckAfter = TimeSpan.FromSeconds(1),
+            CheckInterval = TimeSpan.FromSeconds(2),
+            CheckAttempts = 3,
         };
         Assert.Equal([_missing, _name], await _admin.Schedules.CreateAsync(schedule));
         Assert.Equal((3, 3), (await CountPartitionsAsync(_name), await CountPartitionsAsync(_missing)));
@@ -45,7 +50,9 @@ public sealed class ScheduleAdminTests(BrokersFixture brokers) : IDisposable
         await _admin.Configs.SetAsync(ConfigResource.Topic(_name), new Dictionary<string, string?> { [ScheduleSettings.TargetKey] = null });
         var isListed = true;
         await Polling.Until(
-            () => !isListed, async Task () => isListed = (await _admin.Schedules.ListAsync()).Any(topic => topic.Name == _name));
+            () => !isListed,
+            async Task () => isListed = (await _admin.Schedules.ListAsync()).Any(topic => topic.Name == _name)
+        );
         Assert.Single(await _admin.Schedules.ListRecordsAsync(_name).ToListAsync());
 
         Assert.Empty(await _admin.Schedules.CreateAsync(new(_name, _missing)));
@@ -99,10 +106,12 @@ public sealed class ScheduleAdminTests(BrokersFixture brokers) : IDisposable
         await using var producer = Producers.To(brokers.Port(kind));
         foreach (var (name, action) in new[] { ("kept", "replace"), ("canceled", "replace"), ("canceled", "cancel") })
         {
-            await producer.SendAsync(new ProduceRecord<string?, string?>(topic, name, "v")
-            {
-                Headers = [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action))],
-            });
+            await producer.SendAsync(
+                new ProduceRecord<string?, string?>(topic, name, "v")
+                {
+                    Headers = [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action))],
+                }
+            );
         }
 
         await using var admin = Admins.To(brokers.Port(kind));

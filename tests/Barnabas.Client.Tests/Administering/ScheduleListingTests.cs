@@ -13,11 +13,13 @@ namespace Barnabas.Client.Tests.Administering;
 
 public sealed class ScheduleListingTests
 {
-    private const string Topic = "orders.later", Target = "orders";
+    private const string Topic = "orders.later",
+        Target = "orders";
 
     private static readonly TopicPartition First = new(Topic, 0);
-    private static readonly DateTimeOffset Tomorrow =
-        DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds());
+    private static readonly DateTimeOffset Tomorrow = DateTimeOffset.FromUnixTimeSeconds(
+        DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeSeconds()
+    );
 
     [Theory]
     [InlineData(16)]
@@ -36,8 +38,10 @@ public sealed class ScheduleListingTests
         {
             var (name, due, partition) = ($"name-{random.Next(60)}", Tomorrow.AddSeconds(random.Next(50)), random.Next(2));
             var action = random.GetItems<string?>([null, null, null, null, null, "hold", "hold", "cancel", "replace", "rollback"], 1)[0];
-            expected.RemoveAll(each => (each.Name, each.Partition) == (name, partition)
-                && (action is "cancel" or "replace" || (action, each.State) is ("rollback", ScheduledRecordState.Held)));
+            expected.RemoveAll(each =>
+                (each.Name, each.Partition) == (name, partition)
+                && (action is "cancel" or "replace" || (action, each.State) is ("rollback", ScheduledRecordState.Held))
+            );
             var isStored = action is not ("cancel" or "rollback");
             if (isStored)
             {
@@ -51,14 +55,21 @@ public sealed class ScheduleListingTests
         expected.Sort();
         var someName = expected[^1].Name;
         ScheduledRecordFilter[] filters =
-            [new(), new() { State = ScheduledRecordState.Held }, new() { State = ScheduledRecordState.Waiting }, new() { Name = someName }];
+        [
+            new(),
+            new() { State = ScheduledRecordState.Held },
+            new() { State = ScheduledRecordState.Waiting },
+            new() { Name = someName },
+        ];
         foreach (var filter in filters)
         {
             var listed = await (await CreateListingAsync(admin, maxWaiting)).ReadAsync(filter).ToListAsync();
             Assert.Equal(
                 expected.Where(each => (filter.State ?? each.State) == each.State && (filter.Name ?? each.Name) == each.Name),
                 listed.Select(record =>
-                    (record.DueTime!.Value, record.Partition.Partition, int.Parse(record.Value), Decode(record.Name), record.State)));
+                    (record.DueTime!.Value, record.Partition.Partition, int.Parse(record.Value), Decode(record.Name), record.State)
+                )
+            );
         }
     }
 
@@ -69,7 +80,8 @@ public sealed class ScheduleListingTests
         await using var admin = Admins.To(broker.Port);
         await admin.Schedules.CreateAsync(new(Topic, Target));
         await using var producer = new Producer<string?, string?>(
-            new ProducerOptions { BootstrapServers = broker.BootstrapServers, TransactionalId = "t" });
+            new ProducerOptions { BootstrapServers = broker.BootstrapServers, TransactionalId = "t" }
+        );
         await using (var aborted = await producer.BeginTransactionAsync())
         {
             await producer.SendAsync(Create("aborted", "v", Tomorrow));
@@ -96,19 +108,24 @@ public sealed class ScheduleListingTests
     [Trait("Category", "Slow")]
     public async Task Each_record_is_listed_once_although_the_log_is_trimmed_meanwhile(int maxWaiting)
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new()
-        {
-            Config = new Dictionary<string, string>
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new()
             {
-                ["log.retention.check.interval.ms"] = "50", ["barnabas.schedule.trim.delay.ms"] = "0",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["log.retention.check.interval.ms"] = "50",
+                    ["barnabas.schedule.trim.delay.ms"] = "0",
+                },
+            }
+        );
         await using var admin = Admins.To(broker.Port);
         await admin.Topics.CreateAsync(new NewTopic(Target));
-        await admin.Topics.CreateAsync(new NewTopic(Topic)
-        {
-            Configs = new Dictionary<string, string> { [ScheduleSettings.TargetKey] = Target, ["internal.segment.bytes"] = "1048576" },
-        });
+        await admin.Topics.CreateAsync(
+            new NewTopic(Topic)
+            {
+                Configs = new Dictionary<string, string> { [ScheduleSettings.TargetKey] = Target, ["internal.segment.bytes"] = "1048576" },
+            }
+        );
         await using var producer = Producers.To(broker.Port);
         var values = await FillAsync(producer);
 
@@ -117,13 +134,16 @@ public sealed class ScheduleListingTests
         {
             listed.Add(record);
             var start = listed.Count == 1 ? 0 : long.MaxValue;
-            await Polling.Until(() => start >= values.Count, async () =>
-            {
-                await producer.SendAsync(Create("garbage", new string('x', 200_000), Tomorrow));
-                await producer.SendAsync(Create("garbage", null, null, "cancel"));
-                await Task.Delay(20);
-                start = (await admin.Topics.GetBeginningOffsetsAsync([First]))[First];
-            });
+            await Polling.Until(
+                () => start >= values.Count,
+                async () =>
+                {
+                    await producer.SendAsync(Create("garbage", new string('x', 200_000), Tomorrow));
+                    await producer.SendAsync(Create("garbage", null, null, "cancel"));
+                    await Task.Delay(20);
+                    start = (await admin.Topics.GetBeginningOffsetsAsync([First]))[First];
+                }
+            );
         }
 
         Assert.Equal(values, listed.Select(record => Decode(record.Value)));
@@ -137,11 +157,25 @@ public sealed class ScheduleListingTests
     {
         await using var cluster = await EmbeddedCluster.StartAsync();
         await using var admin = new Admin(new AdminOptions { BootstrapServers = cluster.BootstrapServers });
-        await admin.Topics.CreateAsync(new NewTopic(Target) { ReplicaAssignment = [[3]] });
-        await admin.Topics.CreateAsync(new NewTopic(Topic)
-        {
-            ReplicaAssignment = [[1, 2, 3]], Configs = new Dictionary<string, string> { ["barnabas.schedule.target"] = Target },
-        });
+        await admin.Topics.CreateAsync(
+            new NewTopic(Target)
+            {
+                ReplicaAssignment =
+                [
+                    [3],
+                ],
+            }
+        );
+        await admin.Topics.CreateAsync(
+            new NewTopic(Topic)
+            {
+                ReplicaAssignment =
+                [
+                    [1, 2, 3],
+                ],
+                Configs = new Dictionary<string, string> { ["barnabas.schedule.target"] = Target },
+            }
+        );
         await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = cluster.BootstrapServers });
         var values = await FillAsync(producer);
         var partition = (await admin.Topics.DescribeAsync(Topic)).Partitions[0];
@@ -190,7 +224,8 @@ public sealed class ScheduleListingTests
     private static ProduceRecord<string?, string?> Create(string name, string? value, DateTimeOffset? due, string? action = null) =>
         new(Topic, name, value)
         {
-            DeliverAt = due, Headers = action is null ? null : [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action))],
+            DeliverAt = due,
+            Headers = action is null ? null : [new(ScheduleHeaders.Action, Encoding.UTF8.GetBytes(action))],
         };
 
     /// <summary>Sends more records than the first page of a listing holds, and returns their values.</summary>

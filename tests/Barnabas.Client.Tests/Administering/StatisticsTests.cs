@@ -13,7 +13,8 @@ namespace Barnabas.Client.Tests.Administering;
 /// <summary>Tests the statistics of running brokers through the client.</summary>
 public sealed class StatisticsTests
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2), Range = TimeGrid.MinRange;
+    private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2),
+        Range = TimeGrid.MinRange;
 
     [Theory]
     [InlineData(5, 1, 300), InlineData(60, 10, 360), InlineData(360, 60, 360), InlineData(1440, 300, 288), InlineData(10080, 1800, 336)]
@@ -34,31 +35,47 @@ public sealed class StatisticsTests
     [Trait("Category", "Slow")]
     public async Task Three_brokers_report_traffic_and_lag_and_name_a_missing_broker()
     {
-        await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions
-        {
-            Config = new Dictionary<string, string>
+        await using var cluster = await EmbeddedCluster.StartAsync(
+            3,
+            new EmbeddedClusterOptions
             {
-                ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1", ["log.retention.ms"] = "-1",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["offsets.topic.num.partitions"] = "1",
+                    ["transaction.state.log.num.partitions"] = "1",
+                    ["log.retention.ms"] = "-1",
+                },
+            }
+        );
         await using var admin = new Admin(new AdminOptions { BootstrapServers = cluster.BootstrapServers });
         var statistics = admin.Statistics;
-        await admin.Topics.CreateAsync([new("spread") { ReplicaAssignment = [[1], [2], [3]] }, new("replicated", 1, 3)]);
+        await admin.Topics.CreateAsync([
+            new("spread")
+            {
+                ReplicaAssignment =
+                [
+                    [1],
+                    [2],
+                    [3],
+                ],
+            },
+            new("replicated", 1, 3),
+        ]);
         await UntilAsync(() => statistics.GetTopicHistoryAsync("replicated", Range, Timeout), each => each.Coverage.Responded.Count == 3);
 
         // Every partition has a committed record of 3 hours ago, a marker, an aborted record and another marker.
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = cluster.BootstrapServers, TransactionalId = "x" });
+            new ProducerOptions { BootstrapServers = cluster.BootstrapServers, TransactionalId = "x" }
+        );
         foreach (var commits in new[] { true, false })
         {
             await using var transaction = await producer.BeginTransactionAsync();
             await producer.SendAsync("replicated", "k", "v");
             for (var i = 0; i < 3; i++)
             {
-                await producer.SendAsync(new ProduceRecord<string, string>("spread", "k", "v")
-                {
-                    Partition = i, Timestamp = DateTimeOffset.UtcNow.AddHours(-3),
-                });
+                await producer.SendAsync(
+                    new ProduceRecord<string, string>("spread", "k", "v") { Partition = i, Timestamp = DateTimeOffset.UtcNow.AddHours(-3) }
+                );
             }
 
             await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
@@ -66,9 +83,12 @@ public sealed class StatisticsTests
 
         await BacklogTests.CommitAsync(admin, "behind", "spread", 0, 0, 0);
         await BacklogTests.CommitAsync(admin, "done", "spread", 1, 1, 1);
-        var summary = await UntilAsync(() => statistics.GetSummaryAsync(Timeout), each =>
-            each.Groups.GetValueOrDefault("done") is { Records: 0, Seconds: 0 }
-            && each.Groups.GetValueOrDefault("behind") is { Records: 12, Seconds: > 0 });
+        var summary = await UntilAsync(
+            () => statistics.GetSummaryAsync(Timeout),
+            each =>
+                each.Groups.GetValueOrDefault("done") is { Records: 0, Seconds: 0 }
+                && each.Groups.GetValueOrDefault("behind") is { Records: 12, Seconds: > 0 }
+        );
         Assert.Equal(3, (int)summary.Groups["behind"].Seconds!.Value / 3600);
         await UntilAsync(() => statistics.GetGroupHistoryAsync("behind", Range, Timeout), each => each.LagRecords.Contains(12));
 
@@ -79,13 +99,19 @@ public sealed class StatisticsTests
             return await read();
         }
 
-        await UntilAsync(() => AfterProduceAsync(() => statistics.GetSummaryAsync(Timeout)),
-            each => each.GetRates("replicated", [1, 2, 3])?.BytesIn > 0);
-        var topic = await UntilAsync(() => AfterProduceAsync(() => statistics.GetTopicHistoryAsync("replicated", Range, Timeout)),
-            each => each.Traffic.RecordsIn.Any(rate => rate > 0));
+        await UntilAsync(
+            () => AfterProduceAsync(() => statistics.GetSummaryAsync(Timeout)),
+            each => each.GetRates("replicated", [1, 2, 3])?.BytesIn > 0
+        );
+        var topic = await UntilAsync(
+            () => AfterProduceAsync(() => statistics.GetTopicHistoryAsync("replicated", Range, Timeout)),
+            each => each.Traffic.RecordsIn.Any(rate => rate > 0)
+        );
         Assert.DoesNotContain(topic.Traffic.BytesOut, rate => rate > 0); // Replication is not client traffic.
-        var history = await UntilAsync(() => AfterProduceAsync(() => statistics.GetClusterHistoryAsync(Range, Timeout)),
-            each => !each.IsPartial[^1] && each.Total.ProduceP99Ms[^1] > 0);
+        var history = await UntilAsync(
+            () => AfterProduceAsync(() => statistics.GetClusterHistoryAsync(Range, Timeout)),
+            each => !each.IsPartial[^1] && each.Total.ProduceP99Ms[^1] > 0
+        );
         Assert.Equal(history.Nodes.Values.Sum(node => node.DiskBytes[^1]), history.Total.DiskBytes[^1]);
         Assert.All(history.Nodes.Values, node => Assert.True(node.DiskBytes[^1] > 0 && node.Connections[^1] > 0));
 
@@ -95,26 +121,37 @@ public sealed class StatisticsTests
         cluster.GetFaults(victim).Add(ApiKey.DescribeStatistics, new RequestFault { Error = ErrorCode.UnsupportedVersion }, int.MaxValue);
         await BacklogTests.CommitAsync(admin, "late", "spread", 2, 2, 2);
         summary = await UntilAsync(
-            () => statistics.GetSummaryAsync(Timeout), each => each.Groups.GetValueOrDefault("late") is { Records: 0, Seconds: 0 });
+            () => statistics.GetSummaryAsync(Timeout),
+            each => each.Groups.GetValueOrDefault("late") is { Records: 0, Seconds: 0 }
+        );
         Assert.Equal((victim, UnknownReason.NotSupported), summary.Coverage.Missing.Select(node => (node.NodeId, node.Reason)).Single());
         Assert.Equal((false, null), (summary.Coverage.IsUnsupported, summary.GetRates("spread", [1, 2, 3])));
         cluster.GetFaults(victim).Clear();
 
         await cluster.StopAsync(victim);
         var brief = TimeSpan.FromSeconds(1.5);
-        summary = await UntilAsync(() => statistics.GetSummaryAsync(brief),
-            each => each.Coverage.Responded.Count == 2 && each.Groups.GetValueOrDefault("behind") is { Records: null });
+        summary = await UntilAsync(
+            () => statistics.GetSummaryAsync(brief),
+            each => each.Coverage.Responded.Count == 2 && each.Groups.GetValueOrDefault("behind") is { Records: null }
+        );
         Assert.Equal((victim, UnknownReason.NoResponse), summary.Coverage.Missing.Select(node => (node.NodeId, node.Reason)).Single());
-        await UntilAsync(() => statistics.GetBacklogsAsync(["behind"], brief), each => each.Groups["behind"] is { Records: null } group
-            && group.Partitions.Count(partition => partition.Records == 4) == 2
-            && group.Partitions[victim - 1] is { Records: null, Unknown: UnknownReason.NoLeader });
+        await UntilAsync(
+            () => statistics.GetBacklogsAsync(["behind"], brief),
+            each =>
+                each.Groups["behind"] is { Records: null } group
+                && group.Partitions.Count(partition => partition.Records == 4) == 2
+                && group.Partitions[victim - 1] is { Records: null, Unknown: UnknownReason.NoLeader }
+        );
 
         var restartMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         await cluster.RestartAsync(victim);
-        history = await UntilAsync(() => statistics.GetClusterHistoryAsync(Range, brief),
-            each => each.Coverage.IsComplete && each.Nodes[victim].DiskBytes[^1] > 0);
-        Assert.All(Enumerable.Range(0, history.Grid.Count).Where(i => history.Grid.GetTimeMs(i) <= restartMs),
-            i => Assert.True(history.IsPartial[i] && double.IsNaN(history.Nodes[victim].DiskBytes[i])));
+        history = await UntilAsync(
+            () => statistics.GetClusterHistoryAsync(Range, brief),
+            each => each.Coverage.IsComplete && each.Nodes[victim].DiskBytes[^1] > 0
+        );
+        Assert.All(Enumerable.Range(0, history.Grid.Count).Where(i => history.Grid.GetTimeMs(i) <= restartMs), i =>
+            Assert.True(history.IsPartial[i] && double.IsNaN(history.Nodes[victim].DiskBytes[i]))
+        );
     }
 
     [Fact]
@@ -130,8 +167,7 @@ public sealed class StatisticsTests
         await root.Statistics.GetSummaryAsync(Timeout);
         await root.Users.SetPasswordAsync(SecureListeners.User, SecureListeners.Password);
         var principal = $"User:{SecureListeners.User}";
-        await root.Acls.AddAsync(
-        [
+        await root.Acls.AddAsync([
             new(AclResource.Topic, "open", principal, AclOperation.Describe),
             new(AclResource.Group, "mine", principal, AclOperation.Describe),
         ]);
@@ -144,11 +180,19 @@ public sealed class StatisticsTests
             await BacklogTests.CommitAsync(root, "theirs", topic, 0);
         }
 
-        await using var user = new Admin(new AdminOptions
-        {
-            BootstrapServers = $"127.0.0.1:{secure.SaslPort}", ClientId = "visitor",
-            Security = { Sasl = SaslMechanism.ScramSha256, Username = SecureListeners.User, Password = SecureListeners.Password },
-        });
+        await using var user = new Admin(
+            new AdminOptions
+            {
+                BootstrapServers = $"127.0.0.1:{secure.SaslPort}",
+                ClientId = "visitor",
+                Security =
+                {
+                    Sasl = SaslMechanism.ScramSha256,
+                    Username = SecureListeners.User,
+                    Password = SecureListeners.Password,
+                },
+            }
+        );
         await UntilAsync(() => root.Statistics.GetSummaryAsync(Timeout), each => each.Groups.GetValueOrDefault("theirs")?.Records == 4);
         var summary = await UntilAsync(
             () =>
@@ -157,7 +201,8 @@ public sealed class StatisticsTests
                 WrittenRecords.Write(broker.Port, "open", 0, "c");
                 return user.Statistics.GetSummaryAsync(Timeout);
             },
-            each => each.Topics.Count > 0 && each.Groups.Count > 0);
+            each => each.Topics.Count > 0 && each.Groups.Count > 0
+        );
         Assert.Equal("open", Assert.Single(summary.Topics).Key);
         var group = Assert.Single(summary.Groups).Value;
         Assert.Equal(("mine", "open", 0), (group.Id, Assert.Single(group.Topics).Topic, group.Trend.Count));
@@ -168,8 +213,11 @@ public sealed class StatisticsTests
         Assert.True((await user.Statistics.GetGroupHistoryAsync("absent", Range, Timeout)).Coverage.IsDenied);
         Assert.True((await user.Statistics.GetGroupHistoryAsync("mine", Range, Timeout)).Coverage.IsDenied);
         var unread = await user.Calls.SendAsync<DescribeStatisticsResponse>(
-            RequestTarget.Any, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.UnreadRecords }, _ => ErrorCode.None,
-            user.Calls.Begin(default));
+            RequestTarget.Any,
+            new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.UnreadRecords },
+            _ => ErrorCode.None,
+            user.Calls.Begin(default)
+        );
         Assert.Equal(ErrorCode.ClusterAuthorizationFailed, unread.ErrorCode);
 
         // The age needs Read on the topic.
@@ -183,12 +231,16 @@ public sealed class StatisticsTests
         Assert.Contains(own, each => each is { ClientId: "visitor", SoftwareName: "barnabas", SoftwareVersion.Length: > 0 });
         var all = await root.Statistics.GetClientsAsync(Timeout);
         Assert.Equal(
-            ["User:ANONYMOUS", principal], all.Connections.Select(each => each.Principal).Distinct().Order(StringComparer.Ordinal));
+            ["User:ANONYMOUS", principal],
+            all.Connections.Select(each => each.Principal).Distinct().Order(StringComparer.Ordinal)
+        );
     }
 
     private static async Task<T> UntilAsync<T>(
-        Func<Task<T>> read, Func<T, bool> condition,
-        [System.Runtime.CompilerServices.CallerArgumentExpression(nameof(condition))] string description = "")
+        Func<Task<T>> read,
+        Func<T, bool> condition,
+        [System.Runtime.CompilerServices.CallerArgumentExpression(nameof(condition))] string description = ""
+    )
     {
         var result = await read();
         await Polling.Until(
@@ -198,7 +250,8 @@ public sealed class StatisticsTests
                 await Task.Delay(50);
                 result = await read();
             },
-            description);
+            description
+        );
         return result;
     }
 }

@@ -14,7 +14,9 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
         await using var admin = CreateAdmin(kind, SecureListeners.User, SecureListeners.Password, isToken: false);
         var token = await admin.Tokens.CreateAsync("User:alice", ["User:me"], TimeSpan.FromHours(8));
         Assert.Equal(
-            ("User:alice", "User:me", TimeSpan.FromHours(8)), (token.Owner, token.Requester, token.ExpiresAtLatest - token.Issued));
+            ("User:alice", "User:me", TimeSpan.FromHours(8)),
+            (token.Owner, token.Requester, token.ExpiresAtLatest - token.Issued)
+        );
 
         await UntilListedAsync(admin, 1);
         Assert.Equivalent(token, Assert.Single(await admin.Tokens.ListAsync(["User:alice"])), strict: true);
@@ -42,9 +44,18 @@ public sealed class TokenAdminTests(BrokersFixture brokers)
         return Polling.Until(() => listed == count, async () => listed = (await admin.Tokens.ListAsync()).Count);
     }
 
-    private Admin CreateAdmin(BrokerKind kind, string name, string password, bool isToken) => new(new AdminOptions
-    {
-        BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}",
-        Security = { Sasl = SaslMechanism.ScramSha256, Username = name, Password = password, IsDelegationToken = isToken },
-    });
+    private Admin CreateAdmin(BrokerKind kind, string name, string password, bool isToken) =>
+        new(
+            new AdminOptions
+            {
+                BootstrapServers = $"127.0.0.1:{brokers.Secure(kind).SaslPort}",
+                Security =
+                {
+                    Sasl = SaslMechanism.ScramSha256,
+                    Username = name,
+                    Password = password,
+                    IsDelegationToken = isToken,
+                },
+            }
+        );
 }

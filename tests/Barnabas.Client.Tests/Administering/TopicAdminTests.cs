@@ -12,8 +12,21 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
     {
         var (first, second) = ($"one-{Guid.NewGuid():N}", $"other-{Guid.NewGuid():N}");
         await using var admin = Admins.To(brokers.Port(kind));
-        var rejected = await Assert.ThrowsAsync<AdminException>(() => admin.Topics.CreateAsync(
-            [new NewTopic(first, 2, 1), new NewTopic("no/name"), new NewTopic(second) { ReplicaAssignment = [[1], [1], [1]] }]));
+        var rejected = await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Topics.CreateAsync([
+                new NewTopic(first, 2, 1),
+                new NewTopic("no/name"),
+                new NewTopic(second)
+                {
+                    ReplicaAssignment =
+                    [
+                        [1],
+                        [1],
+                        [1],
+                    ],
+                },
+            ])
+        );
         var failure = Assert.Single(rejected.Failures);
         Assert.Equal(("no/name", ErrorCode.InvalidTopicException), (failure.Item, failure.Error));
 
@@ -22,8 +35,9 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
         await admin.Topics.SetPartitionCountAsync(first, 4);
         var topic = await admin.Topics.DescribeAsync(first);
         Assert.Equal([0, 1, 2, 3], topic.Partitions.Select(partition => partition.Partition));
-        Assert.All(topic.Partitions,
-            partition => Assert.Equal((1, 1, 1, 0), (partition.Leader, partition.Replicas[0], partition.Isr[0], partition.Offline.Count)));
+        Assert.All(topic.Partitions, partition =>
+            Assert.Equal((1, 1, 1, 0), (partition.Leader, partition.Replicas[0], partition.Isr[0], partition.Offline.Count))
+        );
         var listed = await admin.Topics.ListAsync();
         Assert.Equal(3, Assert.Single(listed, found => found.Name == second).Partitions.Count);
 
@@ -43,7 +57,8 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
             for (var minute = 0; minute < 5; minute++)
             {
                 await producer.SendAsync(
-                    new ProduceRecord<string?, string?>(topic, null, "v") { Partition = 0, Timestamp = noon.AddMinutes(minute) });
+                    new ProduceRecord<string?, string?>(topic, null, "v") { Partition = 0, Timestamp = noon.AddMinutes(minute) }
+                );
             }
         }
 
@@ -53,8 +68,9 @@ public sealed class TopicAdminTests(BrokersFixture brokers)
         Assert.Equal((2, 0), (starts[first], starts[second]));
         Assert.Equal(2, (await admin.Topics.GetBeginningOffsetsAsync([first]))[first]);
         Assert.Equal(5, (await admin.Topics.GetEndOffsetsAsync([first]))[first]);
-        var missing =
-            await Assert.ThrowsAsync<AdminException>(() => admin.Topics.GetEndOffsetsAsync([first, new TopicPartition(topic, 7)]));
+        var missing = await Assert.ThrowsAsync<AdminException>(() =>
+            admin.Topics.GetEndOffsetsAsync([first, new TopicPartition(topic, 7)])
+        );
         Assert.Equal($"{topic}-7", Assert.Single(missing.Failures).Item);
     }
 }

@@ -45,8 +45,10 @@ public sealed class TransactionAdminTests(BrokersFixture brokers)
     {
         var partition = new TopicPartition(brokers.NewTopic(kind), 0);
         await using var admin = Admins.To(brokers.Port(kind));
-        await using var producer =
-            Producers.To(brokers.Port(kind), new ProducerSettings { TransactionalId = $"hanging-of-{partition.Topic}" });
+        await using var producer = Producers.To(
+            brokers.Port(kind),
+            new ProducerSettings { TransactionalId = $"hanging-of-{partition.Topic}" }
+        );
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(partition.Topic, "k", "v");
         await admin.Transactions.AbortAsync(Assert.Single(await admin.Transactions.DescribeProducersAsync(partition)));

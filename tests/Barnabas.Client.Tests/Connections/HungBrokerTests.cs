@@ -21,15 +21,29 @@ public sealed class HungBrokerTests
         var leader = (await admin.Topics.DescribeAsync(Topic)).Partitions[0].Leader!.Value;
         using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(3));
         await using var producer = new Producer<string, string>(
-            new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, Acks = Acks.All, EnableIdempotence = false });
+            new()
+            {
+                BootstrapServers = proxy.BootstrapServers,
+                RequestTimeoutMs = TimeoutMs,
+                Acks = Acks.All,
+                EnableIdempotence = false,
+            }
+        );
         await using var consumer = new Consumer<string, string>(
-            new() { BootstrapServers = proxy.BootstrapServers, RequestTimeoutMs = TimeoutMs, OffsetReset = OffsetReset.Earliest });
+            new()
+            {
+                BootstrapServers = proxy.BootstrapServers,
+                RequestTimeoutMs = TimeoutMs,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         consumer.Assign(new TopicPartition(Topic, 0));
         using var timeout = new CancellationTokenSource(Polling.Limit);
         await using var records = consumer.ReadAsync(timeout.Token).GetAsyncEnumerator();
         await producer.SendAsync(Topic, "key", "before");
         Assert.True(await records.MoveNextAsync());
-        TaskCompletionSource fetchHangs = new(TaskCreationOptions.RunContinuationsAsynchronously), testEnd = new();
+        TaskCompletionSource fetchHangs = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            testEnd = new();
         proxy.Intercept = exchange =>
         {
             if (exchange.BrokerPort == cluster.GetPort(leader))

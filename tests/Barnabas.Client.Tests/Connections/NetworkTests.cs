@@ -29,8 +29,13 @@ public sealed class NetworkTests : IAsyncLifetime
     [Fact]
     public async Task Idle_connections_are_closed_by_the_client()
     {
-        await using var client =
-            new ClientCore(BrokersFixture.CreateSettings(_broker.Port) with { MaxIdleMs = 20, OnWarning = _warnings.Enqueue });
+        await using var client = new ClientCore(
+            BrokersFixture.CreateSettings(_broker.Port) with
+            {
+                MaxIdleMs = 20,
+                OnWarning = _warnings.Enqueue,
+            }
+        );
         for (var i = 0; i < 3; i++)
         {
             await Describe(client);
@@ -57,8 +62,13 @@ public sealed class NetworkTests : IAsyncLifetime
     public async Task Unresponsive_connection_is_closed_and_the_request_is_retried()
     {
         using var relay = new Relay(_broker.Port);
-        await using var client =
-            new ClientCore(BrokersFixture.CreateSettings(relay.Port) with { RequestTimeoutMs = 200, ConnectTimeoutMs = 200 });
+        await using var client = new ClientCore(
+            BrokersFixture.CreateSettings(relay.Port) with
+            {
+                RequestTimeoutMs = 200,
+                ConnectTimeoutMs = 200,
+            }
+        );
         await Describe(client);
         relay.IsStalled = true;
         var pending = Describe(client);
@@ -139,16 +149,20 @@ public sealed class NetworkTests : IAsyncLifetime
         await using var client = CreateClient(_broker.Port);
         using var done = new ManualResetEventSlim();
         var isPoolThread = true;
-        var sender = new Thread(() => client.Run(() => new RetryingRequest<DescribeClusterResponse>
-        {
-            Target = RequestTarget.Any,
-            CreateRequest = _ => new DescribeClusterRequest(),
-            OnCompleted = (_, _) =>
-            {
-                isPoolThread = Thread.CurrentThread.IsThreadPoolThread;
-                done.Set();
-            },
-        }.Start(client, 30_000)));
+        var sender = new Thread(() =>
+            client.Run(() =>
+                new RetryingRequest<DescribeClusterResponse>
+                {
+                    Target = RequestTarget.Any,
+                    CreateRequest = _ => new DescribeClusterRequest(),
+                    OnCompleted = (_, _) =>
+                    {
+                        isPoolThread = Thread.CurrentThread.IsThreadPoolThread;
+                        done.Set();
+                    },
+                }.Start(client, 30_000)
+            )
+        );
         sender.Start();
         sender.Join();
         Assert.True(done.Wait(Polling.Limit));
@@ -179,14 +193,18 @@ public sealed class NetworkTests : IAsyncLifetime
 
     public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
-    private static void UntilClosed(ClientCore client, int port) => Polling.Until(
-        () => client.ReadOnLoop(() => client.Endpoints.GetOrAdd(new BrokerAddress("127.0.0.1", port)).Connection) is null);
+    private static void UntilClosed(ClientCore client, int port) =>
+        Polling.Until(() => client.ReadOnLoop(() => client.Endpoints.GetOrAdd(new BrokerAddress("127.0.0.1", port)).Connection) is null);
 
     private ClientCore CreateClient(params int[] ports) =>
         new(BrokersFixture.CreateSettings(ports) with { HedgeDelayMs = 50, OnWarning = _warnings.Enqueue });
 
     private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget? target = null, int timeoutMs = 30_000) =>
         client.SendAsync<DescribeClusterResponse>(
-            target ?? RequestTarget.Any, _ => new DescribeClusterRequest(), response => response.ErrorCode, timeoutMs,
-            CancellationToken.None);
+            target ?? RequestTarget.Any,
+            _ => new DescribeClusterRequest(),
+            response => response.ErrorCode,
+            timeoutMs,
+            CancellationToken.None
+        );
 }

@@ -62,8 +62,11 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
     {
         using var proxy = new ProtocolProxy(brokers.Secure(BrokerKind.Barnabas).SaslPort) { Release = new("2.8") };
         var options = new AdminOptions { BootstrapServers = proxy.BootstrapServers };
-        (options.Security.Sasl, options.Security.Username, options.Security.Password) =
-            (SaslMechanism.ScramSha512, SecureListeners.User, SecureListeners.Password);
+        (options.Security.Sasl, options.Security.Username, options.Security.Password) = (
+            SaslMechanism.ScramSha512,
+            SecureListeners.User,
+            SecureListeners.Password
+        );
         await using var admin = new Admin(options);
 
         var token = await admin.Tokens.CreateAsync();
@@ -88,8 +91,10 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
     [Fact]
     public async Task A_broker_that_is_too_old_for_the_handshake_fails_the_first_send()
     {
-        using var proxy = new ProtocolProxy(
-            brokers.Port(BrokerKind.Barnabas)) { Intercept = exchange => exchange.Fail(ErrorCode.UnsupportedVersion) };
+        using var proxy = new ProtocolProxy(brokers.Port(BrokerKind.Barnabas))
+        {
+            Intercept = exchange => exchange.Fail(ErrorCode.UnsupportedVersion),
+        };
         await using var producer = Producers.To(proxy.Port);
 
         await AssertUnsupportedAsync(producer.SendAsync("orders", null, "x").AsTask(), "needs Kafka 2.8 or later");
@@ -141,8 +146,9 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
         var topic = brokers.NewTopic(kind);
         var partition = new TopicPartition(topic, 0);
         using var proxy = new ProtocolProxy(brokers.Port(kind)) { Release = new(release) };
-        await using var producer =
-            new Producer<string?, string?>(new() { BootstrapServers = proxy.BootstrapServers, TransactionalId = topic });
+        await using var producer = new Producer<string?, string?>(
+            new() { BootstrapServers = proxy.BootstrapServers, TransactionalId = topic }
+        );
         foreach (var (value, offset) in new[] { ("first", 1L), ("aborted", 2), ("last", 3), ("aborted", 4) })
         {
             await using var transaction = await producer.BeginTransactionAsync();

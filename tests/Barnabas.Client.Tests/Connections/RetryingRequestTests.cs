@@ -50,5 +50,10 @@ public sealed class RetryingRequestTests(BrokersFixture brokers)
 
     private static Task<DescribeClusterResponse> Describe(ClientCore client, RequestTarget target) =>
         client.SendAsync<DescribeClusterResponse>(
-        target, _ => new DescribeClusterRequest(), response => response.ErrorCode, TimeoutMs, CancellationToken.None);
+            target,
+            _ => new DescribeClusterRequest(),
+            response => response.ErrorCode,
+            TimeoutMs,
+            CancellationToken.None
+        );
 }

@@ -106,7 +106,9 @@ public sealed class SecurityTests(BrokersFixture brokers)
         }
 
         Assert.Equal(
-            Enumerable.Range(0, sent).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Value));
+            Enumerable.Range(0, sent).Select(i => $"{i}"),
+            TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Value)
+        );
     }
 
     [Theory, OnBarnabas, OnKafka]

@@ -45,31 +45,51 @@ public sealed class ThrottlingTests
 
         Assert.True(Stopwatch.GetElapsedTime(times[^2], times[^1]).TotalMilliseconds >= ThrottleMs - 1);
 
-        Task SendAsync() => api switch
-        {
-            ApiKey.Produce => producer.SendAsync("orders", null, "x").AsTask(),
-            ApiKey.DescribeCluster => client.SendAsync<DescribeClusterResponse>(
-                RequestTarget.AnyWithoutHedging, _ => new DescribeClusterRequest(), _ => ErrorCode.None, 60_000, default),
-            _ => client.SendAsync<OffsetDeleteResponse>(
-                RequestTarget.AnyWithoutHedging, _ => new OffsetDeleteRequest { GroupId = "g" }, _ => ErrorCode.None, 60_000, default),
-        };
+        Task SendAsync() =>
+            api switch
+            {
+                ApiKey.Produce => producer.SendAsync("orders", null, "x").AsTask(),
+                ApiKey.DescribeCluster => client.SendAsync<DescribeClusterResponse>(
+                    RequestTarget.AnyWithoutHedging,
+                    _ => new DescribeClusterRequest(),
+                    _ => ErrorCode.None,
+                    60_000,
+                    default
+                ),
+                _ => client.SendAsync<OffsetDeleteResponse>(
+                    RequestTarget.AnyWithoutHedging,
+                    _ => new OffsetDeleteRequest { GroupId = "g" },
+                    _ => ErrorCode.None,
+                    60_000,
+                    default
+                ),
+            };
     }
 
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Throttle_longer_than_the_request_timeout_causes_no_disconnect_or_duplicate()
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string> { ["quota.window.num"] = "2" },
-        });
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions { Config = new Dictionary<string, string> { ["quota.window.num"] = "2" } }
+        );
         await using var admin = Admins.To(broker.Port);
         await admin.Quotas.SetAsync(
-            new QuotaEntity(null, "tests", null), new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 });
+            new QuotaEntity(null, "tests", null),
+            new Dictionary<string, double?> { ["producer_byte_rate"] = 10_000 }
+        );
         BrokersFixture.CreateTopic(broker.Port, "orders");
         var warnings = new List<string>();
         var connections = BrokersFixture.CreateSettings(broker.Port) with { RequestTimeoutMs = 4000, OnWarning = warnings.Add };
-        await using var producer = Producers.To(connections, new ProducerSettings { Acks = 1, IsIdempotent = false, BatchBytes = 1 });
+        await using var producer = Producers.To(
+            connections,
+            new ProducerSettings
+            {
+                Acks = 1,
+                IsIdempotent = false,
+                BatchBytes = 1,
+            }
+        );
 
         string[] values = [new string('x', 80_000), "second", "third"];
         await Task.WhenAll(values.Select(value => producer.SendAsync("orders", null, value).AsTask()));

@@ -32,8 +32,9 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task A_wrong_host_name_is_reported_as_such_with_a_trusted_intermediate_CA()
     {
-        var error = await Assert.ThrowsAsync<BarnabasException>(
-            () => ConnectAsync(("ssl.truststore.certificates", _intermediate.Pem), ("bootstrap.servers", $"localhost:{_port}")));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() =>
+            ConnectAsync(("ssl.truststore.certificates", _intermediate.Pem), ("bootstrap.servers", $"localhost:{_port}"))
+        );
 
         Assert.Contains("not for localhost", error.Message, StringComparison.Ordinal);
     }
@@ -75,23 +76,35 @@ public sealed class TlsTests : IAsyncLifetime
     {
         using var relay = new Relay(_port) { IsStalled = true };
 
-        var error = await Assert.ThrowsAsync<BarnabasException>(() => ConnectAsync(
-            ("bootstrap.servers", $"127.0.0.1:{relay.Port}"), ("socket.connection.setup.timeout.ms", $"{connectTimeoutMs}"),
-            ("default.api.timeout.ms", $"{callTimeoutMs}")));
+        var error = await Assert.ThrowsAsync<BarnabasException>(() =>
+            ConnectAsync(
+                ("bootstrap.servers", $"127.0.0.1:{relay.Port}"),
+                ("socket.connection.setup.timeout.ms", $"{connectTimeoutMs}"),
+                ("default.api.timeout.ms", $"{callTimeoutMs}")
+            )
+        );
 
         Assert.Contains("accepted the connection, but the TLS handshake did not finish", error.Message, StringComparison.Ordinal);
     }
 
-    public async ValueTask InitializeAsync() => _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-    {
-        Config = new Dictionary<string, string>
-        {
-            ["listeners"] = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,SSL://127.0.0.1:{_port}", ["ssl.client.auth"] = "required",
-            ["ssl.keystore.type"] = "PEM", ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = Write("root.pem", _root.Pem),
-            ["ssl.keystore.location"] = Write(
-                "broker.pem", _intermediate.IssueKeystore(new TestCertificateOptions { Host = "broker.example" })),
-        },
-    });
+    public async ValueTask InitializeAsync() =>
+        _broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                Config = new Dictionary<string, string>
+                {
+                    ["listeners"] = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0,SSL://127.0.0.1:{_port}",
+                    ["ssl.client.auth"] = "required",
+                    ["ssl.keystore.type"] = "PEM",
+                    ["ssl.truststore.type"] = "PEM",
+                    ["ssl.truststore.location"] = Write("root.pem", _root.Pem),
+                    ["ssl.keystore.location"] = Write(
+                        "broker.pem",
+                        _intermediate.IssueKeystore(new TestCertificateOptions { Host = "broker.example" })
+                    ),
+                },
+            }
+        );
 
     public async ValueTask DisposeAsync()
     {

@@ -15,9 +15,11 @@ public sealed class BlockedPoolTests
     [Fact]
     public void Heartbeats_continue_while_handlers_block_the_thread_pool()
     {
-        const int Handlers = 24, Threads = 4;
-        using var broker =
-            new Synchronous<EmbeddedBroker>(EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings }));
+        const int Handlers = 24,
+            Threads = 4;
+        using var broker = new Synchronous<EmbeddedBroker>(
+            EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = BrokersFixture.Settings })
+        );
         BrokersFixture.CreateTopic(broker.Value.Port, "t");
         for (var i = 0; i < 2 * Handlers; i++)
         {
@@ -25,8 +27,9 @@ public sealed class BlockedPoolTests
         }
 
         using var release = new ManualResetEventSlim();
-        using var consumer = new Synchronous<Consumer<byte[], string>>(Task.FromResult(new Consumer<byte[], string>(
-            new(BrokersFixture.CreateSettings(broker.Value.Port)), Reader.Member("g"))));
+        using var consumer = new Synchronous<Consumer<byte[], string>>(
+            Task.FromResult(new Consumer<byte[], string>(new(BrokersFixture.CreateSettings(broker.Value.Port)), Reader.Member("g")))
+        );
         consumer.Value.Subscribe("t");
         ThreadPool.GetMaxThreads(out var threads, out var ports);
         var blocked = 0;
@@ -40,7 +43,8 @@ public sealed class BlockedPoolTests
                     release.Wait();
                     return default;
                 },
-                Handlers);
+                Handlers
+            );
             Polling.Until(() => consumer.Value.Assignment.Count == 1 && Volatile.Read(ref blocked) > 0);
             for (var i = 0; i < Handlers; i++)
             {

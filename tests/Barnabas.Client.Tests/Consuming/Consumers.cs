@@ -24,8 +24,15 @@ internal static class Consumers
     {
         var options = new ConsumerOptions
         {
-            BootstrapServers = $"127.0.0.1:{port}", GroupId = group, OffsetReset = OffsetReset.Earliest, HeartbeatIntervalMs = 100,
-            RetryBackoffMs = 10, MaxBackoffMs = 100, MaxFetchWaitMs = 50, DisposeTimeoutMs = 60_000, OnWarning = _ => { },
+            BootstrapServers = $"127.0.0.1:{port}",
+            GroupId = group,
+            OffsetReset = OffsetReset.Earliest,
+            HeartbeatIntervalMs = 100,
+            RetryBackoffMs = 10,
+            MaxBackoffMs = 100,
+            MaxFetchWaitMs = 50,
+            DisposeTimeoutMs = 60_000,
+            OnWarning = _ => { },
         };
         configure?.Invoke(options);
         return options;

@@ -20,7 +20,8 @@ public sealed class FaultTests(BrokersFixture brokers)
         BrokersFixture.CreateTopic(ports[0], "t", partitions: 3, replicas: 3);
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = cluster.BootstrapServers });
         await using var reader = new Reader(
-            Subscribe(new(new(BrokersFixture.CreateSettings(ports)), Reader.Member("g") with { AutoCommitIntervalMs = 50 }), "t"));
+            Subscribe(new(new(BrokersFixture.CreateSettings(ports)), Reader.Member("g") with { AutoCommitIntervalMs = 50 }), "t")
+        );
         var written = 0;
         await Write();
         var coordinator = FindCoordinator(ports[0], "g");
@@ -63,8 +64,10 @@ public sealed class FaultTests(BrokersFixture brokers)
     public async Task Waiting_loop_can_be_canceled_and_another_one_started()
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(BrokerKind.Barnabas),
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign(new TopicPartition(topic, 0));
         using var cancellation = new CancellationTokenSource();
         var waiting = Task.Run(async () =>

@@ -11,7 +11,10 @@ namespace Barnabas.Client.Tests.Consuming;
 [Trait("Category", "Slow")]
 public sealed class GroupTests(BrokersFixture brokers)
 {
-    private const int Partitions = 6, Steps = 8, BatchesPerStep = 12, RecordsPerBatch = 5;
+    private const int Partitions = 6,
+        Steps = 8,
+        BatchesPerStep = 12,
+        RecordsPerBatch = 5;
 
     [Theory]
     [OnBarnabas("range"), OnBarnabas("cooperative-sticky"), OnBarnabas("consumer")]
@@ -40,8 +43,11 @@ public sealed class GroupTests(BrokersFixture brokers)
             for (var batch = 0; batch < BatchesPerStep; batch++, written += RecordsPerBatch)
             {
                 WrittenRecords.Write(
-                    brokers.Port(kind), topic, batch % Partitions,
-                    Enumerable.Range(written, RecordsPerBatch).Select(value => value.ToString()));
+                    brokers.Port(kind),
+                    topic,
+                    batch % Partitions,
+                    Enumerable.Range(written, RecordsPerBatch).Select(value => value.ToString())
+                );
             }
 
             await Task.Delay(random.Next(100)); // This only varies the timing.
@@ -52,15 +58,18 @@ public sealed class GroupTests(BrokersFixture brokers)
         Assert.True(
             done.Select(int.Parse).Order().SequenceEqual(Enumerable.Range(0, written)),
             $"seed {seed}: duplicates "
-                + $"{string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}");
+                + $"{string.Join(' ', done.GroupBy(value => value).Where(same => same.Count() > 1).Select(same => same.Key))}"
+        );
     }
 
     private Reader Join(BrokerKind kind, string protocol, string topic, ConcurrentQueue<string> done)
     {
-        var settings = Reader.Member("g-" + topic, protocol == "consumer", member => member with
-        {
-            Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
-        });
+        var settings = Reader.Member("g-" + topic, protocol == "consumer", member =>
+            member with
+            {
+                Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
+            }
+        );
         var consumer = new Consumer<string, string>(brokers.Connect(kind), settings);
         consumer.Subscribe(topic);
         return new Reader(consumer, record =>

@@ -13,7 +13,8 @@ public sealed class HandleTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Keys_are_handled_concurrently_in_per_key_order_and_all_are_committed(BrokerKind kind)
     {
-        const int Keys = 20, RecordsPerKey = 25;
+        const int Keys = 20,
+            RecordsPerKey = 25;
         var topic = await CreateTopicWithRecords(kind, Keys, RecordsPerKey);
         var (seen, peak, active) = (new ConcurrentDictionary<string, List<int>>(), 0, 0);
         await using (var consumer = Subscribe(kind, topic))
@@ -29,7 +30,8 @@ public sealed class HandleTests(BrokersFixture brokers)
                     Interlocked.Decrement(ref active);
                     Interlocked.Increment(ref done);
                 },
-                concurrency: 8);
+                concurrency: 8
+            );
             Polling.Until(() => Volatile.Read(ref done) == Keys * RecordsPerKey);
             await consumer.DisposeAsync();
             await handling;
@@ -48,8 +50,12 @@ public sealed class HandleTests(BrokersFixture brokers)
         var topic = await CreateTopicWithRecords(kind, 10, 10);
         await using (var failing = Subscribe(kind, topic))
         {
-            var error = await Assert.ThrowsAsync<InvalidOperationException>(() => failing.HandleAsync(
-                (record, _) => record.Offset == 42 ? throw new InvalidOperationException("42") : default, concurrency: 4));
+            var error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+                failing.HandleAsync(
+                    (record, _) => record.Offset == 42 ? throw new InvalidOperationException("42") : default,
+                    concurrency: 4
+                )
+            );
             Assert.Equal("42", error.Message);
             Polling.Until(() => failing.GetPosition(new TopicPartition(topic, 0)) <= 42);
         }
@@ -74,7 +80,8 @@ public sealed class HandleTests(BrokersFixture brokers)
                 started.TrySetResult();
                 await release.Task;
             },
-            concurrency: 4);
+            concurrency: 4
+        );
         await started.Task;
         var leaving = first.DisposeAsync().AsTask();
         await using var second = Subscribe(BrokerKind.Barnabas, topic);
@@ -99,7 +106,8 @@ public sealed class HandleTests(BrokersFixture brokers)
     public async Task Failed_record_blocks_only_its_key(BrokerKind kind)
     {
         // This exceeds the number of records that are buffered ahead of the handlers.
-        const int Keys = 4, RecordsPerKey = 200;
+        const int Keys = 4,
+            RecordsPerKey = 200;
         var topic = await CreateTopicWithRecords(kind, Keys, RecordsPerKey);
         var done = new ConcurrentQueue<(string Key, int Value)>();
         var mayPass = false;
@@ -121,12 +129,14 @@ public sealed class HandleTests(BrokersFixture brokers)
                 Assert.Equal(("key1", "3", "not yet"), (record.Key, record.Value, error.Message));
                 Volatile.Write(ref mayPass, done.Count == (3 * RecordsPerKey) + 3 && failures > 1);
                 return new ValueTask<TimeSpan?>(TimeSpan.FromMilliseconds(1));
-            });
+            }
+        );
         Polling.Until(() => done.Count == Keys * RecordsPerKey);
         await consumer.DisposeAsync();
         await handling;
-        Assert.All(done.GroupBy(record => record.Key),
-            key => Assert.Equal(Enumerable.Range(0, RecordsPerKey), key.Select(record => record.Value)));
+        Assert.All(done.GroupBy(record => record.Key), key =>
+            Assert.Equal(Enumerable.Range(0, RecordsPerKey), key.Select(record => record.Value))
+        );
     }
 
     [Fact]
@@ -142,7 +152,8 @@ public sealed class HandleTests(BrokersFixture brokers)
             {
                 failed.TrySetResult();
                 return new ValueTask<TimeSpan?>(TimeSpan.FromDays(1));
-            });
+            }
+        );
         await failed.Task;
         await first.DisposeAsync();
         await handling;
@@ -172,7 +183,8 @@ public sealed class HandleTests(BrokersFixture brokers)
             {
                 failed.SetResult();
                 return new ValueTask<TimeSpan?>(TimeSpan.FromDays(1));
-            });
+            }
+        );
         await failed.Task;
         consumer.Seek(new TopicPartition(topic, 0), 0);
         Polling.Until(() => done.Count == 2);
@@ -194,7 +206,8 @@ public sealed class HandleTests(BrokersFixture brokers)
                 await Task.Delay(record.Offset == 1 && !WasReported("the handler was canceled") ? Timeout.Infinite : 0, cancellationToken);
                 done.Enqueue(record.Offset);
             },
-            concurrency: 1);
+            concurrency: 1
+        );
         Polling.Until(() => handling.IsCompleted || done.Contains(2));
         await consumer.DisposeAsync();
         await handling;
@@ -226,7 +239,8 @@ public sealed class HandleTests(BrokersFixture brokers)
 
                 done.Enqueue((int)record.Offset);
             },
-            concurrency: 1);
+            concurrency: 1
+        );
         Polling.Until(() => handling.IsCompleted || done.Contains(Count - 1));
         await consumer.DisposeAsync();
         await handling;
@@ -236,11 +250,15 @@ public sealed class HandleTests(BrokersFixture brokers)
     [Fact]
     public async Task Handler_is_canceled_when_its_partition_is_lost()
     {
-        var (topic, other) =
-            (await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1), await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1));
+        var (topic, other) = (
+            await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1),
+            await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 1)
+        );
         var started = new ConcurrentQueue<string>();
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(BrokerKind.Barnabas),
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign(new TopicPartition(topic, 0));
         var handling = consumer.HandleAsync(
             async (record, cancellationToken) =>
@@ -248,7 +266,8 @@ public sealed class HandleTests(BrokersFixture brokers)
                 started.Enqueue(record.Partition.Topic);
                 await Task.Delay(record.Partition.Topic == topic ? Timeout.Infinite : 0, cancellationToken);
             },
-            concurrency: 1);
+            concurrency: 1
+        );
         Polling.Until(() => !started.IsEmpty);
         consumer.Assign(new TopicPartition(other, 0));
         Polling.Until(() => handling.IsCompleted || started.Contains(other));
@@ -260,23 +279,29 @@ public sealed class HandleTests(BrokersFixture brokers)
     private static void InterlockedMax(ref int peak, int value)
     {
         for (var seen = Volatile.Read(ref peak); value > seen && Interlocked.CompareExchange(ref peak, value, seen) != seen; seen = peak)
-        {
-        }
+        { }
     }
 
     private async Task<string> CreateTopicWithRecords(BrokerKind kind, int keys, int recordsPerKey)
     {
         var topic = brokers.NewTopic(kind);
-        await using var producer =
-            new Producer<string, string>(new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}" });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}" }
+        );
         var sends = new List<Task>();
         for (var i = 0; i < keys * recordsPerKey; i++)
         {
             var key = "key" + (i % keys);
-            sends.Add(producer.SendAsync(new ProduceRecord<string, string>(topic, key, (i / keys).ToString())
-            {
-                Headers = [new("key", System.Text.Encoding.UTF8.GetBytes(key))],
-            }).AsTask());
+            sends.Add(
+                producer
+                    .SendAsync(
+                        new ProduceRecord<string, string>(topic, key, (i / keys).ToString())
+                        {
+                            Headers = [new("key", System.Text.Encoding.UTF8.GetBytes(key))],
+                        }
+                    )
+                    .AsTask()
+            );
         }
 
         await Task.WhenAll(sends);
@@ -284,11 +309,19 @@ public sealed class HandleTests(BrokersFixture brokers)
     }
 
     private Consumer<string, string> SubscribeWithShortPollInterval(
-        BrokerKind kind, string topic, bool usesConsumerProtocol, Action<string> warning)
+        BrokerKind kind,
+        string topic,
+        bool usesConsumerProtocol,
+        Action<string> warning
+    )
     {
         var consumer = new Consumer<string, string>(
             new ClientCore(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warning }),
-            Reader.Member("g-" + topic, usesConsumerProtocol) with { MaxPollIntervalMs = 500 });
+            Reader.Member("g-" + topic, usesConsumerProtocol) with
+            {
+                MaxPollIntervalMs = 500,
+            }
+        );
         consumer.Subscribe(topic);
         return consumer;
     }

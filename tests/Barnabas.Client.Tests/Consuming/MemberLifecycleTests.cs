@@ -29,8 +29,10 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         await using (new Reader(Subscribe(kind, settings, topic)))
         {
             using var client = new WireClient(brokers.Port(kind));
-            Polling.Until(() => client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g-" + topic] }, 5)
-                .Groups[0] is { GroupState: "PreparingRebalance", Members.Count: 2 });
+            Polling.Until(() =>
+                client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g-" + topic] }, 5).Groups[0]
+                    is { GroupState: "PreparingRebalance", Members.Count: 2 }
+            );
         }
 
         release.SetResult();
@@ -41,8 +43,9 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     public async Task Subscribing_while_a_loop_waits_delivers_records()
     {
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 3);
-        await using var reader =
-            new Reader(new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), Reader.Member("g-" + topic)));
+        await using var reader = new Reader(
+            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), Reader.Member("g-" + topic))
+        );
         Polling.Until(() => reader.Consumer.IsReaderWaiting);
         reader.Consumer.Subscribe(topic);
         Polling.Until(() => reader.Handled.Count == 3);
@@ -54,8 +57,9 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 3);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         var client = new ClientCore(BrokersFixture.CreateSettings(brokers.Port(BrokerKind.Barnabas)) with { OnWarning = warnings.Enqueue });
-        await using var reader =
-            new Reader(Subscribe(new Consumer<string, string>(client, Reader.Member("g-" + topic), new ThrowingListener()), topic));
+        await using var reader = new Reader(
+            Subscribe(new Consumer<string, string>(client, Reader.Member("g-" + topic), new ThrowingListener()), topic)
+        );
         Polling.Until(() => reader.Handled.Count == 3);
         await reader.DisposeAsync();
         Assert.Equal(2, warnings.Count(warning => warning.Contains("the listener's own", StringComparison.Ordinal)));
@@ -65,10 +69,15 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task Two_quick_rebalances_invalidate_buffered_records(BrokerKind kind, bool usesConsumerProtocol)
     {
-        const int RecordsPerPartition = 50, ReadByOther = 20;
+        const int RecordsPerPartition = 50,
+            ReadByOther = 20;
         var topic = CreateTopicWithRecords(kind, 2, RecordsPerPartition);
-        var settings =
-            Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
+        var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member =>
+            member with
+            {
+                Assignors = [new CooperativeStickyAssignor()],
+            }
+        );
         var (processing, release) = (new TaskCompletionSource<TopicPartition>(), new TaskCompletionSource());
         await using var slow = new Reader(Subscribe(kind, settings, topic), async record =>
         {
@@ -105,21 +114,24 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         var client = new ClientCore(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Enqueue });
         await using var slow = new Reader(
-            Subscribe(new Consumer<string, string>(client, settings with { MaxPollIntervalMs = 500 }), topic), async record =>
+            Subscribe(new Consumer<string, string>(client, settings with { MaxPollIntervalMs = 500 }), topic),
+            async record =>
             {
                 if (record.Value == "0:3")
                 {
                     processing.TrySetResult();
                     await release.Task;
                 }
-            });
+            }
+        );
         await processing.Task;
         await using (var other = Subscribe(kind, settings, topic))
         {
             // The record in progress is also delivered to the other member, because it was never marked as processed.
             Assert.Equal(["0:3", "0:4"], await Reader.Take(other, 2));
-            Assert.Contains(
-                warnings, warning => warning.Contains($"{topic}-0 at offset 3: a record has been in progress", StringComparison.Ordinal));
+            Assert.Contains(warnings, warning =>
+                warning.Contains($"{topic}-0 at offset 3: a record has been in progress", StringComparison.Ordinal)
+            );
             await other.CommitAsync();
         }
 
@@ -186,9 +198,9 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         var topic = CreateTopicWithRecords(BrokerKind.Barnabas, 1, 0);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
-        await using var consumer = Consumers.Create(
-            brokers.Port(BrokerKind.Barnabas), "g-" + topic,
-            options => (options.PollIntervalMsMax, options.Notice) = (500, warnings.Enqueue));
+        await using var consumer = Consumers.Create(brokers.Port(BrokerKind.Barnabas), "g-" + topic, options =>
+            (options.PollIntervalMsMax, options.Notice) = (500, warnings.Enqueue)
+        );
         consumer.Subscribe(topic);
         using var cancellation = new CancellationTokenSource();
         await using var records = consumer.ReadAsync(cancellation.Token).GetAsyncEnumerator();
@@ -210,8 +222,12 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     public async Task Pause_lasts_while_the_partition_stays_assigned(BrokerKind kind, bool usesConsumerProtocol)
     {
         var topic = CreateTopicWithRecords(kind, 4, 0);
-        var settings =
-            Reader.Member("g-" + topic, usesConsumerProtocol, member => member with { Assignors = [new CooperativeStickyAssignor()] });
+        var settings = Reader.Member("g-" + topic, usesConsumerProtocol, member =>
+            member with
+            {
+                Assignors = [new CooperativeStickyAssignor()],
+            }
+        );
         await using var first = new Reader(Subscribe(kind, settings, topic));
         Polling.Until(() => first.Consumer.Assignment.Count == 4);
         foreach (var at in first.Consumer.Assignment)
@@ -241,8 +257,10 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         await using var classic = new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g"));
         Assert.ThrowsAny<ArgumentException>(() => classic.SubscribePattern("["));
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(kind), Reader.Member("g-" + kind, usesConsumerProtocol: true));
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(kind),
+            Reader.Member("g-" + kind, usesConsumerProtocol: true)
+        );
         consumer.SubscribePattern("[");
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Reader.Take(consumer, 1));
         Assert.Equal(ErrorCode.InvalidRegularExpression, error.Error);
@@ -255,8 +273,11 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
         await using var reader = new Reader(Subscribe(kind, Reader.Member("g-" + topic, usesConsumerProtocol), topic));
         using (var client = new WireClient(brokers.Port(kind)))
         {
-            Polling.Until(() => client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).Groups.Any(
-                group => group.GroupId == "g-" + topic && group.GroupState == "Stable"));
+            Polling.Until(() =>
+                client
+                    .Call<ListGroupsResponse>(new ListGroupsRequest(), 5)
+                    .Groups.Any(group => group.GroupId == "g-" + topic && group.GroupState == "Stable")
+            );
         }
 
         BrokersFixture.CreateTopic(brokers.Port(kind), topic);

@@ -22,8 +22,12 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
     {
         var port = brokers.Secure(BrokerKind.Barnabas).SaslPort;
         await using var consumer = Consumers.Create(port, mode is "assign" or "seek" ? null : "g", options =>
-            (options.Security.Sasl, options.Security.Username, options.Security.Password) =
-            (SaslMechanism.ScramSha512, SecureListeners.User, "wrong"));
+            (options.Security.Sasl, options.Security.Username, options.Security.Password) = (
+                SaslMechanism.ScramSha512,
+                SecureListeners.User,
+                "wrong"
+            )
+        );
         Start(consumer, mode);
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await consumer.FailsAsync()).Error);
     }
@@ -67,14 +71,16 @@ public sealed class NonRetriableErrorTests(BrokersFixture brokers)
     [Fact]
     public async Task Denied_offset_fetch_is_not_treated_as_a_missing_offset()
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-                ["allow.everyone.if.no.acl.found"] = "true",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                    ["allow.everyone.if.no.acl.found"] = "true",
+                },
+            }
+        );
         BrokersFixture.CreateTopic(broker.Port, Partition.Topic);
         await using var admin = Admins.To(broker.Port);
         await admin.Acls.AddAsync([new Acl(AclResource.Topic, Partition.Topic, "User:other", AclOperation.All)]);

@@ -74,8 +74,9 @@ public sealed class OlderBrokerTests(BrokersFixture brokers)
             if (exchange.Api == ApiKey.ApiVersions)
             {
                 exchange.Forward();
-                exchange.EditResponse<ApiVersionsResponse>(
-                    response => response.ApiKeys.Find(api => api.ApiKey == (short)ApiKey.Fetch)!.MaxVersion = 11);
+                exchange.EditResponse<ApiVersionsResponse>(response =>
+                    response.ApiKeys.Find(api => api.ApiKey == (short)ApiKey.Fetch)!.MaxVersion = 11
+                );
             }
         };
         await using var consumer = Consumers.Create(proxy.Port);

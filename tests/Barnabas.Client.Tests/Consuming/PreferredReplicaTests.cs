@@ -19,7 +19,8 @@ public sealed class PreferredReplicaTests(BrokersFixture brokers)
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         WrittenRecords.Write(port, topic, 0, "a");
-        using ProtocolProxy leader = new(port), follower = new(port);
+        using ProtocolProxy leader = new(port),
+            follower = new(port);
         var followerFetches = 0;
         follower.Intercept = exchange =>
         {
@@ -40,8 +41,9 @@ public sealed class PreferredReplicaTests(BrokersFixture brokers)
 
             AddFollower(exchange);
         };
-        await using var consumer = Consumers.Create(
-            leader.Port, configure: options => options.MaxMetadataAgeMs = followerError == ErrorCode.None ? 200 : int.MaxValue);
+        await using var consumer = Consumers.Create(leader.Port, configure: options =>
+            options.MaxMetadataAgeMs = followerError == ErrorCode.None ? 200 : int.MaxValue
+        );
         consumer.Assign(new TopicPartition(topic, 0));
         Assert.Equal(["a"], await consumer.TakeAsync(1));
         Assert.NotEqual(0, followerFetches);
@@ -54,19 +56,38 @@ public sealed class PreferredReplicaTests(BrokersFixture brokers)
                 exchange.EditResponse<MetadataResponse>(response =>
                 {
                     response.Brokers[0].Port = leader.Port;
-                    response.Brokers.Add(new() { NodeId = FollowerId, Host = "127.0.0.1", Port = follower.Port });
+                    response.Brokers.Add(
+                        new()
+                        {
+                            NodeId = FollowerId,
+                            Host = "127.0.0.1",
+                            Port = follower.Port,
+                        }
+                    );
                 });
             }
         }
     }
 
     private static void RespondWithoutRecords(ProxyExchange exchange, ErrorCode error, int preferredReplica) =>
-        exchange.Respond(new FetchResponse
-        {
-            Responses = exchange.GetRequest<FetchRequest>().Topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
+        exchange.Respond(
+            new FetchResponse
             {
-                TopicId = topic.TopicId,
-                Partitions = [new() { ErrorCode = error, PreferredReadReplica = preferredReplica, Records = [] }],
-            }),
-        });
+                Responses = exchange
+                    .GetRequest<FetchRequest>()
+                    .Topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
+                    {
+                        TopicId = topic.TopicId,
+                        Partitions =
+                        [
+                            new()
+                            {
+                                ErrorCode = error,
+                                PreferredReadReplica = preferredReplica,
+                                Records = [],
+                            },
+                        ],
+                    }),
+            }
+        );
 }

@@ -13,8 +13,11 @@ public sealed class ProcessedOffsetTests(BrokersFixture brokers)
     {
         var topic = CreateTopicWithRecords(kind, 10);
         var settings = Reader.Member("g-" + topic) with { AutoCommitIntervalMs = 20 };
-        await using (var failing = new Reader(Subscribe(kind, settings, topic), record => record.Value == "5"
-            ? throw new InvalidOperationException("5 is too much") : default))
+        await using (
+            var failing = new Reader(Subscribe(kind, settings, topic), record =>
+                record.Value == "5" ? throw new InvalidOperationException("5 is too much") : default
+            )
+        )
         {
             await Assert.ThrowsAsync<InvalidOperationException>(() => failing.Loop);
             Assert.Equal(["0", "1", "2", "3", "4"], failing.Handled);
@@ -79,7 +82,10 @@ public sealed class ProcessedOffsetTests(BrokersFixture brokers)
         BrokersFixture.CreateTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a", "b");
         broker.Faults.Add(
-            Messages.ApiKey.OffsetCommit, new Barnabas.Broker.Faults.RequestFault { Error = Base.ErrorCode.UnknownServerError }, times: 2);
+            Messages.ApiKey.OffsetCommit,
+            new Barnabas.Broker.Faults.RequestFault { Error = Base.ErrorCode.UnknownServerError },
+            times: 2
+        );
         await using var reader = new Reader(Subscribe(broker.Port, Reader.Member("g") with { AutoCommitIntervalMs = 20 }, "t"));
         Polling.Until(() => reader.Consumer.GetCommittedOffsetAsync(new TopicPartition("t", 0)).Result == 2);
         Assert.Equal(0, broker.Faults.Pending);

@@ -155,13 +155,16 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
     public async Task Transaction_inside_a_handler_is_rejected()
     {
         await using var consumer = Subscribe();
-        var error = await Assert.ThrowsAsync<InvalidOperationException>(() => consumer.HandleAsync(
-            async (_, cancellationToken) =>
-            {
-                await using var transaction = await _producer.BeginTransactionAsync(consumer, cancellationToken);
-                throw new TimeoutException();
-            },
-            concurrency: 1));
+        var error = await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            consumer.HandleAsync(
+                async (_, cancellationToken) =>
+                {
+                    await using var transaction = await _producer.BeginTransactionAsync(consumer, cancellationToken);
+                    throw new TimeoutException();
+                },
+                concurrency: 1
+            )
+        );
         Assert.Contains("ReadBatchesAsync", error.Message);
     }
 
@@ -206,6 +209,6 @@ public sealed class TransactionInputTests(BrokersFixture brokers) : IAsyncLifeti
         Assert.Equal(count, await consumer.GetCommittedOffsetAsync(_input));
     }
 
-    private IEnumerable<string?> ReadOutput(int count) => Polling
-        .Retry(() => TopicReader.ReadCommitted(_port, _output), records => records.Count < count).Select(record => record.Value);
+    private IEnumerable<string?> ReadOutput(int count) =>
+        Polling.Retry(() => TopicReader.ReadCommitted(_port, _output), records => records.Count < count).Select(record => record.Value);
 }

@@ -52,15 +52,23 @@ public sealed class WarningTests(BrokersFixture brokers)
     public async Task Records_skipped_by_the_default_reset_policy_are_reported()
     {
         WrittenRecords.Write(_port, _topic, 0, "a");
-        await using var reader = new Reader(new Consumer<string, string>(
-            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{_port}", GroupId = _topic, OnWarning = _warnings.Enqueue }));
+        await using var reader = new Reader(
+            new Consumer<string, string>(
+                new ConsumerOptions
+                {
+                    BootstrapServers = $"127.0.0.1:{_port}",
+                    GroupId = _topic,
+                    OnWarning = _warnings.Enqueue,
+                }
+            )
+        );
         reader.Consumer.Subscribe(_topic);
         _warnings.WaitFor("auto.offset.reset=earliest");
     }
 
     private Consumer<string, string> Create(Action<ConsumerOptions>? configure = null) => Consumers.Create(_port, _topic, options =>
-    {
-        options.OnWarning = _warnings.Enqueue;
-        configure?.Invoke(options);
-    });
+        {
+            options.OnWarning = _warnings.Enqueue;
+            configure?.Invoke(options);
+        });
 }

@@ -8,6 +8,7 @@ namespace Barnabas.Client.Tests.Histories;
 /// <summary>The error codes of each API that producers and consumers use, and where a broker puts them in a response. Stateless.</summary>
 internal static class ApiErrors
 {
+    // csharpier-ignore
     public static IReadOnlyDictionary<ApiKey, ErrorCode[]> ByApi { get; } = new Dictionary<ApiKey, ErrorCode[]>
     {
         [ApiKey.Produce] =
@@ -118,38 +119,62 @@ internal static class ApiErrors
         switch (exchange.Api, error)
         {
             case (ApiKey.Produce, DuplicateSequenceNumber):
-                exchange.EditResponse<ProduceResponse>(response => response.Responses.SelectMany(topic => topic.PartitionResponses)
-                    .Where(partition => partition.ErrorCode == None).ToList()
-                    .ForEach(partition => (partition.ErrorCode, partition.BaseOffset) = (error, -1)));
+                exchange.EditResponse<ProduceResponse>(response =>
+                    response
+                        .Responses.SelectMany(topic => topic.PartitionResponses)
+                        .Where(partition => partition.ErrorCode == None)
+                        .ToList()
+                        .ForEach(partition => (partition.ErrorCode, partition.BaseOffset) = (error, -1))
+                );
                 break;
             case (ApiKey.Fetch, not (FetchSessionIdNotFound or InvalidFetchSessionEpoch or FetchSessionTopicIdError)):
-                exchange.EditResponse<FetchResponse>(
-                    response => response.Responses.ForEach(topic => topic.Partitions = topic.Partitions.ConvertAll(
-                    partition => new FetchResponse.PartitionData
-                    {
-                        PartitionIndex = partition.PartitionIndex, ErrorCode = error, HighWatermark = -1, Records = [],
-                    })));
+                exchange.EditResponse<FetchResponse>(response =>
+                    response.Responses.ForEach(topic =>
+                        topic.Partitions = topic.Partitions.ConvertAll(partition => new FetchResponse.PartitionData
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            ErrorCode = error,
+                            HighWatermark = -1,
+                            Records = [],
+                        })
+                    )
+                );
                 break;
             case (ApiKey.Metadata, _):
                 exchange.EditResponse<MetadataResponse>(response =>
                 {
                     response.ErrorCode = error == RebootstrapRequired ? error : None;
-                    response.Topics.FindAll(_ => error != RebootstrapRequired)
+                    response
+                        .Topics.FindAll(_ => error != RebootstrapRequired)
                         .ForEach(topic => (topic.ErrorCode, topic.Partitions) = (error, []));
                 });
                 break;
             case (ApiKey.OffsetFetch, TopicAuthorizationFailed or UnknownTopicOrPartition or UnstableOffsetCommit):
                 exchange.EditResponse<OffsetFetchResponse>(response =>
                 {
-                    response.Topics.SelectMany(topic => topic.Partitions).ToList()
+                    response
+                        .Topics.SelectMany(topic => topic.Partitions)
+                        .ToList()
                         .ForEach(partition => (partition.ErrorCode, partition.CommittedOffset) = (error, -1));
-                    response.Groups.SelectMany(group => group.Topics).SelectMany(topic => topic.Partitions).ToList()
+                    response
+                        .Groups.SelectMany(group => group.Topics)
+                        .SelectMany(topic => topic.Partitions)
+                        .ToList()
                         .ForEach(partition => (partition.ErrorCode, partition.CommittedOffset) = (error, -1));
                 });
                 break;
             default:
-                if (isLate && error is RequestTimedOut or NotEnoughReplicasAfterAppend or NotLeaderOrFollower or KafkaStorageError
-                    or CoordinatorNotAvailable or NotCoordinator or UnknownServerError)
+                if (
+                    isLate
+                    && error
+                        is RequestTimedOut
+                            or NotEnoughReplicasAfterAppend
+                            or NotLeaderOrFollower
+                            or KafkaStorageError
+                            or CoordinatorNotAvailable
+                            or NotCoordinator
+                            or UnknownServerError
+                )
                 {
                     exchange.Forward();
                 }

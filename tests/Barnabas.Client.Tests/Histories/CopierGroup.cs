@@ -28,14 +28,20 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     public async Task RecordCommittedAsync()
     {
         await Task.WhenAll(
-            Enumerable.Range(0, _members).Select(member => scenario.Cluster.Admin.Transactions.FenceAsync($"{_group}.{member}")));
+            Enumerable.Range(0, _members).Select(member => scenario.Cluster.Admin.Transactions.FenceAsync($"{_group}.{member}"))
+        );
         var from = scenario.Log.Now();
         var committed = await scenario.Cluster.Admin.Groups.GetOffsetsAsync(_group);
-        scenario.Log.Add(new()
-        {
-            Op = Operation.Committed, Who = Scenario.Observer, Group = _group, From = from,
-            Offsets = committed.ToDictionary(entry => $"{entry.Key}", entry => entry.Value.Offset),
-        });
+        scenario.Log.Add(
+            new()
+            {
+                Op = Operation.Committed,
+                Who = Scenario.Observer,
+                Group = _group,
+                From = from,
+                Offsets = committed.ToDictionary(entry => $"{entry.Key}", entry => entry.Value.Offset),
+            }
+        );
     }
 
     private async Task RunMemberAsync(int member, Random choices)
@@ -46,8 +52,11 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
             var clientId = $"copier{member}/{incarnation}";
             var options = scenario.CreateConsumerOptions(choices, clientId);
             var hasShortPollInterval = !scenario.IsHealed && choices.Next(2) == 0;
-            (options.GroupId, options.EnableAutoCommit, options.MaxPollIntervalMs) =
-                (_group, false, hasShortPollInterval ? ShortPollIntervalMs : 5000);
+            (options.GroupId, options.EnableAutoCommit, options.MaxPollIntervalMs) = (
+                _group,
+                false,
+                hasShortPollInterval ? ShortPollIntervalMs : 5000
+            );
             _protocol(options);
             await using var producer = scenario.CreateProducer(choices, clientId, $"{_group}.{member}", _group);
             await using var consumer = new Consumer<string, string>(options);
@@ -57,10 +66,16 @@ internal sealed class CopierGroup(Scenario scenario, Random random)
     }
 
     private sealed class Copier(
-        Scenario scenario, Random choices, string clientId, Consumer<string, string> consumer, Producer<string, string> producer,
-        bool hasShortPollInterval)
+        Scenario scenario,
+        Random choices,
+        string clientId,
+        Consumer<string, string> consumer,
+        Producer<string, string> producer,
+        bool hasShortPollInterval
+    )
     {
         private RecordedTransaction? _transaction;
+
         // Short timeouts could keep a slow host from ever finishing, so a member that fails after the faults have stopped restarts without
         // them.
         private bool _mustRestart;

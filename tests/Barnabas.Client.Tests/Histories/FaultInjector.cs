@@ -25,12 +25,18 @@ internal sealed class FaultInjector
     public FaultInjector(Random random, HistoryLog log, string topic)
     {
         (_random, _log, _topic) = (random, log, topic);
-        _rates = ApiErrors.ByApi.Keys.ToDictionary(api => api, api => random.Next(3) == 0 ? 0 : api switch
-        {
-            ApiKey.Heartbeat or ApiKey.ConsumerGroupHeartbeat or ApiKey.Metadata => 0.05,
-            ApiKey.OffsetFetch or ApiKey.LeaveGroup => 0.35,
-            _ => 0.15,
-        });
+        _rates = ApiErrors.ByApi.Keys.ToDictionary(
+            api => api,
+            api =>
+                random.Next(3) == 0
+                    ? 0
+                    : api switch
+                    {
+                        ApiKey.Heartbeat or ApiKey.ConsumerGroupHeartbeat or ApiKey.Metadata => 0.05,
+                        ApiKey.OffsetFetch or ApiKey.LeaveGroup => 0.35,
+                        _ => 0.15,
+                    }
+        );
     }
 
     /// <summary>The errors that were sent to clients.</summary>
@@ -98,10 +104,17 @@ internal sealed class FaultInjector
                     return ($"throttled {ms} ms", () => exchange.Throttle(ms));
 
                 // If a topic is recreated, a delayed request becomes a duplicate that no client can prevent.
-                case 5 when exchange.Api == ApiKey.Produce
-                    && !exchange.ClientId.StartsWith(RecreatedTopic.Writer, StringComparison.Ordinal):
-                    _delayed.Enqueue(Task.Delay(ms).ContinueWith(
-                        _ => ProtocolProxy.Deliver(exchange), default, TaskContinuationOptions.LongRunning, TaskScheduler.Default));
+                case 5
+                    when exchange.Api == ApiKey.Produce && !exchange.ClientId.StartsWith(RecreatedTopic.Writer, StringComparison.Ordinal):
+                    _delayed.Enqueue(
+                        Task.Delay(ms)
+                            .ContinueWith(
+                                _ => ProtocolProxy.Deliver(exchange),
+                                default,
+                                TaskContinuationOptions.LongRunning,
+                                TaskScheduler.Default
+                            )
+                    );
                     return ($"arrives {ms} ms after its connection ends", () => exchange.ClosesConnection = true);
                 default:
                     var errors = ApiErrors.ByApi[exchange.Api];
@@ -123,26 +136,53 @@ internal sealed class FaultInjector
         if (exchange.Api == ApiKey.OffsetCommit)
         {
             var request = exchange.GetRequest<OffsetCommitRequest>();
-            var isAccepted = exchange.IsForwarded && exchange.GetResponse<OffsetCommitResponse>().Topics
-                .TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.ErrorCode == ErrorCode.None));
-            _log.Add(new()
-            {
-                Op = Operation.CommitOffsets, Who = exchange.ClientId, From = from, Group = request.GroupId,
-                Result = isAccepted ? Outcome.Ok : exchange.IsForwarded ? Outcome.Unknown : Outcome.Failed,
-                Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    partition => KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset))).ToDictionary(),
-            });
+            var isAccepted =
+                exchange.IsForwarded
+                && exchange
+                    .GetResponse<OffsetCommitResponse>()
+                    .Topics.TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.ErrorCode == ErrorCode.None));
+            _log.Add(
+                new()
+                {
+                    Op = Operation.CommitOffsets,
+                    Who = exchange.ClientId,
+                    From = from,
+                    Group = request.GroupId,
+                    Result =
+                        isAccepted ? Outcome.Ok
+                        : exchange.IsForwarded ? Outcome.Unknown
+                        : Outcome.Failed,
+                    Offsets = request
+                        .Topics.SelectMany(topic =>
+                            topic.Partitions.Select(partition =>
+                                KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset)
+                            )
+                        )
+                        .ToDictionary(),
+                }
+            );
         }
         else if (exchange.IsForwarded)
         {
             var request = exchange.GetRequest<TxnOffsetCommitRequest>();
-            _log.Add(new()
-            {
-                Op = Operation.Offsets, Who = exchange.ClientId, From = from, Group = request.GroupId, Result = Outcome.Unknown,
-                Txn = _log.Transactions[exchange.ClientId],
-                Offsets = request.Topics.SelectMany(topic => topic.Partitions.Select(
-                    partition => KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset))).ToDictionary(),
-            });
+            _log.Add(
+                new()
+                {
+                    Op = Operation.Offsets,
+                    Who = exchange.ClientId,
+                    From = from,
+                    Group = request.GroupId,
+                    Result = Outcome.Unknown,
+                    Txn = _log.Transactions[exchange.ClientId],
+                    Offsets = request
+                        .Topics.SelectMany(topic =>
+                            topic.Partitions.Select(partition =>
+                                KeyValuePair.Create($"{_topic}-{partition.PartitionIndex}", partition.CommittedOffset)
+                            )
+                        )
+                        .ToDictionary(),
+                }
+            );
         }
     }
 }

@@ -50,23 +50,53 @@ internal sealed class HistoryLog
     /// </summary>
     public History ToHistory()
     {
-        var stored = _entries.Where(entry => entry.Op == Operation.Final).SelectMany(entry => entry.Records)
-            .DistinctBy(seen => seen.Value).ToDictionary(seen => seen.Value, seen => seen.Offset);
-        return new([.. _entries.Select(entry => entry is { Op: Operation.Send, Result: Outcome.Ok, Offset: < 0 }
-            ? entry with { Offset = stored.GetValueOrDefault(entry.Value, -1) }
-            : entry)]);
+        var stored = _entries
+            .Where(entry => entry.Op == Operation.Final)
+            .SelectMany(entry => entry.Records)
+            .DistinctBy(seen => seen.Value)
+            .ToDictionary(seen => seen.Value, seen => seen.Offset);
+        return new([
+            .. _entries.Select(entry =>
+                entry is { Op: Operation.Send, Result: Outcome.Ok, Offset: < 0 }
+                    ? entry with
+                    {
+                        Offset = stored.GetValueOrDefault(entry.Value, -1),
+                    }
+                    : entry
+            ),
+        ]);
     }
 
     /// <summary>Returns the operations and notes in order, one per line.</summary>
-    public override string ToString() => string.Join(
-        '\n', _entries.Select(entry => (At: entry.To, Text: Describe(entry))).Concat(_notes).OrderBy(line => line.At)
-            .Select(line => $"{line.At} {line.Text}"));
+    public override string ToString() =>
+        string.Join(
+            '\n',
+            _entries
+                .Select(entry => (At: entry.To, Text: Describe(entry)))
+                .Concat(_notes)
+                .OrderBy(line => line.At)
+                .Select(line => $"{line.At} {line.Text}")
+        );
 
-    private static string Describe(Entry entry) => new StringBuilder().AppendJoin(' ', new[]
-    {
-        entry.Who, $"{entry.Op}", $"{entry.Result}", $"from={entry.From}", entry.Txn, entry.Value, entry.CopyOf,
-        entry.Partition is "" ? "" : $"{entry.Partition}@{entry.Offset}", string.Join(',', entry.Partitions),
-        string.Join(',', entry.Offsets.Select(entry => $"{entry.Key}@{entry.Value}")),
-        string.Join(',', entry.Records.Select(seen => $"{seen.Partition}@{seen.Offset}={seen.Value}")), entry.Error,
-    }.Where(part => part.Length > 0)).ToString();
+    private static string Describe(Entry entry) =>
+        new StringBuilder()
+            .AppendJoin(
+                ' ',
+                new[]
+                {
+                    entry.Who,
+                    $"{entry.Op}",
+                    $"{entry.Result}",
+                    $"from={entry.From}",
+                    entry.Txn,
+                    entry.Value,
+                    entry.CopyOf,
+                    entry.Partition is "" ? "" : $"{entry.Partition}@{entry.Offset}",
+                    string.Join(',', entry.Partitions),
+                    string.Join(',', entry.Offsets.Select(entry => $"{entry.Key}@{entry.Value}")),
+                    string.Join(',', entry.Records.Select(seen => $"{seen.Partition}@{seen.Offset}={seen.Value}")),
+                    entry.Error,
+                }.Where(part => part.Length > 0)
+            )
+            .ToString();
 }

@@ -36,14 +36,26 @@ internal sealed class IdempotentWriter(Scenario scenario, Random random)
     }
 
     private void Send(Producer<string, string> producer, TopicPartition partition) =>
-        _sends.Add(scenario.Log.SendAsync(producer, partition, new() { Op = Operation.Send, Who = ClientId, Value = $"w{_sends.Count}" }));
+        _sends.Add(
+            scenario.Log.SendAsync(
+                producer,
+                partition,
+                new()
+                {
+                    Op = Operation.Send,
+                    Who = ClientId,
+                    Value = $"w{_sends.Count}",
+                }
+            )
+        );
 
     private async Task ChangeLeaderDuringRequestAsync(Producer<string, string> producer, TopicPartition partition)
     {
         // The producer keeps several batches of a partition in flight only after the first acknowledgement.
         Send(producer, partition);
         await Task.WhenAll(_sends);
-        TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), released = new();
+        TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            released = new();
         scenario.Faults.OnNextProduce(ClientId, exchange =>
         {
             exchange.Forward();

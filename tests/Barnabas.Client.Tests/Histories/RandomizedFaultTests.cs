@@ -17,7 +17,8 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
     private const int DefaultSeeds = 100;
 
     /// <summary>Seeds mostly wait, so several run concurrently. A cluster is replaced before its metadata and logs grow large.</summary>
-    private const int Concurrency = 8, SeedsPerCluster = 250;
+    private const int Concurrency = 8,
+        SeedsPerCluster = 250;
 
     private readonly ConcurrentQueue<string> _failures = new();
     private readonly ConcurrentQueue<Coverage> _coverage = new();
@@ -48,16 +49,19 @@ public sealed class RandomizedFaultTests(ITestOutputHelper output)
         {
             await using var cluster = await SharedCluster.StartAsync();
             await Parallel.ForEachAsync(
-                seeds.TakeWhile(_ => _failures.Count < Concurrency), new ParallelOptions { MaxDegreeOfParallelism = Concurrency },
-                async (seed, _) => await RunSeedAsync(cluster, seed));
+                seeds.TakeWhile(_ => _failures.Count < Concurrency),
+                new ParallelOptions { MaxDegreeOfParallelism = Concurrency },
+                async (seed, _) => await RunSeedAsync(cluster, seed)
+            );
         }
 
         output.WriteLine(
             $"{_coverage.Count} histories: {_coverage.Sum(coverage => coverage.Acknowledged)} records, "
                 + $"{_coverage.Sum(coverage => coverage.Commits)} "
-            + $"commits, {_coverage.Sum(coverage => coverage.Aborts)} aborts, {_coverage.Sum(coverage => coverage.Clients)} clients, "
-            + $"{_injected.Count} of "
-            + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes");
+                + $"commits, {_coverage.Sum(coverage => coverage.Aborts)} aborts, {_coverage.Sum(coverage => coverage.Clients)} clients, "
+                + $"{_injected.Count} of "
+                + $"{ApiErrors.ByApi.Values.Sum(errors => errors.Length)} error codes"
+        );
         Assert.True(_failures.IsEmpty, string.Join('\n', _failures));
     }
 

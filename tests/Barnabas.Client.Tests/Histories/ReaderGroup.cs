@@ -12,16 +12,20 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
 {
     private readonly string _group = $"{scenario.Name}.readers";
     private readonly Action<ConsumerOptions> _protocol = scenario.ChooseProtocol(random);
-    private readonly bool _readsCommitted = random.Next(6) > 0, _usesManualAssignment = random.Next(5) == 0;
+    private readonly bool _readsCommitted = random.Next(6) > 0,
+        _usesManualAssignment = random.Next(5) == 0;
     private readonly ConcurrentDictionary<TopicPartition, bool> _finished = new();
 
     /// <summary>Whether the last record of every partition has been processed.</summary>
     public bool HasFinished => _finished.Count == scenario.Inputs.Length;
 
-    public Task RunAsync() => Task.WhenAll(
-        Enumerable.Range(0, _usesManualAssignment ? 1 : random.Next(1, 3))
-            .Select(member => RunMemberAsync(member, new Random(random.Next())))
-            .ToArray());
+    public Task RunAsync() =>
+        Task.WhenAll(
+            Enumerable
+                .Range(0, _usesManualAssignment ? 1 : random.Next(1, 3))
+                .Select(member => RunMemberAsync(member, new Random(random.Next())))
+                .ToArray()
+        );
 
     private async Task RunMemberAsync(int member, Random choices)
     {
@@ -31,11 +35,19 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         {
             var clientId = $"reader{member}/{incarnation}";
             scenario.Log.Add(
-                new() { Op = Operation.Client, Who = clientId, Group = _group, Committed = _readsCommitted, ProcessesBeforeCommit = true });
+                new()
+                {
+                    Op = Operation.Client,
+                    Who = clientId,
+                    Group = _group,
+                    Committed = _readsCommitted,
+                    ProcessesBeforeCommit = true,
+                }
+            );
             var options = scenario.CreateConsumerOptions(choices, clientId);
             var listener = new Listener(scenario.Log, clientId);
             (options.GroupId, options.EnableAutoCommit) = (_group, choices.Next(3) > 0);
-        options.IsolationLevel = _readsCommitted ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
+            options.IsolationLevel = _readsCommitted ? ConsumerIsolationLevel.ReadCommitted : ConsumerIsolationLevel.ReadUncommitted;
             (options.RebalanceListener, options.MaxPollIntervalMs) = (_usesManualAssignment ? null : listener, 5000);
             _protocol(options);
             await using var consumer = new Consumer<string, string>(options);
@@ -49,8 +61,10 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 consumer.Subscribe(scenario.Inputs[0].Topic);
             }
 
-            while (await RunLoopAsync(consumer, clientId, choices, commits: !options.EnableAutoCommit)
-                && (scenario.IsHealed || choices.Next(6) > 0))
+            while (
+                await RunLoopAsync(consumer, clientId, choices, commits: !options.EnableAutoCommit)
+                && (scenario.IsHealed || choices.Next(6) > 0)
+            )
             {
                 // The next loop continues where this one ended.
             }
@@ -68,9 +82,14 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
             switch (choices.Next(commits ? 4 : 5))
             {
                 case < 2 and var mode:
-                    var batches = mode == 0
-                        ? consumer.ReadBatchesAsync(choices.Next(1, 6), cancellation.Token)
-                        : consumer.ReadBatchesAsync(choices.Next(1, 9), TimeSpan.FromMilliseconds(choices.Next(40)), cancellation.Token);
+                    var batches =
+                        mode == 0
+                            ? consumer.ReadBatchesAsync(choices.Next(1, 6), cancellation.Token)
+                            : consumer.ReadBatchesAsync(
+                                choices.Next(1, 9),
+                                TimeSpan.FromMilliseconds(choices.Next(40)),
+                                cancellation.Token
+                            );
                     await foreach (var records in batches)
                     {
                         if (!TryProcess(clientId, choices, inProgress = [.. records]))
@@ -85,8 +104,10 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
                 case 4:
                     // All records have one key, so each partition is handled in order.
                     await consumer.HandleAsync(
-                        (record, _) =>
-                            TryProcess(clientId, choices, [record]) ? default : throw new ProcessingException(), 2, cancellation.Token);
+                        (record, _) => TryProcess(clientId, choices, [record]) ? default : throw new ProcessingException(),
+                        2,
+                        cancellation.Token
+                    );
                     break;
                 default:
                     await foreach (var record in consumer.ReadAsync(cancellation.Token))
@@ -125,13 +146,19 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
     private void RecordRedelivery(Consumer<string, string> consumer, string clientId, ConsumeRecord<string, string>[] inProgress)
     {
         var now = scenario.Log.Now();
-        scenario.Log.Add(new()
-        {
-            Op = Operation.Seek, Who = clientId, From = now, To = now,
-            Offsets = inProgress.DistinctBy(record => record.Partition)
-                .Where(first => consumer.GetPosition(first.Partition) <= first.Offset && !first.Run.IsInvalid)
-                .ToDictionary(first => $"{first.Partition}", first => first.Offset),
-        });
+        scenario.Log.Add(
+            new()
+            {
+                Op = Operation.Seek,
+                Who = clientId,
+                From = now,
+                To = now,
+                Offsets = inProgress
+                    .DistinctBy(record => record.Partition)
+                    .Where(first => consumer.GetPosition(first.Partition) <= first.Offset && !first.Run.IsInvalid)
+                    .ToDictionary(first => $"{first.Partition}", first => first.Offset),
+            }
+        );
     }
 
     /// <summary>Processes all records, or processes none and returns false or throws.</summary>
@@ -149,11 +176,16 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
         // A partition that was just lost may already be assigned again; records that were read before the loss are ignored.
         var now = scenario.Log.Now();
         var current = records.Where(record => !record.Run.IsInvalid).ToArray();
-        scenario.Log.Add(new()
-        {
-            Op = Operation.Poll, Who = clientId, From = now, To = now,
-            Records = [.. current.Select(record => new ConsumedRecord($"{record.Partition}", record.Offset, record.Value))],
-        });
+        scenario.Log.Add(
+            new()
+            {
+                Op = Operation.Poll,
+                Who = clientId,
+                From = now,
+                To = now,
+                Records = [.. current.Select(record => new ConsumedRecord($"{record.Partition}", record.Offset, record.Value))],
+            }
+        );
         foreach (var record in current.Where(record => record.Value.StartsWith(Scenario.EndMarker, StringComparison.Ordinal)))
         {
             _finished[record.Partition] = true;
@@ -174,7 +206,14 @@ internal sealed class ReaderGroup(Scenario scenario, Random random)
 
         private ValueTask Add(Operation operation, IReadOnlyCollection<TopicPartition> partitions)
         {
-            log.Add(new() { Op = operation, Who = clientId, Partitions = [.. partitions.Select(partition => $"{partition}")] });
+            log.Add(
+                new()
+                {
+                    Op = operation,
+                    Who = clientId,
+                    Partitions = [.. partitions.Select(partition => $"{partition}")],
+                }
+            );
             return default;
         }
     }

@@ -10,7 +10,8 @@ internal sealed class RecordedTransaction : IAsyncDisposable
     private readonly HistoryLog _log;
     private readonly Producer<string, string> _producer;
     private readonly Transaction _transaction;
-    private readonly string _clientId, _name;
+    private readonly string _clientId,
+        _name;
     private readonly List<Task> _sends = [];
 
     public RecordedTransaction(HistoryLog log, Producer<string, string> producer, string clientId, Transaction transaction)
@@ -27,16 +28,33 @@ internal sealed class RecordedTransaction : IAsyncDisposable
     /// <summary>Sends a record. The task never fails.</summary>
     public Task SendAsync(TopicPartition partition, string copyOf = "")
     {
-        _sends.Add(_log.SendAsync(
-            _producer, partition,
-            new() { Op = Operation.Send, Who = _clientId, Txn = _name, Value = $"{_name}/{_sends.Count}", CopyOf = copyOf }));
+        _sends.Add(
+            _log.SendAsync(
+                _producer,
+                partition,
+                new()
+                {
+                    Op = Operation.Send,
+                    Who = _clientId,
+                    Txn = _name,
+                    Value = $"{_name}/{_sends.Count}",
+                    CopyOf = copyOf,
+                }
+            )
+        );
         return _sends[^1];
     }
 
     /// <summary>Commits, and retries while the outcome is in doubt and the error is retriable.</summary>
     public async Task CommitAsync()
     {
-        var commit = new Entry { Op = Operation.Commit, Who = _clientId, Txn = _name, From = _log.Now() };
+        var commit = new Entry
+        {
+            Op = Operation.Commit,
+            Who = _clientId,
+            Txn = _name,
+            From = _log.Now(),
+        };
         while (true)
         {
             try
@@ -60,7 +78,14 @@ internal sealed class RecordedTransaction : IAsyncDisposable
 
     public async Task AbortAsync()
     {
-        _log.Add(new() { Op = Operation.Abort, Who = _clientId, Txn = _name });
+        _log.Add(
+            new()
+            {
+                Op = Operation.Abort,
+                Who = _clientId,
+                Txn = _name,
+            }
+        );
         try
         {
             await _transaction.AbortAsync();

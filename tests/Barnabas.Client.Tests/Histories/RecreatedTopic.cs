@@ -32,7 +32,14 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
                 await foreach (var record in consumer.ReadAsync(scenario.Stop))
                 {
                     var seen = new ConsumedRecord(record.Value.Split('/')[0], record.Offset, record.Value);
-                    scenario.Log.Add(new() { Op = Operation.Poll, Who = Reader, Records = [seen] });
+                    scenario.Log.Add(
+                        new()
+                        {
+                            Op = Operation.Poll,
+                            Who = Reader,
+                            Records = [seen],
+                        }
+                    );
                     if (record.Value == last)
                     {
                         await scenario.Cluster.Admin.Topics.DeleteAsync(_partition.Topic);
@@ -61,7 +68,13 @@ internal sealed class RecreatedTopic(Scenario scenario, Random random)
         while (count > 0)
         {
             value = $"{incarnation}/{_sent++}";
-            var send = new Entry { Op = Operation.Send, Who = Writer, Partition = incarnation, Value = value };
+            var send = new Entry
+            {
+                Op = Operation.Send,
+                Who = Writer,
+                Partition = incarnation,
+                Value = value,
+            };
             if (await scenario.Log.SendAsync(producer, _partition, send) is { } offset)
             {
                 (count, end) = (count - 1, Math.Max(end, offset) + 1);

@@ -58,13 +58,21 @@ internal sealed class Scenario : IDisposable
     public async Task<History> RunAsync()
     {
         await Cluster.Admin.Topics.CreateAsync([new NewTopic(Inputs[0].Topic, Inputs.Length), new NewTopic(Output.Topic, 1)]);
-        Log.Add(new() { Op = Operation.Client, Who = Observer, Idempotent = true });
+        Log.Add(
+            new()
+            {
+                Op = Operation.Client,
+                Who = Observer,
+                Idempotent = true,
+            }
+        );
         var (readers, copiers) = (new ReaderGroup(this, NewRandom()), new CopierGroup(this, NewRandom()));
         var writer = new TransactionalWriter(this, NewRandom());
         Task[] writing = [new IdempotentWriter(this, NewRandom()).RunAsync(), writer.RunAsync(), MoveLeadersAsync(NewRandom())];
-        var recreating = _random.Next(4) == 0 && Release?.GetHighestVersion(Messages.ApiKey.Fetch) is null or > 12
-            ? new RecreatedTopic(this, NewRandom()).RunAsync()
-            : Task.CompletedTask;
+        var recreating =
+            _random.Next(4) == 0 && Release?.GetHighestVersion(Messages.ApiKey.Fetch) is null or > 12
+                ? new RecreatedTopic(this, NewRandom()).RunAsync()
+                : Task.CompletedTask;
         Task[] reading = [readers.RunAsync(), copiers.RunAsync()];
         Dictionary<TopicPartition, long> ends = [];
         try
@@ -99,34 +107,61 @@ internal sealed class Scenario : IDisposable
     /// <summary>Adds a producer to the history and creates it, with random settings.</summary>
     public Producer<string, string> CreateProducer(Random random, string clientId, string? transactionalId = null, string group = "")
     {
-        Log.Add(new() { Op = Operation.Client, Who = clientId, Idempotent = true, TransactionalId = transactionalId ?? "", Group = group });
-        var options = Configure(random, clientId, new ProducerOptions
-        {
-            TransactionalId = transactionalId, TransactionTimeoutMs = 15_000, LingerMs = random.Next(3),
-            BatchBytes = random.Next(2) == 0 ? 1 : 200,
-            MaxInFlight = random.Next(4) == 0 ? 1 : 5, MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
-            DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
-        });
+        Log.Add(
+            new()
+            {
+                Op = Operation.Client,
+                Who = clientId,
+                Idempotent = true,
+                TransactionalId = transactionalId ?? "",
+                Group = group,
+            }
+        );
+        var options = Configure(
+            random,
+            clientId,
+            new ProducerOptions
+            {
+                TransactionalId = transactionalId,
+                TransactionTimeoutMs = 15_000,
+                LingerMs = random.Next(3),
+                BatchBytes = random.Next(2) == 0 ? 1 : 200,
+                MaxInFlight = random.Next(4) == 0 ? 1 : 5,
+                MaxRetries = random.Next(8) == 0 && !IsHealed ? 2 : int.MaxValue,
+                DeliveryTimeoutMs = random.Next(6) == 0 && !IsHealed ? 200 : 30_000,
+            }
+        );
         return new(
             new ProducerCore(options.ToConnectionSettings() with { OverdueMs = random.Next(2) == 0 ? 40 : 1000 }, options.ToSettings()),
-            Serdes.Text!, Serdes.Text!);
+            Serdes.Text!,
+            Serdes.Text!
+        );
     }
 
     /// <summary>Returns random options for a consumer that starts at the earliest offset.</summary>
-    public ConsumerOptions CreateConsumerOptions(Random random, string clientId) => Configure(random, clientId, new ConsumerOptions
-    {
-        OffsetReset = OffsetReset.Earliest, SessionTimeoutMs = SharedCluster.SessionTimeoutMs, HeartbeatIntervalMs = 50,
-        AutoCommitIntervalMs = 20,
-        MaxFetchWaitMs = 100, MaxPartitionFetchBytes = random.Next(4) == 0 ? 300 : 1 << 20,
-    });
+    public ConsumerOptions CreateConsumerOptions(Random random, string clientId) =>
+        Configure(
+            random,
+            clientId,
+            new ConsumerOptions
+            {
+                OffsetReset = OffsetReset.Earliest,
+                SessionTimeoutMs = SharedCluster.SessionTimeoutMs,
+                HeartbeatIntervalMs = 50,
+                AutoCommitIntervalMs = 20,
+                MaxFetchWaitMs = 100,
+                MaxPartitionFetchBytes = random.Next(4) == 0 ? 300 : 1 << 20,
+            }
+        );
 
     /// <summary>Chooses eager, cooperative or server-side rebalancing.</summary>
-    public Action<ConsumerOptions> ChooseProtocol(Random random) => random.Next(Release is null ? 4 : 2) switch
-    {
-        0 => options => options.Assignors = [GroupAssignor.Range],
-        1 => options => options.Assignors = [GroupAssignor.CooperativeSticky],
-        _ => options => options.GroupProtocol = GroupProtocol.Consumer,
-    };
+    public Action<ConsumerOptions> ChooseProtocol(Random random) =>
+        random.Next(Release is null ? 4 : 2) switch
+        {
+            0 => options => options.Assignors = [GroupAssignor.Range],
+            1 => options => options.Assignors = [GroupAssignor.CooperativeSticky],
+            _ => options => options.GroupProtocol = GroupProtocol.Consumer,
+        };
 
     public void Dispose()
     {
@@ -144,7 +179,8 @@ internal sealed class Scenario : IDisposable
                 await await Task.WhenAny([.. actors, Task.Delay(20)]);
                 done = await isDone();
             },
-            description);
+            description
+        );
     }
 
     private Random NewRandom() => new(_random.Next());
@@ -152,16 +188,27 @@ internal sealed class Scenario : IDisposable
     private T Configure<T>(Random random, string clientId, T options)
         where T : ClientOptions
     {
-        (options.BootstrapServers, options.ClientId, options.OnWarning) =
-            (_proxy.BootstrapServers, clientId, text => Log.Note($"{clientId} warns: {text}"));
+        (options.BootstrapServers, options.ClientId, options.OnWarning) = (_proxy.BootstrapServers, clientId, text =>
+            Log.Note($"{clientId} warns: {text}")
+        );
         (options.ReconnectBackoffMs, options.RetryBackoffMs, options.MaxBackoffMs) = (2, 5, 50);
         options.MaxMetadataAgeMs = random.Next(2) == 0 ? 60 : 300_000;
         return options;
     }
 
     private async Task<long> MarkEndAsync(TopicPartition partition) =>
-        (await Log.SendAsync(Cluster.Producer, partition,
-            new() { Op = Operation.Send, Who = Observer, Value = $"{EndMarker} of {partition}" }))!.Value + 1;
+        (
+            await Log.SendAsync(
+                Cluster.Producer,
+                partition,
+                new()
+                {
+                    Op = Operation.Send,
+                    Who = Observer,
+                    Value = $"{EndMarker} of {partition}",
+                }
+            )
+        )!.Value + 1;
 
     private async Task MoveLeadersAsync(Random random)
     {

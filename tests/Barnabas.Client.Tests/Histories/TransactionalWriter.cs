@@ -37,7 +37,14 @@ internal sealed class TransactionalWriter(Scenario scenario, Random random)
             await (random.Next(2) == 0 ? sent : Task.CompletedTask);
         }
 
-        await (random.Next(6) switch { 0 => Task.CompletedTask, 1 => transaction.AbortAsync(), _ => transaction.CommitAsync() });
+        await (
+            random.Next(6) switch
+            {
+                0 => Task.CompletedTask,
+                1 => transaction.AbortAsync(),
+                _ => transaction.CommitAsync(),
+            }
+        );
         return !transaction.IsInDoubt;
     }
 }

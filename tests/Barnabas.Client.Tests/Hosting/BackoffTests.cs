@@ -14,7 +14,8 @@ namespace Barnabas.Client.Tests.Hosting;
 /// <summary>Tests retries through a schedule topic. The schedule topic's target is the retry topic.</summary>
 public sealed class BackoffTests : IAsyncLifetime
 {
-    private const string Input = "input", Dead = "dead";
+    private const string Input = "input",
+        Dead = "dead";
 
     private readonly ConcurrentQueue<string> _attempts = new();
     private ScheduleBroker _broker = null!;
@@ -24,8 +25,13 @@ public sealed class BackoffTests : IAsyncLifetime
     {
         await Hosts.WriteAsync(_broker.Port, Input, ("k", "bad"), ("k", "good"));
         var host = await StartHostAsync(
-            isBatch, "Backoff:InitialDelay=00:00:01", "Backoff:Multiplier=3", "Backoff:MaxDelay=00:00:05", "Backoff:MaxRetries=3",
-            $"DeadLetterTopic={Dead}");
+            isBatch,
+            "Backoff:InitialDelay=00:00:01",
+            "Backoff:Multiplier=3",
+            "Backoff:MaxDelay=00:00:05",
+            "Backoff:MaxRetries=3",
+            $"DeadLetterTopic={Dead}"
+        );
         Polling.Until(() => _attempts.Contains("input good"));
         Assert.Equal([1000, 3000, 5000], ReleaseRetries(3));
         Polling.Until(() => TopicReader.ReadAll(_broker.Port, Dead).Count > 0);
@@ -58,16 +64,32 @@ public sealed class BackoffTests : IAsyncLifetime
         await _broker.Admin.Schedules.CreateAsync(new ScheduleTopic("dead.later", Dead));
         string[] stale =
         [
-            "deliver.at=4000000000000", "delay.level=x", "delay=1", "action=cancel", "journal=1", "id=", "id=a", "id=b", "scheduled.due=1",
-            "scheduled.offset=9", "check.attempt=2", "failed.retries=7",
+            "deliver.at=4000000000000",
+            "delay.level=x",
+            "delay=1",
+            "action=cancel",
+            "journal=1",
+            "id=",
+            "id=a",
+            "id=b",
+            "scheduled.due=1",
+            "scheduled.offset=9",
+            "check.attempt=2",
+            "failed.retries=7",
         ];
         await using (var producer = _broker.CreateProducer())
         {
-            await producer.SendAsync(new(Input, "k", "bad")
-            {
-                Headers = [.. stale.Select(header => header.Split('='))
-                    .Select(parts => KeyValuePair.Create("barnabas." + parts[0], (byte[]?)Encoding.UTF8.GetBytes(parts[1])))],
-            });
+            await producer.SendAsync(
+                new(Input, "k", "bad")
+                {
+                    Headers =
+                    [
+                        .. stale
+                            .Select(header => header.Split('='))
+                            .Select(parts => KeyValuePair.Create("barnabas." + parts[0], (byte[]?)Encoding.UTF8.GetBytes(parts[1]))),
+                    ],
+                }
+            );
         }
 
         var host = await StartHostAsync(false, "Backoff:InitialDelay=00:00:01", "Backoff:MaxRetries=2", $"DeadLetterTopic={Dead}");
@@ -123,25 +145,36 @@ public sealed class BackoffTests : IAsyncLifetime
     public async ValueTask DisposeAsync() => await _broker.DisposeAsync();
 
     /// <summary>Advances the clock by the delay of each retry as it is scheduled, and returns the delays in milliseconds.</summary>
-    private List<int> ReleaseRetries(int count) => [.. Enumerable.Range(0, count).Select(retry =>
-    {
-        Polling.Until(() => _broker.ReadSent().Count > retry);
-        var delayMs = int.Parse(Regex.Match(_broker.ReadSent()[retry].Headers, @"barnabas\.delay\.ms=(\d+)").Groups[1].Value);
-        _broker.Time.Advance(TimeSpan.FromMilliseconds(delayMs));
-        return delayMs;
-    })];
+    private List<int> ReleaseRetries(int count) =>
+        [
+            .. Enumerable
+                .Range(0, count)
+                .Select(retry =>
+                {
+                    Polling.Until(() => _broker.ReadSent().Count > retry);
+                    var delayMs = int.Parse(Regex.Match(_broker.ReadSent()[retry].Headers, @"barnabas\.delay\.ms=(\d+)").Groups[1].Value);
+                    _broker.Time.Advance(TimeSpan.FromMilliseconds(delayMs));
+                    return delayMs;
+                }),
+        ];
 
     private Task<IHost> StartHostAsync(bool isBatch, params string[] settings)
     {
         string[] defaults =
         [
-            "MaxAttempts=1", "MaxBatchWait=00:00:00", $"Backoff:ScheduleTopic={Schedule}", $"Backoff:RetryTopic={Target}",
-            "Backoff:Jitter=0", "Consumer:HeartbeatIntervalMs=100",
+            "MaxAttempts=1",
+            "MaxBatchWait=00:00:00",
+            $"Backoff:ScheduleTopic={Schedule}",
+            $"Backoff:RetryTopic={Target}",
+            "Backoff:Jitter=0",
+            "Consumer:HeartbeatIntervalMs=100",
         ];
         var configuration = new ConfigurationBuilder().AddCommandLine([.. defaults, .. settings]).Build();
-        return Hosts.StartAsync(_broker.Port, (services, barnabas) => _ = isBatch
-            ? barnabas.AddBatchConsumer<string, string>("mail", Input, (records, _) => Handle([.. records]), configuration.Bind)
-            : barnabas.AddConsumer<string, string>("mail", Input, (record, _) => Handle([record]), configuration.Bind));
+        return Hosts.StartAsync(_broker.Port, (services, barnabas) =>
+            _ = isBatch
+                ? barnabas.AddBatchConsumer<string, string>("mail", Input, (records, _) => Handle([.. records]), configuration.Bind)
+                : barnabas.AddConsumer<string, string>("mail", Input, (record, _) => Handle([record]), configuration.Bind)
+        );
     }
 
     private ValueTask Handle(ConsumeRecord<string, string>[] records)

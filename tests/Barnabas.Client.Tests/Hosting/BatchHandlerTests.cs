@@ -22,8 +22,9 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
         var host = await Hosts.StartAsync(_port, (services, barnabas) =>
         {
             services.AddSingleton(_seen);
-            barnabas.AddBatchConsumer<string, string, JoiningHandler>(
-                _topic, _topic, options => (options.MaxBatchSize, options.MaxBatchWait) = (2, TimeSpan.FromDays(1)));
+            barnabas.AddBatchConsumer<string, string, JoiningHandler>(_topic, _topic, options =>
+                (options.MaxBatchSize, options.MaxBatchWait) = (2, TimeSpan.FromDays(1))
+            );
         });
         _seen.WaitFor("cd");
         await Hosts.StopAsync(host);
@@ -36,13 +37,15 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
     {
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c", "d");
         var host = await Hosts.StartAsync(_port, (_, barnabas) => barnabas.AddBatchConsumer<string, string>(
-            _topic, _topic,
-            (records, _) =>
-            {
-                _seen.Enqueue(string.Concat(records.Select(record => record.Value)));
-                return records[0].Value == "c" ? throw new InvalidOperationException() : default;
-            },
-            options => (options.MaxBatchSize, options.MaxRetryDelay) = (2, TimeSpan.FromMilliseconds(1))));
+                _topic,
+                _topic,
+                (records, _) =>
+                {
+                    _seen.Enqueue(string.Concat(records.Select(record => record.Value)));
+                    return records[0].Value == "c" ? throw new InvalidOperationException() : default;
+                },
+                options => (options.MaxBatchSize, options.MaxRetryDelay) = (2, TimeSpan.FromMilliseconds(1))
+            ));
         Polling.Until(() => _seen.Count > 8);
         await Hosts.StopAsync(host);
         Assert.Equal(["ab", "cd"], _seen.Distinct());
@@ -55,20 +58,28 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
     {
         var (retry, deadLetterTopic) = (brokers.NewTopic(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         WrittenRecords.Write(_port, _topic, 0, "1", "x", "2", "-3", "4", "5", "6");
-        var host = await Hosts.StartAsync(_port, (_, barnabas) => barnabas.AddSerde(new NumberText()).AddBatchConsumer<string, int>(
-            _topic, _topic,
-            (records, _) =>
-            {
-                Assert.DoesNotContain(records, record => record.Value < 0);
-                records.ToList().ForEach(record => _seen.Enqueue($"{record.Value}"));
-                return default;
-            },
-            options =>
-            {
-                (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) =
-                    (7, 2, TimeSpan.Zero, deadLetterTopic);
-                options.RetryTopics.Add(new RetryTopic(retry, TimeSpan.FromMilliseconds(1)));
-            }));
+        var host = await Hosts.StartAsync(_port, (_, barnabas) => barnabas
+                .AddSerde(new NumberText())
+                .AddBatchConsumer<string, int>(
+                    _topic,
+                    _topic,
+                    (records, _) =>
+                    {
+                        Assert.DoesNotContain(records, record => record.Value < 0);
+                        records.ToList().ForEach(record => _seen.Enqueue($"{record.Value}"));
+                        return default;
+                    },
+                    options =>
+                    {
+                        (options.MaxBatchSize, options.MaxAttempts, options.MinRetryDelay, options.DeadLetterTopic) = (
+                            7,
+                            2,
+                            TimeSpan.Zero,
+                            deadLetterTopic
+                        );
+                        options.RetryTopics.Add(new RetryTopic(retry, TimeSpan.FromMilliseconds(1)));
+                    }
+                ));
         await using var deadLetters = Consumers.Create(_port);
         deadLetters.Assign(new TopicPartition(deadLetterTopic, 0));
         Assert.Equal(["x", "-3"], await deadLetters.TakeAsync(2));
@@ -84,16 +95,24 @@ public sealed class BatchHandlerTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _topic, 0, "a");
         var host = await Hosts.StartAsync(
             _port,
-            (_, barnabas) => barnabas.AddBatchConsumer<string, string>(
-                _topic, _topic,
-                (_, _) =>
-                {
-                    _seen.Enqueue("failed");
-                    throw new InvalidOperationException();
-                },
-                options =>
-                    (options.MaxBatchSize, options.MinRetryDelay, options.MaxRetryDelay) = (1, TimeSpan.FromDays(1), TimeSpan.FromDays(1))),
-            ("Consumer:HeartbeatInterval", "00:00:00.1"));
+            (_, barnabas) =>
+                barnabas.AddBatchConsumer<string, string>(
+                    _topic,
+                    _topic,
+                    (_, _) =>
+                    {
+                        _seen.Enqueue("failed");
+                        throw new InvalidOperationException();
+                    },
+                    options =>
+                        (options.MaxBatchSize, options.MinRetryDelay, options.MaxRetryDelay) = (
+                            1,
+                            TimeSpan.FromDays(1),
+                            TimeSpan.FromDays(1)
+                        )
+                ),
+            ("Consumer:HeartbeatInterval", "00:00:00.1")
+        );
         _seen.WaitFor("failed");
         await using (var other = new Reader(Consumers.Create(_port, _topic)))
         {

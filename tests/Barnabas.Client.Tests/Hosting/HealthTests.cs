@@ -28,9 +28,11 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
     {
         var isDown = false;
         using var proxy = new ProtocolProxy(_port) { Intercept = exchange => exchange.ClosesConnection = Volatile.Read(ref isDown) };
-        using var host = await StartAsync(proxy.Port, barnabas => _ = hasConsumer
-            ? barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default)
-            : barnabas.AddProducer<string, string>());
+        using var host = await StartAsync(proxy.Port, barnabas =>
+            _ = hasConsumer
+                ? barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => default)
+                : barnabas.AddProducer<string, string>()
+        );
         await WaitForAsync(host, HealthStatus.Healthy);
         Volatile.Write(ref isDown, true);
         Assert.Contains("No broker responds", await WaitForAsync(host, HealthStatus.Unhealthy));
@@ -48,9 +50,11 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
         var isBroken = true;
         ValueTask Handle() => Volatile.Read(ref isBroken) ? throw new InvalidOperationException("database is down") : default;
         void Configure(HandlingOptions options) => (options.MaxRetryDelayMs, options.MaxBatchSize) = (5, 1);
-        using var host = await StartAsync(_port, barnabas => _ = usesBatches
-            ? barnabas.AddBatchConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure)
-            : barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure));
+        using var host = await StartAsync(_port, barnabas =>
+            _ = usesBatches
+                ? barnabas.AddBatchConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure)
+                : barnabas.AddConsumer<string, string>(_topic, _topic, (_, _) => Handle(), Configure)
+        );
         Assert.Matches($"stuck in {_topic}-0 at offset 0.*database is down", await WaitForAsync(host, HealthStatus.Degraded));
         Volatile.Write(ref isBroken, false);
         await WaitForAsync(host, HealthStatus.Healthy);
@@ -73,13 +77,15 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
             }
         };
         using var host = await StartAsync(proxy.Port, barnabas => barnabas.AddConsumer<string, string>(
-            _topic, _topic,
-            (record, _) =>
-            {
-                _log.Enqueue($"handled {record}");
-                return default;
-            },
-            options => (options.MaxRetryDelayMs, options.Consumer.AutoCommitIntervalMs) = (20, 20)));
+                _topic,
+                _topic,
+                (record, _) =>
+                {
+                    _log.Enqueue($"handled {record}");
+                    return default;
+                },
+                options => (options.MaxRetryDelayMs, options.Consumer.AutoCommitIntervalMs) = (20, 20)
+            ));
         await WaitForAsync(host, HealthStatus.Unhealthy);
         _log.WaitFor("cannot read");
         proxy.Intercept = null;
@@ -94,8 +100,12 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
     bool ILogger.IsEnabled(LogLevel logLevel) => true;
 
     void ILogger.Log<TState>(
-        LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-        _log.Enqueue(formatter(state, exception));
+        LogLevel logLevel,
+        EventId eventId,
+        TState state,
+        Exception? exception,
+        Func<TState, Exception?, string> formatter
+    ) => _log.Enqueue(formatter(state, exception));
 
     void IDisposable.Dispose() => _log.Clear();
 
@@ -104,16 +114,20 @@ public sealed class HealthTests(BrokersFixture brokers) : ILoggerProvider, ILogg
         HealthReportEntry? entry = null;
         await Polling.Until(
             () => entry?.Status == status,
-            async () => entry = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["barnabas"]);
+            async () => entry = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries["barnabas"]
+        );
         return entry!.Value.Description;
     }
 
-    private Task<IHost> StartAsync(int port, Action<BarnabasBuilder> add) => Hosts.StartAsync(
-        port,
-        (services, barnabas) =>
-        {
-            services.AddSingleton<ILoggerProvider>(this).AddHealthChecks().AddCheck<BarnabasHealthCheck>("barnabas");
-            add(barnabas);
-        },
-        ("RequestTimeout", "00:00:01"), ("MaxBackoff", "00:00:00.1"));
+    private Task<IHost> StartAsync(int port, Action<BarnabasBuilder> add) =>
+        Hosts.StartAsync(
+            port,
+            (services, barnabas) =>
+            {
+                services.AddSingleton<ILoggerProvider>(this).AddHealthChecks().AddCheck<BarnabasHealthCheck>("barnabas");
+                add(barnabas);
+            },
+            ("RequestTimeout", "00:00:01"),
+            ("MaxBackoff", "00:00:00.1")
+        );
 }

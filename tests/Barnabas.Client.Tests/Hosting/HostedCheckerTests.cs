@@ -33,7 +33,9 @@ public sealed class HostedCheckerTests
                 services.AddSingleton(calls);
                 barnabas.AddTransactionChecker<string, string, Checker>("checkers", Checks, options => options.MinRetryDelayMs = 1);
             },
-            ("Consumer:OffsetReset", "Latest"), ("Producer:acks", "1"));
+            ("Consumer:OffsetReset", "Latest"),
+            ("Producer:acks", "1")
+        );
         Polling.Until(() => broker.ReadSent().Count == 4);
         await Hosts.StopAsync(host);
 
@@ -47,8 +49,11 @@ public sealed class HostedCheckerTests
     public async Task Checker_rejects_backoff()
     {
         await using var broker = await StartAsync(partitions: 0);
-        var error = await Assert.ThrowsAsync<ArgumentException>(() => Hosts.StartAsync(broker.Port, (_, barnabas) =>
-            barnabas.AddTransactionChecker<string, string, Checker>("checkers", Checks, options => options.Backoff = new())));
+        var error = await Assert.ThrowsAsync<ArgumentException>(() =>
+            Hosts.StartAsync(broker.Port, (_, barnabas) =>
+                barnabas.AddTransactionChecker<string, string, Checker>("checkers", Checks, options => options.Backoff = new())
+            )
+        );
         Assert.Contains("cannot use Backoff", error.Message);
     }
 

@@ -27,7 +27,8 @@ public sealed class HostingPageTests
     [Fact]
     public void Program_on_the_page_compiles()
     {
-        var parts = Snippets.In("docs/develop/hosted-consumers.md", "csharp")
+        var parts = Snippets
+            .In("docs/develop/hosted-consumers.md", "csharp")
             .ToLookup(text => text.StartsWith("public class", StringComparison.Ordinal));
         Assert.Equal((9, 3), (parts[false].Count(), parts[true].Count()));
         var assemblies = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator);
@@ -35,7 +36,8 @@ public sealed class HostingPageTests
             "page",
             new[] { Usings, string.Concat(parts[false]) }.Concat(parts[true]).Select(text => CSharpSyntaxTree.ParseText(text)),
             assemblies.Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable)
+        );
         Assert.Empty(compilation.GetDiagnostics().Where(found => found.Severity >= DiagnosticSeverity.Warning));
     }
 
@@ -47,14 +49,20 @@ public sealed class HostingPageTests
         foreach (var json in Snippets.In("docs/develop/hosted-consumers.md", "json"))
         {
             builder.Configuration.AddJsonStream(
-                new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers))));
+                new MemoryStream(Encoding.UTF8.GetBytes(json.Replace("localhost:9092", broker.BootstrapServers)))
+            );
         }
 
         (ProducerOptions Producer, HandlingOptions Handling) bound = (null!, null!);
-        builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka"))
+        builder
+            .Services.AddBarnabas(builder.Configuration.GetSection("Kafka"))
             .AddProducer<string, string>(options => bound.Producer = options)
-            .AddConsumer<string, string>("ledger", "orders", (_, _) => default,
-                options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options));
+            .AddConsumer<string, string>(
+                "ledger",
+                "orders",
+                (_, _) => default,
+                options => builder.Configuration.GetSection("Ledger").Bind(bound.Handling = options)
+            );
         var host = builder.Build();
         await host.StartAsync();
         await host.Services.GetRequiredService<Producer<string, string>>().SendAsync("orders", "42", "a book");

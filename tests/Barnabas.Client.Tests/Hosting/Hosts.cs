@@ -11,12 +11,15 @@ internal static class Hosts
 {
     /// <summary>Starts a host whose consumers read from the earliest offset. The settings use configuration file keys.</summary>
     public static async Task<IHost> StartAsync(
-        int port, Action<IServiceCollection, BarnabasBuilder> add, params (string Key, string Value)[] settings)
+        int port,
+        Action<IServiceCollection, BarnabasBuilder> add,
+        params (string Key, string Value)[] settings
+    )
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddInMemoryCollection(
-        [
-            new("Kafka:bootstrap.servers", $"127.0.0.1:{port}"), new("Kafka:Consumer:auto.offset.reset", "earliest"),
+        builder.Configuration.AddInMemoryCollection([
+            new("Kafka:bootstrap.servers", $"127.0.0.1:{port}"),
+            new("Kafka:Consumer:auto.offset.reset", "earliest"),
             .. settings.Select(setting => KeyValuePair.Create("Kafka:" + setting.Key, (string?)setting.Value)),
         ]);
         add(builder.Services, builder.Services.AddBarnabas(builder.Configuration.GetSection("Kafka")));
@@ -45,8 +48,9 @@ internal static class Hosts
     /// <summary>Returns the group's committed offset for the topic's partition 0.</summary>
     public static async Task<long?> GetCommittedOffsetAsync(int port, string group, string topic)
     {
-        await using var consumer =
-            new Consumer<string, string>(new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group });
+        await using var consumer = new Consumer<string, string>(
+            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", GroupId = group }
+        );
         return await consumer.GetCommittedOffsetAsync(new TopicPartition(topic, 0));
     }
 
@@ -54,7 +58,8 @@ internal static class Hosts
     public static async Task<(byte[]? Key, byte[]? Value, KeyValuePair<string, byte[]?>[] Headers)> ReadFirstAsync(int port, string topic)
     {
         await using var consumer = new Consumer<byte[]?, byte[]?>(
-            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", OffsetReset = OffsetReset.Earliest });
+            new ConsumerOptions { BootstrapServers = $"127.0.0.1:{port}", OffsetReset = OffsetReset.Earliest }
+        );
         consumer.Assign(new TopicPartition(topic, 0));
         await foreach (var record in consumer.ReadAsync())
         {

@@ -15,16 +15,34 @@ public sealed class ServicesTests(BrokersFixture brokers)
     public void Property_names_bind_for_producers_and_consumers()
     {
         var (producer, consumer) = Bind(
-            "BootstrapServers:0=127.0.0.1:1", "BootstrapServers:1=127.0.0.1:2", "CLIENTID=all", "Consumer:ClientId=reader",
-            "RequestTimeout=00:00:07", "Security:UseTls=true", "Security:Sasl=ScramSha512", "Security:Username=u", "Security:Password=p",
-            "Producer:Acks=Leader", "Producer:LingerMs=0.5", "Producer:BufferBytes=5000000000", "Producer:Compression=zstd",
-            "Consumer:OffsetReset=Earliest", "Consumer:SessionTimeout=00:00:10", "Consumer:Assignors:0=Sticky",
-            "Consumer:Assignors:1=Range", "Consumer:EnableAutoCommit=false");
+            "BootstrapServers:0=127.0.0.1:1",
+            "BootstrapServers:1=127.0.0.1:2",
+            "CLIENTID=all",
+            "Consumer:ClientId=reader",
+            "RequestTimeout=00:00:07",
+            "Security:UseTls=true",
+            "Security:Sasl=ScramSha512",
+            "Security:Username=u",
+            "Security:Password=p",
+            "Producer:Acks=Leader",
+            "Producer:LingerMs=0.5",
+            "Producer:BufferBytes=5000000000",
+            "Producer:Compression=zstd",
+            "Consumer:OffsetReset=Earliest",
+            "Consumer:SessionTimeout=00:00:10",
+            "Consumer:Assignors:0=Sticky",
+            "Consumer:Assignors:1=Range",
+            "Consumer:EnableAutoCommit=false"
+        );
         Assert.Equal(("127.0.0.1:1,127.0.0.1:2", "all", "reader"), (producer.BootstrapServers, producer.ClientId, consumer.ClientId));
         Assert.Equal(
-            (7000, true, SaslMechanism.ScramSha512), (consumer.RequestTimeoutMs, consumer.Security.UseTls, producer.Security.Sasl));
+            (7000, true, SaslMechanism.ScramSha512),
+            (consumer.RequestTimeoutMs, consumer.Security.UseTls, producer.Security.Sasl)
+        );
         Assert.Equal(
-            (Acks.Leader, 0.5, 5_000_000_000, "Zstd"), (producer.Acks, producer.LingerMs, producer.BufferBytes, $"{producer.Compression}"));
+            (Acks.Leader, 0.5, 5_000_000_000, "Zstd"),
+            (producer.Acks, producer.LingerMs, producer.BufferBytes, $"{producer.Compression}")
+        );
         Assert.Equal((OffsetReset.Earliest, 10_000, false), (consumer.OffsetReset, consumer.SessionTimeoutMs, consumer.EnableAutoCommit));
         Assert.Equal([GroupAssignor.Sticky, GroupAssignor.Range], consumer.Assignors);
         Assert.Empty(producer.UnknownKeys.Concat(consumer.UnknownKeys));
@@ -34,13 +52,23 @@ public sealed class ServicesTests(BrokersFixture brokers)
     public void Kafka_keys_bind_in_Pascal_case()
     {
         var (_, consumer) = Bind(
-            "BootstrapServers=127.0.0.1:1", "SecurityProtocol=SaslSsl", "SaslMechanism=ScramSha256", "SaslUsername=u", "SaslPassword=p",
-            "Consumer:AutoOffsetReset=Earliest", "Consumer:IsolationLevel=ReadUncommitted", "Consumer:MaxPollIntervalMs=9000");
+            "BootstrapServers=127.0.0.1:1",
+            "SecurityProtocol=SaslSsl",
+            "SaslMechanism=ScramSha256",
+            "SaslUsername=u",
+            "SaslPassword=p",
+            "Consumer:AutoOffsetReset=Earliest",
+            "Consumer:IsolationLevel=ReadUncommitted",
+            "Consumer:MaxPollIntervalMs=9000"
+        );
         Assert.Equal(
-            (true, SaslMechanism.ScramSha256, "u"), (consumer.Security.UseTls, consumer.Security.Sasl, consumer.Security.Username));
+            (true, SaslMechanism.ScramSha256, "u"),
+            (consumer.Security.UseTls, consumer.Security.Sasl, consumer.Security.Username)
+        );
         Assert.Equal(
             (OffsetReset.Earliest, ConsumerIsolationLevel.ReadUncommitted, 9000),
-            (consumer.OffsetReset, consumer.IsolationLevel, consumer.MaxPollIntervalMs));
+            (consumer.OffsetReset, consumer.IsolationLevel, consumer.MaxPollIntervalMs)
+        );
     }
 
     [Theory]
@@ -59,7 +87,9 @@ public sealed class ServicesTests(BrokersFixture brokers)
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
         var services = new ServiceCollection().AddLogging();
-        services.AddBarnabas($"127.0.0.1:{port}").AddProducer<string, string>()
+        services
+            .AddBarnabas($"127.0.0.1:{port}")
+            .AddProducer<string, string>()
             .AddConsumer<string, string>(options => (options.GroupId, options.OffsetReset) = (topic, OffsetReset.Earliest), "keyed");
         using (var provider = services.BuildServiceProvider())
         {
@@ -84,11 +114,13 @@ public sealed class ServicesTests(BrokersFixture brokers)
         var host = await Hosts.StartAsync(
             port,
             (_, barnabas) => barnabas.AddConsumer<string, string>(topic, topic, async (record, cancellationToken) =>
-            {
-                seen.Enqueue(record.Value);
-                await Task.Delay(record.Value == "b" ? Timeout.Infinite : 0, cancellationToken);
-            }),
-            ("Consumer:enable.auto.offset.store", "false"), ("Consumer:AutoCommitInterval", "1.00:00:00"));
+                {
+                    seen.Enqueue(record.Value);
+                    await Task.Delay(record.Value == "b" ? Timeout.Infinite : 0, cancellationToken);
+                }),
+            ("Consumer:enable.auto.offset.store", "false"),
+            ("Consumer:AutoCommitInterval", "1.00:00:00")
+        );
         seen.WaitFor("b");
         host.Dispose();
         Assert.Equal(1, await Hosts.GetCommittedOffsetAsync(port, topic, topic));
@@ -100,11 +132,13 @@ public sealed class ServicesTests(BrokersFixture brokers)
     private static (ProducerOptions Producer, ConsumerOptions Consumer) Bind(params string[] settings)
     {
         var configuration = new ConfigurationBuilder()
-            .AddInMemoryCollection(
-                settings.Select(line => line.Split('=')).Select(pair => KeyValuePair.Create(pair[0], (string?)pair[1]))).Build();
+            .AddInMemoryCollection(settings.Select(line => line.Split('=')).Select(pair => KeyValuePair.Create(pair[0], (string?)pair[1])))
+            .Build();
         (ProducerOptions Producer, ConsumerOptions Consumer) bound = (null!, null!);
         var services = new ServiceCollection().AddLogging();
-        services.AddBarnabas(configuration).AddProducer<string, string>(options => Capture(ref bound.Producer, options))
+        services
+            .AddBarnabas(configuration)
+            .AddProducer<string, string>(options => Capture(ref bound.Producer, options))
             .AddConsumer<string, string>(options => Capture(ref bound.Consumer, options));
         using var provider = services.BuildServiceProvider();
         foreach (var type in (Type[])[typeof(IProducer<string, string>), typeof(IConsumer<string, string>)])

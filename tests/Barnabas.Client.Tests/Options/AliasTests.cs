@@ -17,9 +17,11 @@ public sealed class AliasTests
     {
         [typeof(ClientOptions)] =
             "ConnectionIdleMsMax=MaxConnectionIdleMs BackoffMsMax=MaxBackoffMs MetadataAgeMsMax=MaxMetadataAgeMs Notice=OnWarning",
-        [typeof(ClientSecurity)] = "UsesTls=UseTls AuthorityFile=CaFile AuthorityPassword=TruststorePassword ChecksHostName=VerifyHostName "
+        [typeof(ClientSecurity)] =
+            "UsesTls=UseTls AuthorityFile=CaFile AuthorityPassword=TruststorePassword ChecksHostName=VerifyHostName "
             + "ChecksCertificate=VerifyCertificate IsToken=IsDelegationToken Token=TokenProvider",
-        [typeof(ConsumerOptions)] = "PollIntervalMsMax=MaxPollIntervalMs CommitsByItself=EnableAutoCommit ChecksCrcs=CheckCrcs "
+        [typeof(ConsumerOptions)] =
+            "PollIntervalMsMax=MaxPollIntervalMs CommitsByItself=EnableAutoCommit ChecksCrcs=CheckCrcs "
             + "CommitIntervalMs=AutoCommitIntervalMs FetchWaitMsMax=MaxFetchWaitMs FetchBytesMin=MinFetchBytes FetchBytesMax=MaxFetchBytes "
             + "PartitionBytesMax=MaxPartitionFetchBytes DisposeMsMax=DisposeTimeoutMs",
         [typeof(ProducerOptions)] =
@@ -40,7 +42,14 @@ public sealed class AliasTests
 
     private static readonly object[] Samples =
     [
-        7, (short)7, "text", new byte[1], new[] { 1 }, new IReadOnlyList<int>[1], new Action<string>(_ => { }), new Func<string>(() => ""),
+        7,
+        (short)7,
+        "text",
+        new byte[1],
+        new[] { 1 },
+        new IReadOnlyList<int>[1],
+        new Action<string>(_ => { }),
+        new Func<string>(() => ""),
     ];
 
     [Fact]
@@ -119,9 +128,10 @@ public sealed class AliasTests
     {
         foreach (var (alias, current) in GetPairs(type).Where(pair => !pair.Alias.PropertyType.IsSubclassOf(typeof(Delegate))))
         {
-            var options = type == typeof(HandlingOptions)
-                ? new HandlingOptions(new())
-                : Activator.CreateInstance(type.IsAbstract ? typeof(AdminOptions) : type)!;
+            var options =
+                type == typeof(HandlingOptions)
+                    ? new HandlingOptions(new())
+                    : Activator.CreateInstance(type.IsAbstract ? typeof(AdminOptions) : type)!;
             var (wanted, former) = current.PropertyType == typeof(bool) ? ("True", "False") : ("2", "3");
             new ConfigurationBuilder().AddInMemoryCollection([new(current.Name, wanted), new(alias.Name, former)]).Build().Bind(options);
             Assert.Equal((current.Name, wanted), (current.Name, $"{current.GetValue(options)}"));
@@ -129,10 +139,15 @@ public sealed class AliasTests
     }
 
     [Fact]
-    public void Isolation_level_overrides_its_alias_when_options_are_bound() => Assert.Equal(
-        ConsumerIsolationLevel.ReadCommitted,
-        new ConfigurationBuilder().AddInMemoryCollection([new("IsolationLevel", "ReadCommitted"), new("ReadsCommitted", "false")]).Build()
-            .Get<ConsumerOptions>()!.IsolationLevel);
+    public void Isolation_level_overrides_its_alias_when_options_are_bound() =>
+        Assert.Equal(
+            ConsumerIsolationLevel.ReadCommitted,
+            new ConfigurationBuilder()
+                .AddInMemoryCollection([new("IsolationLevel", "ReadCommitted"), new("ReadsCommitted", "false")])
+                .Build()
+                .Get<ConsumerOptions>()!
+                .IsolationLevel
+        );
 
     [Theory]
     [InlineData("Acks", "Leader")]
@@ -154,9 +169,9 @@ public sealed class AliasTests
         var (_, _, replicas) = topic with { ReplicationFactor = 2 };
         Assert.Equal((3, 2), (topic.ReplicationFactor, replicas));
         Assert.Equal(topic with { Replicas = 5 }, topic with { ReplicationFactor = 5 });
-        Assert.True(new PartitionInfo(0, 1, 0, [1, 2], InSync: [2], []) is (_, _, _, _, [2], _) { Isr: [2] });
-        Assert.True(new FeatureInfo("f", 2, LevelMin: 1, LevelMax: 3) is (_, _, 1, 3) { MinLevel: 1, MaxLevel: 3 });
-        Assert.True(new ServedApi(0, Lowest: 1, Highest: 3) is (_, 1, 3) { MinVersion: 1, MaxVersion: 3 });
+        Assert.True(new PartitionInfo(0, 1, 0, [1, 2], InSync: [2], []) is (_, _, _, _, [2], _){ Isr: [2] });
+        Assert.True(new FeatureInfo("f", 2, LevelMin: 1, LevelMax: 3) is (_, _, 1, 3){ MinLevel: 1, MaxLevel: 3 });
+        Assert.True(new ServedApi(0, Lowest: 1, Highest: 3) is (_, 1, 3){ MinVersion: 1, MaxVersion: 3 });
         Assert.True(new ConfigEntry("k", null, ConfigSource.File, null, IsSecret: true, false).IsSensitive);
         Assert.True(new ReplicaInfo(default, 0, 0, IsArriving: true).IsFuture);
         Assert.Equal([9], new TokenInfo("id", Key: [9], "", "", [], default, default, default).Hmac);
@@ -200,7 +215,9 @@ public sealed class AliasTests
     }
 
     private static IEnumerable<(PropertyInfo Alias, PropertyInfo Current)> GetPairs(Type type) =>
-        Properties[type].Split(' ').Select(pair => pair.Split('='))
+        Properties[type]
+            .Split(' ')
+            .Select(pair => pair.Split('='))
             .Select(pair => (type.GetProperty(pair[0])!, type.GetProperty(pair[1])!));
 
     private static object? CreateOtherValue(PropertyInfo property, object target) =>

@@ -10,20 +10,40 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
         var java = CreateOptions(
-            ("group.id", "g"), ("fetch.max.wait.ms", "7"), ("max.partition.fetch.bytes", "1000"), ("auto.offset.reset", "earliest"),
-            ("partition.assignment.strategy",
-                "org.apache.kafka.clients.consumer.RangeAssignor, org.apache.kafka.clients.consumer.CooperativeStickyAssignor"),
-            ("key.deserializer", "x"), ("enable.auto.commit", "false"), ("isolation.level", "read_uncommitted"));
+            ("group.id", "g"),
+            ("fetch.max.wait.ms", "7"),
+            ("max.partition.fetch.bytes", "1000"),
+            ("auto.offset.reset", "earliest"),
+            (
+                "partition.assignment.strategy",
+                "org.apache.kafka.clients.consumer.RangeAssignor, org.apache.kafka.clients.consumer.CooperativeStickyAssignor"
+            ),
+            ("key.deserializer", "x"),
+            ("enable.auto.commit", "false"),
+            ("isolation.level", "read_uncommitted")
+        );
         var librdkafka = CreateOptions(
-            ("group.id", "g"), ("fetch.wait.max.ms", "7"), ("fetch.message.max.bytes", "1000"), ("auto.offset.reset", "smallest"),
-            ("partition.assignment.strategy", "range,cooperative-sticky"), ("auto.commit.interval.ms", "0"),
-            ("isolation.level", "read_uncommitted"));
+            ("group.id", "g"),
+            ("fetch.wait.max.ms", "7"),
+            ("fetch.message.max.bytes", "1000"),
+            ("auto.offset.reset", "smallest"),
+            ("partition.assignment.strategy", "range,cooperative-sticky"),
+            ("auto.commit.interval.ms", "0"),
+            ("isolation.level", "read_uncommitted")
+        );
         Assert.Empty(java.UnknownKeys.Concat(librdkafka.UnknownKeys));
         foreach (var settings in new[] { java.ToSettings(), librdkafka.ToSettings() })
         {
-            Assert.Equal((7, 1000, OffsetReset.Earliest, 0, false), (
-                settings.MaxFetchWaitMs, settings.MaxPartitionFetchBytes, settings.Reset, settings.AutoCommitIntervalMs,
-                settings.ReadsCommitted));
+            Assert.Equal(
+                (7, 1000, OffsetReset.Earliest, 0, false),
+                (
+                    settings.MaxFetchWaitMs,
+                    settings.MaxPartitionFetchBytes,
+                    settings.Reset,
+                    settings.AutoCommitIntervalMs,
+                    settings.ReadsCommitted
+                )
+            );
             Assert.Equal(["range", "cooperative-sticky"], settings.Member!.Assignors.Select(assignor => assignor.Name));
         }
     }
@@ -61,8 +81,8 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var topic = brokers.NewTopic(BrokerKind.Barnabas) + "-created";
         await using var reader = new Reader(
-            Consuming.Consumers.Create(
-                brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true")));
+            Consuming.Consumers.Create(brokers.Port(BrokerKind.Barnabas), topic, options => options.Set("allow.auto.create.topics", "true"))
+        );
         reader.Consumer.Subscribe(topic);
         Barnabas.Shared.Polling.Until(() => reader.Consumer.Assignment.Count > 0);
     }
@@ -72,10 +92,10 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
     {
         var group = brokers.NewTopic(BrokerKind.Barnabas);
         await using var reader = new Reader(Consuming.Consumers.Create(brokers.Port(BrokerKind.Barnabas), group, options =>
-        {
-            options.Set("exclude.internal.topics", "false");
-            (options.MaxPollInterval, options.OffsetReset) = (Timeout.InfiniteTimeSpan, OffsetReset.Latest);
-        }));
+            {
+                options.Set("exclude.internal.topics", "false");
+                (options.MaxPollInterval, options.OffsetReset) = (Timeout.InfiniteTimeSpan, OffsetReset.Latest);
+            }));
         await reader.Consumer.GetCommittedOffsetAsync(new(group, 0));
         reader.Consumer.SubscribePattern("__consumer.*");
         Barnabas.Shared.Polling.Until(() => reader.Consumer.Assignment.Count > 0);
@@ -86,10 +106,12 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
         Assert.Equal(5_400_000, CreateOptions(("auto.offset.reset", "by_duration:PT1H30M")).ToSettings().ResetDurationMs);
 
     [Fact]
-    public void Session_timeout_not_above_the_heartbeat_interval_is_rejected() => Assert.Contains(
-        "session.timeout.ms",
-        Assert.Throws<ArgumentException>(() => CreateOptions(("session.timeout.ms", "3000")).ToSettings()).Message,
-        StringComparison.Ordinal);
+    public void Session_timeout_not_above_the_heartbeat_interval_is_rejected() =>
+        Assert.Contains(
+            "session.timeout.ms",
+            Assert.Throws<ArgumentException>(() => CreateOptions(("session.timeout.ms", "3000")).ToSettings()).Message,
+            StringComparison.Ordinal
+        );
 
     [Theory, OnBarnabas, OnKafka]
     public async Task Producer_and_consumer_created_from_options_round_trip_records(BrokerKind kind)
@@ -102,7 +124,13 @@ public sealed class ConsumerOptionsTests(BrokersFixture brokers)
         var metadata = await producer.SendAsync(new ProduceRecord<Guid, long?>(topic, key, 42) { Headers = headers });
         await producer.SendAsync(topic, key, null);
         await using var consumer = new Consumer<Guid, long?>(
-            new ConsumerOptions { BootstrapServers = servers, GroupId = "g-" + topic, OffsetReset = OffsetReset.Earliest });
+            new ConsumerOptions
+            {
+                BootstrapServers = servers,
+                GroupId = "g-" + topic,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         consumer.Subscribe(topic);
         var values = new List<long?>();
         await foreach (var record in consumer.ReadAsync())

@@ -11,12 +11,23 @@ public sealed class OptionsTests
     public void Java_and_librdkafka_keys_produce_the_same_settings()
     {
         var java = CreateOptions(
-            ("bootstrap.servers", "a:1,b:2"), ("linger.ms", "20"), ("batch.size", "1000"), ("compression.type", "zstd"),
-            ("delivery.timeout.ms", "5000"), ("max.in.flight.requests.per.connection", "3"),
-            ("key.serializer", "org.apache…StringSerializer"));
+            ("bootstrap.servers", "a:1,b:2"),
+            ("linger.ms", "20"),
+            ("batch.size", "1000"),
+            ("compression.type", "zstd"),
+            ("delivery.timeout.ms", "5000"),
+            ("max.in.flight.requests.per.connection", "3"),
+            ("key.serializer", "org.apache…StringSerializer")
+        );
         var librdkafka = CreateOptions(
-            ("metadata.broker.list", "a:1,b:2"), ("queue.buffering.max.ms", "20"), ("batch.size", "1000"), ("compression.codec", "zstd"),
-            ("message.timeout.ms", "5000"), ("max.in.flight", "3"), ("statistics.interval.ms", "0"));
+            ("metadata.broker.list", "a:1,b:2"),
+            ("queue.buffering.max.ms", "20"),
+            ("batch.size", "1000"),
+            ("compression.codec", "zstd"),
+            ("message.timeout.ms", "5000"),
+            ("max.in.flight", "3"),
+            ("statistics.interval.ms", "0")
+        );
         Assert.Equal(java.ToSettings(), librdkafka.ToSettings());
         Assert.Equal(java.ToConnectionSettings().Bootstrap, librdkafka.ToConnectionSettings().Bootstrap);
         Assert.Equal((20, 1000, CompressionType.Zstd, 5000L, 3), Seen(java.ToSettings()));
@@ -40,7 +51,9 @@ public sealed class OptionsTests
         options.OnWarning = warnings.Add;
         options.ToConnectionSettings();
         Assert.Equal(
-            ["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"], warnings);
+            ["the setting linger.sm is unknown: do you mean linger.ms?", "the setting colour is unknown and has no effect"],
+            warnings
+        );
     }
 
     [Theory]
@@ -65,8 +78,11 @@ public sealed class OptionsTests
         {
             File.WriteAllText(file, "Bag Attributes\n-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----\n");
             var options = new ProducerOptions();
-            Assert.Contains("is a key or a certificate", Assert.Throws<ArgumentException>(() => options.SetFile(file)).Message,
-                StringComparison.Ordinal);
+            Assert.Contains(
+                "is a key or a certificate",
+                Assert.Throws<ArgumentException>(() => options.SetFile(file)).Message,
+                StringComparison.Ordinal
+            );
             Assert.Empty(options.UnknownKeys);
         }
         finally
@@ -89,13 +105,18 @@ public sealed class OptionsTests
         Assert.Contains(
             "enable.idempotence",
             Assert.Throws<ArgumentException>(() => CreateOptions(("acks", "1"), ("enable.idempotence", "true")).ToSettings()).Message,
-            StringComparison.Ordinal);
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
     public void Idempotence_follows_acks_and_retries_unless_it_is_set()
     {
-        Assert.False(new ProducerOptions { Acks = Acks.Leader }.ToSettings().IsIdempotent);
+        Assert.False(
+            new ProducerOptions { Acks = Acks.Leader }
+                .ToSettings()
+                .IsIdempotent
+        );
         Assert.False(CreateOptions(("retries", "0")).ToSettings().IsIdempotent);
         Assert.True(CreateOptions(("acks", "1"), ("acks", "all")).ToSettings().IsIdempotent);
         Assert.Throws<ArgumentException>(() => CreateOptions(("enable.idempotence", "true"), ("acks", "1")).ToSettings());
@@ -108,14 +129,29 @@ public sealed class OptionsTests
     {
         var warnings = new List<string>();
         var options = CreateOptions(
-            ("bootstrap.servers", "localhost"), ("client.id", "billing \t"), ("security.protocol", "PLAINTEXT "),
+            ("bootstrap.servers", "localhost"),
+            ("client.id", "billing \t"),
+            ("security.protocol", "PLAINTEXT "),
             ("sasl.mechanism", "GSSAPI"),
-            ("sasl.kerberos.service.name", "kafka"), ("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;"),
-            ("ssl.protocol", "TLSv1.3"), ("ssl.enabled.protocols", "TLSv1.2, TLSv1.1,TLSv1"), ("ssl.keymanager.algorithm", "SunX509"),
-            ("ssl.trustmanager.algorithm", "PKIX"), ("ssl.provider", ""), ("ssl.cipher.suites", ""), ("interceptor.classes", ""),
-            ("partitioner.class", ""), ("max.block.ms", "9223372036854775807"), ("metadata.max.age.ms", "0"),
-            ("client.dns.lookup", "use_all_dns_ips"), ("value.serializer", "org.apache.kafka.common.serialization.StringSerializer"),
-            ("compression.type", "zstd"), ("compression.zstd.level", "7"), ("compression.gzip.level", "9"), ("send.buffer.bytes", "65536"));
+            ("sasl.kerberos.service.name", "kafka"),
+            ("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;"),
+            ("ssl.protocol", "TLSv1.3"),
+            ("ssl.enabled.protocols", "TLSv1.2, TLSv1.1,TLSv1"),
+            ("ssl.keymanager.algorithm", "SunX509"),
+            ("ssl.trustmanager.algorithm", "PKIX"),
+            ("ssl.provider", ""),
+            ("ssl.cipher.suites", ""),
+            ("interceptor.classes", ""),
+            ("partitioner.class", ""),
+            ("max.block.ms", "9223372036854775807"),
+            ("metadata.max.age.ms", "0"),
+            ("client.dns.lookup", "use_all_dns_ips"),
+            ("value.serializer", "org.apache.kafka.common.serialization.StringSerializer"),
+            ("compression.type", "zstd"),
+            ("compression.zstd.level", "7"),
+            ("compression.gzip.level", "9"),
+            ("send.buffer.bytes", "65536")
+        );
         options.OnWarning = warnings.Add;
 
         var connections = options.ToConnectionSettings();
@@ -130,8 +166,12 @@ public sealed class OptionsTests
     [InlineData("sasl.jaas.config", "com.sun.security.auth.module.Krb5LoginModule required;")]
     public void Unsupported_SASL_setting_fails_only_when_SASL_is_used(string key, string value)
     {
-        var options =
-            CreateOptions(("bootstrap.servers", "a"), ("sasl.mechanism", "PLAIN"), (key, value), ("security.protocol", "PLAINTEXT"));
+        var options = CreateOptions(
+            ("bootstrap.servers", "a"),
+            ("sasl.mechanism", "PLAIN"),
+            (key, value),
+            ("security.protocol", "PLAINTEXT")
+        );
         Assert.Null(options.ToConnectionSettings().Sasl);
 
         options.Set("security.protocol", "SASL_PLAINTEXT");
@@ -144,13 +184,17 @@ public sealed class OptionsTests
     {
         var options = new ProducerOptions
         {
-            RequestTimeout = TimeSpan.FromSeconds(2), Linger = TimeSpan.FromMicroseconds(500), DeliveryTimeout = Timeout.InfiniteTimeSpan,
-            MaxBlockTime = TimeSpan.MaxValue, RetryBackoff = TimeSpan.Zero,
+            RequestTimeout = TimeSpan.FromSeconds(2),
+            Linger = TimeSpan.FromMicroseconds(500),
+            DeliveryTimeout = Timeout.InfiniteTimeSpan,
+            MaxBlockTime = TimeSpan.MaxValue,
+            RetryBackoff = TimeSpan.Zero,
         };
 
         Assert.Equal(
             (2000, 0.5, int.MaxValue, int.MaxValue, 0),
-            (options.RequestTimeoutMs, options.LingerMs, options.DeliveryTimeoutMs, options.MaxBlockMs, options.RetryBackoffMs));
+            (options.RequestTimeoutMs, options.LingerMs, options.DeliveryTimeoutMs, options.MaxBlockMs, options.RetryBackoffMs)
+        );
         Assert.Equal(TimeSpan.FromSeconds(3), new AdminOptions { CallTimeoutMs = 3000 }.CallTimeout);
         Assert.Equal("RequestTimeout", Assert.Throws<ArgumentOutOfRangeException>(() => options.RequestTimeout = TimeSpan.Zero).ParamName);
     }
@@ -169,40 +213,61 @@ public sealed class OptionsTests
             empty=
             """;
         Assert.Equal(
-            [new("linger.ms", "5"), new("client.id", "meA"), new("bootstrap.servers", "a:1,b:2"), new("ssl.key.password", "a=b\\c"),
-                new("empty", "")],
-            JavaProperties.Read(text).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)));
+            [
+                new("linger.ms", "5"),
+                new("client.id", "meA"),
+                new("bootstrap.servers", "a:1,b:2"),
+                new("ssl.key.password", "a=b\\c"),
+                new("empty", ""),
+            ],
+            JavaProperties.Read(text).Select(entry => KeyValuePair.Create(entry.Key, entry.Value))
+        );
     }
 
     [Fact]
     public void Username_and_password_are_read_from_sasl_jaas_config()
     {
         var options = CreateOptions(
-            ("security.protocol", "SASL_SSL"), ("sasl.mechanism", "SCRAM-SHA-512"),
-            ("sasl.jaas.config",
-                """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""));
-        Assert.Equal((true, SaslMechanism.ScramSha512, "me", """a "b"; c"""), (
-            options.Security.UseTls, options.Security.Sasl, options.Security.Username, options.Security.Password));
+            ("security.protocol", "SASL_SSL"),
+            ("sasl.mechanism", "SCRAM-SHA-512"),
+            (
+                "sasl.jaas.config",
+                """org.apache.kafka.common.security.scram.ScramLoginModule required username="me" password="a \"b\"; c";"""
+            )
+        );
+        Assert.Equal(
+            (true, SaslMechanism.ScramSha512, "me", """a "b"; c"""),
+            (options.Security.UseTls, options.Security.Sasl, options.Security.Username, options.Security.Password)
+        );
         Assert.NotNull(options.Security.ToSasl());
     }
 
     [Fact]
-    public void Http_token_endpoint_is_rejected_with_the_supported_alternative() => Assert.Contains(
-        "file:///", Assert.Throws<ArgumentException>(() =>
-            CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token"))).Message, StringComparison.Ordinal);
+    public void Http_token_endpoint_is_rejected_with_the_supported_alternative() =>
+        Assert.Contains(
+            "file:///",
+            Assert
+                .Throws<ArgumentException>(() => CreateOptions(("sasl.oauthbearer.token.endpoint.url", "https://id.example.org/token")))
+                .Message,
+            StringComparison.Ordinal
+        );
 
     [Fact]
     public void SASL_without_a_mechanism_is_rejected() =>
-        Assert.Throws<ArgumentException>(
-            () => CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings());
+        Assert.Throws<ArgumentException>(() =>
+            CreateOptions(("bootstrap.servers", "a"), ("security.protocol", "SASL_SSL")).ToConnectionSettings()
+        );
 
     [Theory]
     [InlineData("")]
     [InlineData("a:0")]
     [InlineData("a:1,b:x")]
     public void Invalid_bootstrap_servers_are_rejected(string servers) =>
-        Assert.Contains("BootstrapServers", Assert.Throws<ArgumentException>(
-            () => CreateOptions(("bootstrap.servers", servers)).ToConnectionSettings()).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "BootstrapServers",
+            Assert.Throws<ArgumentException>(() => CreateOptions(("bootstrap.servers", servers)).ToConnectionSettings()).Message,
+            StringComparison.Ordinal
+        );
 
     private static ProducerOptions CreateOptions(params (string Key, string Value)[] settings) =>
         ProducerOptions.FromProperties(settings.Select(setting => new KeyValuePair<string, string>(setting.Key, setting.Value)));

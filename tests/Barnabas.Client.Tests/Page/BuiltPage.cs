@@ -37,14 +37,17 @@ public partial class BuiltPage : IDisposable
         _snippets = [.. snippets.Where(snippet => !snippet.StartsWith("#:package", StringComparison.Ordinal))];
         Assert.NotEmpty(_snippets);
         var classes = _snippets.Select((snippet, i) => WrapInClass(adapt?.Invoke(snippet) ?? snippet, i, usings));
-        var main = $"Func<Task>[] snippets = [{string.Join(", ", _snippets.Select((_, i) => $"Snippet{i}.Run"))}]; "
+        var main =
+            $"Func<Task>[] snippets = [{string.Join(", ", _snippets.Select((_, i) => $"Snippet{i}.Run"))}]; "
             + $"await snippets[int.Parse(args[0])]();";
         var compilation = CSharpCompilation.Create(
             "page",
             classes.Concat([Project, readers, main]).Select(text => CSharpSyntaxTree.ParseText(text)),
-            ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+            ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
+                .Split(Path.PathSeparator)
                 .Select(path => MetadataReference.CreateFromFile(path)),
-            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(OutputKind.ConsoleApplication, nullableContextOptions: NullableContextOptions.Enable)
+        );
         var compiled = compilation.Emit(Path.Join(_folder.Path, "page.dll"));
         Errors = string.Join('\n', compiled.Diagnostics.Where(found => found.Severity >= DiagnosticSeverity.Warning));
 
@@ -72,7 +75,8 @@ public partial class BuiltPage : IDisposable
         var runtime = Path.Join(AppContext.BaseDirectory, "Barnabas.Client.Tests.runtimeconfig.json");
         var start = new ProcessStartInfo("dotnet", ["exec", "--runtimeconfig", runtime, "page.dll", $"{program}", $"127.0.0.1:{port}"])
         {
-            RedirectStandardOutput = true, WorkingDirectory = _folder.Path,
+            RedirectStandardOutput = true,
+            WorkingDirectory = _folder.Path,
         };
         configure?.Invoke(start);
         return Programs.Start(start);

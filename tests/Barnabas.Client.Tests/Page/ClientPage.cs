@@ -37,6 +37,9 @@ public sealed class ClientPage()
         """;
 
     // Slow down processing so that kills interrupt it, and commit more often than a real application would.
-    private static string Slowed(string snippet) => snippet.Replace("GroupId =", "AutoCommitIntervalMs = 20, GroupId =")
-        .Replace("Console.WriteLine(", "WorkSlowly(").Replace("producer.SendAsync(\"", "SendSlowly(producer, \"");
+    private static string Slowed(string snippet) =>
+        snippet
+            .Replace("GroupId =", "AutoCommitIntervalMs = 20, GroupId =")
+            .Replace("Console.WriteLine(", "WorkSlowly(")
+            .Replace("producer.SendAsync(\"", "SendSlowly(producer, \"");
 }

@@ -44,8 +44,10 @@ public sealed class FirstProgramTests
             }
             """;
         using var page = new BuiltPage(
-            Snippets.In("docs/develop/embedded-broker.md", "csharp"), Readers,
-            "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka; using Microsoft.Extensions.Time.Testing;");
+            Snippets.In("docs/develop/embedded-broker.md", "csharp"),
+            Readers,
+            "using Barnabas.Broker; using Barnabas.Broker.Faults; using Confluent.Kafka; using Microsoft.Extensions.Time.Testing;"
+        );
         using var program = page.Run("orders.later", port: 0);
         try
         {

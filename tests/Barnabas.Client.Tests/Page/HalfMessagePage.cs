@@ -11,14 +11,20 @@ public sealed class HalfMessagePage() : BuiltPage(Snippets.In("docs/develop/half
     /// <summary>The steps of an order, each with the statement that follows it.</summary>
     internal static readonly (string Name, string Next)[] OrderSteps =
     [
-        ("held", "await using var connection"), ("begun", "await using var claim"), ("claimed", "await using var insert"),
-        ("inserted", "await transaction.CommitAsync"), ("committed", "return LocalTransactionOutcome.Commit;"),
+        ("held", "await using var connection"),
+        ("begun", "await using var claim"),
+        ("claimed", "await using var insert"),
+        ("inserted", "await transaction.CommitAsync"),
+        ("committed", "return LocalTransactionOutcome.Commit;"),
         ("sent", "Console.WriteLine("),
     ];
 
     /// <summary>The steps of a check, each with the statement that follows it.</summary>
     internal static readonly (string Name, string Next)[] CheckSteps =
-        [("check received", "await using var decide"), ("check decided", "return isCommitted")];
+    [
+        ("check received", "await using var decide"),
+        ("check decided", "return isCommitted"),
+    ];
 
     private const string Readers = """
         using System.IO;
@@ -37,9 +43,12 @@ public sealed class HalfMessagePage() : BuiltPage(Snippets.In("docs/develop/half
         }
         """;
 
-    private static string AddPauses(string source) => OrderSteps.Concat(CheckSteps).Aggregate(source, (text, step) =>
-    {
-        Assert.Equal(2, text.Split(step.Next).Length);
-        return text.Replace(step.Next, $"await PauseAsync(\"{step.Name}\"); {step.Next}");
-    });
+    private static string AddPauses(string source) =>
+        OrderSteps
+            .Concat(CheckSteps)
+            .Aggregate(source, (text, step) =>
+            {
+                Assert.Equal(2, text.Split(step.Next).Length);
+                return text.Replace(step.Next, $"await PauseAsync(\"{step.Name}\"); {step.Next}");
+            });
 }

@@ -12,7 +12,8 @@ namespace Barnabas.Client.Tests.Page;
 [Trait("Category", "Slow")]
 public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<HalfMessagePage>, IAsyncLifetime
 {
-    private const string Schedule = "orders.held", Database = "shop";
+    private const string Schedule = "orders.held",
+        Database = "shop";
 
     private readonly TempFolder _pauses = new();
     private ConcurrentQueue<string> _output = new();
@@ -71,8 +72,10 @@ public sealed class OrderServiceTests(HalfMessagePage page) : IClassFixture<Half
         Pause("committed");
         PlaceOrderUntil("inserted", "slow");
         _broker.Time.Advance(ScheduleBroker.CheckAfter);
-        Polling.Until(() => _output.Count(line => line == "passed: check decided") > 1
-            || _database!.Query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'").Length > 0);
+        Polling.Until(() =>
+            _output.Count(line => line == "passed: check decided") > 1
+            || _database!.Query("SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'").Length > 0
+        );
         Resume("inserted");
         await _broker.WaitUntilResolvedAsync(Schedule);
 

@@ -13,7 +13,8 @@ namespace Barnabas.Client.Tests.Page;
 [Trait("Category", "Slow")]
 public sealed class PageTests(ClientPage page) : IClassFixture<ClientPage>, IAsyncLifetime
 {
-    private const int Kills = 3, OrdersPerRound = 200;
+    private const int Kills = 3,
+        OrdersPerRound = 200;
 
     private readonly ConcurrentQueue<string> _output = new();
     private readonly Randomness _random = new((ulong)Environment.TickCount64);

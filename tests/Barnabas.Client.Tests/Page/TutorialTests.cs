@@ -28,13 +28,13 @@ public sealed partial class TutorialTests
             do
             {
                 line = await service.StandardOutput.ReadLineAsync().WaitAsync(Polling.Limit);
-            }
-            while (line?.StartsWith("Billed", StringComparison.Ordinal) == false);
+            } while (line?.StartsWith("Billed", StringComparison.Ordinal) == false);
 
             Assert.Equal(Snippets.In("docs/get-started/tutorial-dotnet.md", "text").Single(), $"{line}\n");
             Assert.Equal(
                 Snippets.In("docs/get-started/tutorial-dotnet.md", "json"),
-                TopicReader.ReadAll(broker.Port, "invoices").Select(record => $"{record.Value}\n"));
+                TopicReader.ReadAll(broker.Port, "invoices").Select(record => $"{record.Value}\n")
+            );
             await test.WaitForExitAsync().WaitAsync(Polling.Limit);
             Assert.Equal(0, test.ExitCode);
         }
@@ -49,11 +49,15 @@ public sealed partial class TutorialTests
     private static BuiltPage Compile()
     {
         var blocks = Snippets.In("docs/get-started/tutorial-dotnet.md", "csharp").ToLookup(block => block.Contains("public "));
-        var lines = blocks[true].SelectMany(block => block.Split('\n'))
+        var lines = blocks[true]
+            .SelectMany(block => block.Split('\n'))
             .ToLookup(line => line.StartsWith("using ", StringComparison.Ordinal));
         string[] source =
         [
-            "using System.Linq;", .. lines[true].Distinct(), .. lines[false], "class Reader { protected static string[] args => []; }",
+            "using System.Linq;",
+            .. lines[true].Distinct(),
+            .. lines[false],
+            "class Reader { protected static string[] args => []; }",
         ];
         return new BuiltPage([.. blocks[false], RunTest], string.Join('\n', source));
     }

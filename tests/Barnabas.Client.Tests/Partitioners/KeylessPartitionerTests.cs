@@ -59,7 +59,9 @@ public sealed class KeylessPartitionerTests
         var first = partition.Next([0, 0, 0, 0]);
         long[] queued = [0, 0, 0, 0];
         Assert.Equal(
-            [(first + 1) % 4, (first + 2) % 4, (first + 3) % 4, first], Enumerable.Range(0, 4).Select(_ => partition.Next(queued)));
+            [(first + 1) % 4, (first + 2) % 4, (first + 3) % 4, first],
+            Enumerable.Range(0, 4).Select(_ => partition.Next(queued))
+        );
         queued[(first + 1) % 4] = -1;
         Assert.Equal((first + 2) % 4, partition.Next(queued));
     }

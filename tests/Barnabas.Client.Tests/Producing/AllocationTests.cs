@@ -12,7 +12,8 @@ public sealed class AllocationTests(BrokersFixture brokers)
         const int count = 100_000;
         var topic = brokers.NewTopic(BrokerKind.Barnabas, partitions: 4);
         await using var producer = new Producer<long, ReadOnlyMemory<byte>>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}" });
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}" }
+        );
         await producer.SendAsync(topic, 0, new byte[100]);
         long Send()
         {

@@ -28,12 +28,20 @@ public sealed class FaultTests : IAsyncLifetime
         var random = new Random(7);
         RequestFault[] faults =
         [
-            new() { DropsConnection = true }, new() { LosesResponse = true }, new() { TruncatesResponseAfterBytes = 7 },
-            new() { Error = ErrorCode.NotLeaderOrFollower }, new() { Error = ErrorCode.RequestTimedOut },
-            new() { Error = ErrorCode.NotEnoughReplicas }, new() { Delay = TimeSpan.FromMilliseconds(5) },
+            new() { DropsConnection = true },
+            new() { LosesResponse = true },
+            new() { TruncatesResponseAfterBytes = 7 },
+            new() { Error = ErrorCode.NotLeaderOrFollower },
+            new() { Error = ErrorCode.RequestTimedOut },
+            new() { Error = ErrorCode.NotEnoughReplicas },
+            new() { Delay = TimeSpan.FromMilliseconds(5) },
         ];
-        var connections =
-            BrokersFixture.CreateSettings(_broker.Port) with { ReconnectBackoffMs = 1, RetryBackoffMs = 1, MaxBackoffMs = 10 };
+        var connections = BrokersFixture.CreateSettings(_broker.Port) with
+        {
+            ReconnectBackoffMs = 1,
+            RetryBackoffMs = 1,
+            MaxBackoffMs = 10,
+        };
         await using (var producer = Producers.To(connections, Small))
         {
             for (var i = 0; i < count; i++)
@@ -83,8 +91,9 @@ public sealed class FaultTests : IAsyncLifetime
         var failed = sent.Count(task => task.IsFaulted);
         Assert.InRange(failed, 1, 1999);
         Assert.Equal(["first", .. Enumerable.Range(0, 2000).Where(i => !sent[i].IsFaulted).Select(i => $"{i}")], Values(Topic));
-        Assert.All(sent.Where(task => task.IsFaulted),
-            task => Assert.Equal(ErrorCode.InvalidRecord, ((BarnabasException)task.Exception!.InnerException!).Error));
+        Assert.All(sent.Where(task => task.IsFaulted), task =>
+            Assert.Equal(ErrorCode.InvalidRecord, ((BarnabasException)task.Exception!.InnerException!).Error)
+        );
     }
 
     [Fact]
@@ -122,8 +131,13 @@ public sealed class FaultTests : IAsyncLifetime
         await Task.WhenAll(Enumerable.Range(0, 50).Select(i => producer.SendAsync(topic, $"{i}", "before").AsTask()));
         using (var client = new WireClient(_broker.Port))
         {
-            Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(
-                new DeleteTopicsRequest { Topics = [new() { Name = topic }], TimeoutMs = 30_000 }, 6).Responses![0].ErrorCode);
+            Assert.Equal(
+                ErrorCode.None,
+                client
+                    .Call<DeleteTopicsResponse>(new DeleteTopicsRequest { Topics = [new() { Name = topic }], TimeoutMs = 30_000 }, 6)
+                    .Responses![0]
+                    .ErrorCode
+            );
         }
 
         BrokersFixture.CreateTopic(_broker.Port, topic, partitions: 1);
@@ -135,15 +149,22 @@ public sealed class FaultTests : IAsyncLifetime
     [Fact]
     public async Task Callers_that_block_the_thread_pool_get_their_results()
     {
-        const int callers = 32, perCaller = 50;
+        const int callers = 32,
+            perCaller = 50;
         await using var producer = Producers.To(_broker.Port, new ProducerSettings { LingerMs = 1e9 });
-        await Task.WhenAll(Enumerable.Range(0, callers).Select(caller => Task.Run(() =>
-        {
-            for (var i = 0; i < perCaller; i++)
-            {
-                Assert.True(producer.SendAsync(Topic, null, $"{caller}-{i}").GetAwaiter().GetResult().Offset >= 0);
-            }
-        })));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, callers)
+                .Select(caller =>
+                    Task.Run(() =>
+                    {
+                        for (var i = 0; i < perCaller; i++)
+                        {
+                            Assert.True(producer.SendAsync(Topic, null, $"{caller}-{i}").GetAwaiter().GetResult().Offset >= 0);
+                        }
+                    })
+                )
+        );
         Assert.Equal(callers * perCaller, Values(Topic).Count);
     }
 
@@ -161,7 +182,9 @@ public sealed class FaultTests : IAsyncLifetime
         }
 
         Assert.Equal(
-            [1, .. Enumerable.Repeat(100, 100)], TopicReader.ReadAll(_broker.Port, Topic).Select(record => record.Batch.RecordCount));
+            [1, .. Enumerable.Repeat(100, 100)],
+            TopicReader.ReadAll(_broker.Port, Topic).Select(record => record.Batch.RecordCount)
+        );
     }
 
     [Fact]
@@ -190,7 +213,10 @@ public sealed class FaultTests : IAsyncLifetime
         Assert.StartsWith("100 records were not written", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<BarnabasException>(async () => await sent[0]);
         await producer.DisposeAsync();
-        Assert.Throws<ObjectDisposedException>(() => { _ = producer.SendAsync(Topic, null, "late"); });
+        Assert.Throws<ObjectDisposedException>(() =>
+        {
+            _ = producer.SendAsync(Topic, null, "late");
+        });
     }
 
     [Fact]
@@ -201,8 +227,11 @@ public sealed class FaultTests : IAsyncLifetime
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.TopicAuthorizationFailed });
         _ = producer.SendAsync(Topic, null, "lost");
         var error = await Assert.ThrowsAsync<BarnabasException>(() => producer.FlushAsync());
-        Assert.StartsWith("1 records that were not awaited were not written; the first failure: orders-0: TOPIC_AUTHORIZATION_FAILED",
-            error.Message, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "1 records that were not awaited were not written; the first failure: orders-0: TOPIC_AUTHORIZATION_FAILED",
+            error.Message,
+            StringComparison.Ordinal
+        );
         await producer.FlushAsync();
     }
 
@@ -211,7 +240,13 @@ public sealed class FaultTests : IAsyncLifetime
     public async Task Full_buffer_blocks_the_sender_until_max_block_ms()
     {
         using var relay = await RestartBehindRelay();
-        var settings = new ProducerSettings { MemoryBytes = 200_000, BatchBytes = 16_000, MaxBlockMs = 2000, DisposeTimeoutMs = 30_000 };
+        var settings = new ProducerSettings
+        {
+            MemoryBytes = 200_000,
+            BatchBytes = 16_000,
+            MaxBlockMs = 2000,
+            DisposeTimeoutMs = 30_000,
+        };
         await using var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings);
         await SendUntilAcknowledged(producer, Topic);
         relay.IsStalled = true;
@@ -226,7 +261,10 @@ public sealed class FaultTests : IAsyncLifetime
             cancellation.Cancel();
         });
         canceller.Start();
-        var cancelled = Record.Exception(() => { _ = producer.SendAsync(Topic, null, new string('x', 1000), cancellation.Token); });
+        var cancelled = Record.Exception(() =>
+        {
+            _ = producer.SendAsync(Topic, null, new string('x', 1000), cancellation.Token);
+        });
         canceller.Join();
         relay.IsStalled = false;
         Assert.IsAssignableFrom<OperationCanceledException>(cancelled);
@@ -255,7 +293,11 @@ public sealed class FaultTests : IAsyncLifetime
         using var relay = await RestartBehindRelay();
         var settings = new ProducerSettings
         {
-            DeliveryTimeoutMs = 1000, BatchBytes = 1 << 20, RequestBytes = 1, MaxInFlight = 50, IsIdempotent = false,
+            DeliveryTimeoutMs = 1000,
+            BatchBytes = 1 << 20,
+            RequestBytes = 1,
+            MaxInFlight = 50,
+            IsIdempotent = false,
         };
         await using (var producer = Producers.To(BrokersFixture.CreateSettings(relay.Port), settings))
         {
@@ -268,7 +310,9 @@ public sealed class FaultTests : IAsyncLifetime
             var expired = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("one", "one", new string('1', size)).AsTask()).ToArray();
             await Task.WhenAll(expired).ContinueWith(_ => { }, TaskScheduler.Default);
             Assert.All(expired, task => Assert.True(task.IsFaulted));
-            var others = Enumerable.Range(0, 1000).Select(_ => producer.SendAsync("other", "other", new string('2', size)).AsTask())
+            var others = Enumerable
+                .Range(0, 1000)
+                .Select(_ => producer.SendAsync("other", "other", new string('2', size)).AsTask())
                 .ToArray();
             relay.IsStalled = false;
             await Task.WhenAll(others).ContinueWith(_ => { }, TaskScheduler.Default);
@@ -286,7 +330,8 @@ public sealed class FaultTests : IAsyncLifetime
     {
         var options = new ProducerOptions
         {
-            BootstrapServers = $"127.0.0.1:1,{_broker.BootstrapServers}", OnWarning = _ => throw new InvalidOperationException(),
+            BootstrapServers = $"127.0.0.1:1,{_broker.BootstrapServers}",
+            OnWarning = _ => throw new InvalidOperationException(),
         };
         await using var producer = new Producer<string?, string?>(options);
         _broker.Faults.Add(ApiKey.Produce, new RequestFault { DropsConnection = true });
@@ -298,13 +343,19 @@ public sealed class FaultTests : IAsyncLifetime
     {
         await using var producer = Producers.To(_broker.Port);
         var time = new DateTimeOffset(2026, 3, 1, 5, 30, 0, TimeSpan.FromHours(5.5));
-        await producer.SendAsync(new ProduceRecord<string?, string?>(Topic, "k", "v")
-        {
-            Timestamp = time, Partition = 0, Headers = [new("a", "1"u8.ToArray()), new("a", null), new("é", [])],
-        });
+        await producer.SendAsync(
+            new ProduceRecord<string?, string?>(Topic, "k", "v")
+            {
+                Timestamp = time,
+                Partition = 0,
+                Headers = [new("a", "1"u8.ToArray()), new("a", null), new("é", [])],
+            }
+        );
         var record = Assert.Single(TopicReader.ReadAll(_broker.Port, Topic));
         Assert.Equal(
-            DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(), record.TimestampMs);
+            DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(),
+            record.TimestampMs
+        );
         Assert.Equal("a=1;a=null;é=;", record.Headers);
     }
 
@@ -318,7 +369,8 @@ public sealed class FaultTests : IAsyncLifetime
         WrittenRecords.Write(_broker.Port, input, RetainedPartition, "a");
         await using var consumer = Member();
         await using var producer = new Producer<string?, string?>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_broker.Port}", TransactionalId = "t" });
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_broker.Port}", TransactionalId = "t" }
+        );
         await foreach (var records in consumer.ReadBatchesAsync())
         {
             await using var transaction = await producer.BeginTransactionAsync(consumer);
@@ -346,7 +398,8 @@ public sealed class FaultTests : IAsyncLifetime
                 Reader.Member("g", change: member => member with { Assignors = [new CooperativeStickyAssignor()] }) with
                 {
                     AutoCommitIntervalMs = 0,
-                });
+                }
+            );
             member.Subscribe(input);
             return member;
         }
@@ -361,7 +414,7 @@ public sealed class FaultTests : IAsyncLifetime
     /// </summary>
     private static async Task SendUntilAcknowledged(Producer<string?, string?> producer, string topic)
     {
-        for (var isKnown = false; !isKnown;)
+        for (var isKnown = false; !isKnown; )
         {
             var sent = producer.SendAsync(topic, topic, topic).AsTask();
             await sent.ContinueWith(_ => { }, TaskScheduler.Default);
@@ -380,11 +433,13 @@ public sealed class FaultTests : IAsyncLifetime
     {
         await _broker.DisposeAsync();
         var relay = new Relay(Ports.Take());
-        await Start(new()
-        {
-            ["listeners"] = $"PLAINTEXT://127.0.0.1:{relay.Target},CONTROLLER://127.0.0.1:0",
-            ["advertised.listeners"] = $"PLAINTEXT://127.0.0.1:{relay.Port}",
-        });
+        await Start(
+            new()
+            {
+                ["listeners"] = $"PLAINTEXT://127.0.0.1:{relay.Target},CONTROLLER://127.0.0.1:0",
+                ["advertised.listeners"] = $"PLAINTEXT://127.0.0.1:{relay.Port}",
+            }
+        );
         return relay;
     }
 

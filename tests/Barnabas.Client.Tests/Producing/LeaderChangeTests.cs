@@ -28,13 +28,16 @@ public sealed class LeaderChangeTests
         using var proxy = new ProtocolProxy(cluster.GetPort(1), cluster.GetPort(2), cluster.GetPort(3));
         var connections = BrokersFixture.CreateSettings(proxy.Port) with
         {
-            RequestTimeoutMs = 600_000, MaxMetadataAgeMs = metadataAgeMs, HedgeDelayMs = 50,
+            RequestTimeoutMs = 600_000,
+            MaxMetadataAgeMs = metadataAgeMs,
+            HedgeDelayMs = 50,
         };
         await using var core = new ProducerCore(connections, new ProducerSettings { BatchBytes = 1, LingerMs = 0 });
         await using var producer = new Producer<string?, string?>(core, Serdes.Text, Serdes.Text);
         await producer.SendAsync(Topic, null, "a");
         var oldLeader = GetLeader();
-        TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously), testEnd = new();
+        TaskCompletionSource appended = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            testEnd = new();
         proxy.Intercept = exchange =>
         {
             if (exchange.Api == ApiKey.Produce && exchange.BrokerPort == cluster.GetPort(oldLeader))

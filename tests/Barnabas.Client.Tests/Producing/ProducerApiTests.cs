@@ -19,14 +19,16 @@ public sealed class ProducerApiTests
 
         await Assert.ThrowsAsync<FormatException>(async () =>
         {
-            await using var producer =
-                new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, OnWarning = warnings.Add });
+            await using var producer = new Producer<string, string>(
+                new() { BootstrapServers = broker.BootstrapServers, OnWarning = warnings.Add }
+            );
             _ = producer.SendAsync("orders", "key", "lost");
             throw new FormatException();
         });
 
-        Assert.Contains(
-            warnings, warning => warning.Contains("1 records that were not awaited were not written", StringComparison.Ordinal));
+        Assert.Contains(warnings, warning =>
+            warning.Contains("1 records that were not awaited were not written", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -34,8 +36,9 @@ public sealed class ProducerApiTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         var services = new ServiceCollection()
-            .AddSingleton<IProducer<string, string>>(
-                _ => new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, LingerMs = 60_000 }))
+            .AddSingleton<IProducer<string, string>>(_ => new Producer<string, string>(
+                new() { BootstrapServers = broker.BootstrapServers, LingerMs = 60_000 }
+            ))
             .AddSingleton(_ => Admins.To(broker.Port))
             .BuildServiceProvider();
         await services.GetRequiredService<Admin>().Topics.CreateAsync(new Client.Administering.NewTopic("orders"));
@@ -50,8 +53,9 @@ public sealed class ProducerApiTests
     public async Task Transactions_work_through_the_interfaces()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
-        await using IProducer<string, string> producer =
-            new Producer<string, string>(new() { BootstrapServers = broker.BootstrapServers, TransactionalId = "t" });
+        await using IProducer<string, string> producer = new Producer<string, string>(
+            new() { BootstrapServers = broker.BootstrapServers, TransactionalId = "t" }
+        );
 
         await using var transaction = await producer.BeginTransactionAsync();
         var metadata = await producer.SendAsync("orders", "key", "value");

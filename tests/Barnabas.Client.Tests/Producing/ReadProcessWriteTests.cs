@@ -39,9 +39,13 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 
             // On a slow host, a replica may be out of sync for a while.
             var isMoved = false;
-            await Polling.Until(() => isMoved, async () =>
-                isMoved = await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null
-                    && await LeaderAsync() == replicas[0]);
+            await Polling.Until(
+                () => isMoved,
+                async () =>
+                    isMoved =
+                        await Record.ExceptionAsync(() => admin.Replicas.ElectPreferredLeadersAsync(all)) is null
+                        && await LeaderAsync() == replicas[0]
+            );
         });
         AssertCopiedOnce(cluster.GetPort((await LeaderAsync())!.Value), "output");
 
@@ -55,7 +59,9 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "a", "b");
         var options = new ProducerOptions
         {
-            BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = topic, TransactionTimeoutMs = 600_000,
+            BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}",
+            TransactionalId = topic,
+            TransactionTimeoutMs = 600_000,
         };
         await using var killed = new Producer<string?, string?>(options);
         var abandoned = await killed.BeginTransactionAsync();
@@ -79,7 +85,9 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task Members_joining_and_leaving_fail_no_transaction(BrokerKind kind, string protocol)
     {
-        const int Partitions = 3, Steps = 10, PerPartition = 10;
+        const int Partitions = 3,
+            Steps = 10,
+            PerPartition = 10;
         var (input, output) = (brokers.NewTopic(kind, Partitions), brokers.NewTopic(kind));
         var members = new Queue<(Consumer<string, string> Consumer, Task Work)>();
         var random = new Random();
@@ -89,16 +97,28 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
             {
                 var first = ((step * Partitions) + partition) * PerPartition;
                 WrittenRecords.Write(
-                    brokers.Port(kind), input, partition, Enumerable.Range(first, PerPartition).Select(value => value.ToString()));
+                    brokers.Port(kind),
+                    input,
+                    partition,
+                    Enumerable.Range(first, PerPartition).Select(value => value.ToString())
+                );
             }
 
             if (members.Count < 2 || (members.Count < 4 && random.Next(2) == 0))
             {
-                var consumer =
-                    new Consumer<string, string>(brokers.Connect(kind), Reader.Member(output, protocol == "consumer", member => member with
-                {
-                    Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
-                }) with { AutoCommitIntervalMs = 0, CloseTimeoutMs = 60_000 });
+                var consumer = new Consumer<string, string>(
+                    brokers.Connect(kind),
+                    Reader.Member(output, protocol == "consumer", member =>
+                        member with
+                        {
+                            Assignors = protocol == "range" ? [new RangeAssignor()] : [new CooperativeStickyAssignor()],
+                        }
+                    ) with
+                    {
+                        AutoCommitIntervalMs = 0,
+                        CloseTimeoutMs = 60_000,
+                    }
+                );
                 consumer.Subscribe(input);
                 members.Enqueue((consumer, WorkAsync(consumer, $"{output}-{step}")));
             }
@@ -111,8 +131,10 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         // If a member failed, awaiting it below reports the error.
-        Polling.Until(() => members.Any(member => member.Work.IsFaulted)
-            || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * PerPartition);
+        Polling.Until(() =>
+            members.Any(member => member.Work.IsFaulted)
+            || TopicReader.ReadCommitted(brokers.Port(kind), output).Count >= Steps * Partitions * PerPartition
+        );
         foreach (var (consumer, work) in members)
         {
             await consumer.DisposeAsync();
@@ -121,12 +143,14 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
 
         Assert.Equal(
             Enumerable.Range(0, Steps * Partitions * PerPartition),
-            TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order());
+            TopicReader.ReadCommitted(brokers.Port(kind), output).Select(record => int.Parse(record.Value!)).Order()
+        );
 
         async Task WorkAsync(Consumer<string, string> consumer, string name)
         {
             await using var producer = new Producer<string?, string?>(
-                new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = name });
+                new ProducerOptions { BootstrapServers = $"127.0.0.1:{brokers.Port(kind)}", TransactionalId = name }
+            );
             await foreach (var records in consumer.ReadBatchesAsync(countMax: 4))
             {
                 await using var transaction = await producer.BeginTransactionAsync(consumer);
@@ -146,16 +170,22 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         var server = $"127.0.0.1:{brokers.Port(BrokerKind.Barnabas)}";
         await using var producer = new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = "x" });
         await using var consumer = new Consumer<string?, string?>(
-            brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Member = new MemberSettings { GroupId = "g" } });
+            brokers.Connect(BrokerKind.Barnabas),
+            new ConsumerSettings { Member = new MemberSettings { GroupId = "g" } }
+        );
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => producer.BeginTransactionAsync(consumer));
         Assert.Contains("enable.auto.commit=false", error.Message, StringComparison.Ordinal);
     }
 
     /// <summary>The coordinator confirms a commit before it writes the markers that make the records visible.</summary>
-    private static void AssertCopiedOnce(int port, string output) => Assert.Equal(
-        Enumerable.Range(0, Count),
-        Polling.Retry(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
-            .Select(record => int.Parse(record.Value!, null)).Order());
+    private static void AssertCopiedOnce(int port, string output) =>
+        Assert.Equal(
+            Enumerable.Range(0, Count),
+            Polling
+                .Retry(() => TopicReader.ReadCommitted(port, output), records => records.Count < Count)
+                .Select(record => int.Parse(record.Value!, null))
+                .Order()
+        );
 
     /// <summary>Produces records and copies them in transactions, aborting every third.</summary>
     private static async Task CopyWithAbortsAsync(int port, string input, string output, Func<int, Task> inTransaction)
@@ -166,11 +196,14 @@ public sealed class ReadProcessWriteTests(BrokersFixture brokers)
         }
 
         var server = $"127.0.0.1:{port}";
-        await using var producer =
-            new Producer<string?, string?>(new ProducerOptions { BootstrapServers = server, TransactionalId = output });
+        await using var producer = new Producer<string?, string?>(
+            new ProducerOptions { BootstrapServers = server, TransactionalId = output }
+        );
         var settings = new ConsumerSettings
         {
-            Member = new MemberSettings { GroupId = output }, Reset = OffsetReset.Earliest, AutoCommitIntervalMs = 0,
+            Member = new MemberSettings { GroupId = output },
+            Reset = OffsetReset.Earliest,
+            AutoCommitIntervalMs = 0,
         };
         var (written, round) = (0, 0);
         using var timeout = new CancellationTokenSource(Polling.Limit);

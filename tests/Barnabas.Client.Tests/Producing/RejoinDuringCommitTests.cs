@@ -16,7 +16,9 @@ public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
         WrittenRecords.Write(port, input, 0, "a");
         WrittenRecords.Write(port, input, 0, "last");
         using var proxy = new ProtocolProxy(port);
-        TaskCompletionSource sending = new(), fenced = new(), fetched = new();
+        TaskCompletionSource sending = new(),
+            fenced = new(),
+            fetched = new();
         proxy.Intercept = exchange =>
         {
             if (exchange.Api == ApiKey.TxnOffsetCommit && sending.TrySetResult())
@@ -34,12 +36,18 @@ public sealed class RejoinDuringCommitTests(BrokersFixture brokers)
             }
         };
         await using var producer = new Producer<string, string>(
-            new() { BootstrapServers = proxy.BootstrapServers, TransactionalId = input });
-        await using var consumer = new Consumer<string, string>(new()
-        {
-            BootstrapServers = proxy.BootstrapServers, GroupId = input, GroupProtocol = GroupProtocol.Consumer, EnableAutoCommit = false,
-            OffsetReset = OffsetReset.Earliest,
-        });
+            new() { BootstrapServers = proxy.BootstrapServers, TransactionalId = input }
+        );
+        await using var consumer = new Consumer<string, string>(
+            new()
+            {
+                BootstrapServers = proxy.BootstrapServers,
+                GroupId = input,
+                GroupProtocol = GroupProtocol.Consumer,
+                EnableAutoCommit = false,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         consumer.Subscribe(input);
 
         using var timeout = new CancellationTokenSource(Polling.Limit * 2);

@@ -161,21 +161,29 @@ public sealed class RetryTests : IAsyncLifetime
         await CommitAsync(producer, "first");
 
         var beginning = producer.BeginTransactionAsync(new CancellationToken(canceled: true));
-        await beginning.ContinueWith(begun =>
-            begun.IsCompletedSuccessfully ? begun.Result.DisposeAsync().AsTask() : Task.CompletedTask, TaskScheduler.Default).Unwrap();
+        await beginning
+            .ContinueWith(
+                begun => begun.IsCompletedSuccessfully ? begun.Result.DisposeAsync().AsTask() : Task.CompletedTask,
+                TaskScheduler.Default
+            )
+            .Unwrap();
 
         var hasBegun = false;
         await Polling.Until(
-            () => hasBegun, async () => hasBegun = await Record.ExceptionAsync(() => CommitAsync(producer, "second")) is null);
+            () => hasBegun,
+            async () => hasBegun = await Record.ExceptionAsync(() => CommitAsync(producer, "second")) is null
+        );
         Assert.Equal(["first", "second"], ReadCommitted());
     }
 
     public async ValueTask InitializeAsync()
     {
-        _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string> { ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "100" },
-        });
+        _broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                Config = new Dictionary<string, string> { ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "100" },
+            }
+        );
         BrokersFixture.CreateTopic(_broker.Port, Topic);
     }
 

@@ -25,17 +25,24 @@ public sealed class SendTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Records_from_many_threads_arrive_once_and_in_order_per_thread(BrokerKind kind)
     {
-        const int threads = 4, perThread = 20_000;
+        const int threads = 4,
+            perThread = 20_000;
         var topic = brokers.NewTopic(kind, partitions: 3);
         await using (var producer = Producers.To(brokers.Port(kind), new ProducerSettings { BatchBytes = 20_000, LingerMs = 1 }))
         {
-            await Task.WhenAll(Enumerable.Range(0, threads).Select(thread => Task.Run(() =>
-            {
-                for (var i = 0; i < perThread; i++)
-                {
-                    _ = producer.SendAsync(topic, $"{thread}", $"{i}");
-                }
-            })));
+            await Task.WhenAll(
+                Enumerable
+                    .Range(0, threads)
+                    .Select(thread =>
+                        Task.Run(() =>
+                        {
+                            for (var i = 0; i < perThread; i++)
+                            {
+                                _ = producer.SendAsync(topic, $"{thread}", $"{i}");
+                            }
+                        })
+                    )
+            );
             await producer.FlushAsync();
         }
 
@@ -87,7 +94,9 @@ public sealed class SendTests(BrokersFixture brokers)
         }
 
         Assert.Equal(
-            Enumerable.Range(0, count).Select(i => $"{i}"), TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Key));
+            Enumerable.Range(0, count).Select(i => $"{i}"),
+            TopicReader.ReadAll(brokers.Port(kind), topic).Select(record => record.Key)
+        );
     }
 
     [Theory, OnBarnabas, OnKafka]

@@ -120,7 +120,10 @@ public sealed class TransactionTests(BrokersFixture brokers)
             _ = producer.SendAsync("orders", null, "lost");
             var error = await Assert.ThrowsAsync<BarnabasException>(() => transaction.CommitAsync());
             Assert.Contains("can only be aborted: orders-0: INVALID_RECORD", error.Message, StringComparison.Ordinal);
-            Assert.Throws<BarnabasException>(() => { _ = producer.SendAsync("orders", null, "more"); });
+            Assert.Throws<BarnabasException>(() =>
+            {
+                _ = producer.SendAsync("orders", null, "more");
+            });
         }
 
         await using (var transaction = await producer.BeginTransactionAsync())
@@ -139,13 +142,17 @@ public sealed class TransactionTests(BrokersFixture brokers)
     [Trait("Category", "Slow")]
     public async Task Transactions_stay_atomic_under_injected_faults(short version)
     {
-        const int transactions = 150, records = 20;
+        const int transactions = 150,
+            records = 20;
         var random = new Random(version);
         ApiKey[] apis = [ApiKey.Produce, ApiKey.EndTxn, ApiKey.InitProducerId, ApiKey.AddPartitionsToTxn, ApiKey.FindCoordinator];
         RequestFault[] faults =
         [
-            new() { DropsConnection = true }, new() { LosesResponse = true }, new() { Error = ErrorCode.CoordinatorLoadInProgress },
-            new() { Error = ErrorCode.ConcurrentTransactions }, new() { Error = ErrorCode.InvalidRecord },
+            new() { DropsConnection = true },
+            new() { LosesResponse = true },
+            new() { Error = ErrorCode.CoordinatorLoadInProgress },
+            new() { Error = ErrorCode.ConcurrentTransactions },
+            new() { Error = ErrorCode.InvalidRecord },
         ];
         await using var broker = await EmbeddedBroker.StartAsync();
         SetTransactionVersion(broker.Port, version);
@@ -188,7 +195,10 @@ public sealed class TransactionTests(BrokersFixture brokers)
     public async Task Transactional_producer_requires_a_transaction_and_plain_producer_rejects_one()
     {
         await using var producer = Producers.To(brokers.Port(BrokerKind.Barnabas), Settings);
-        Assert.Throws<InvalidOperationException>(() => { _ = producer.SendAsync("orders", null, "x"); });
+        Assert.Throws<InvalidOperationException>(() =>
+        {
+            _ = producer.SendAsync("orders", null, "x");
+        });
         await using var plain = Producers.To(brokers.Port(BrokerKind.Barnabas));
         await Assert.ThrowsAsync<InvalidOperationException>(() => plain.BeginTransactionAsync());
     }
@@ -200,18 +210,26 @@ public sealed class TransactionTests(BrokersFixture brokers)
             new UpdateFeaturesRequest
             {
                 TimeoutMs = 30_000,
-                FeatureUpdates = [new()
-                {
-                    Feature = "transaction.version", MaxVersionLevel = version, UpgradeType = version == 1 ? (sbyte)2 : (sbyte)1,
-                }],
+                FeatureUpdates =
+                [
+                    new()
+                    {
+                        Feature = "transaction.version",
+                        MaxVersionLevel = version,
+                        UpgradeType = version == 1 ? (sbyte)2 : (sbyte)1,
+                    },
+                ],
             },
-            2);
+            2
+        );
         Assert.Equal(ErrorCode.None, set.ErrorCode);
 
         // Clients read the feature level when they connect, and the broker applies it shortly after the controller commits it.
-        Polling.Until(
-            () => client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
-            .FinalizedFeatures!.Exists(feature => feature.Name == "transaction.version" && feature.MaxVersionLevel == version));
+        Polling.Until(() =>
+            client
+                .Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "tests", ClientSoftwareVersion = "1" }, 3)
+                .FinalizedFeatures!.Exists(feature => feature.Name == "transaction.version" && feature.MaxVersionLevel == version)
+        );
     }
 
     /// <summary>Retries, because an injected fault can permanently fail the first request to the coordinator.</summary>
@@ -262,8 +280,10 @@ public sealed class TransactionTests(BrokersFixture brokers)
 
         await producer.FlushAsync(); // the transactions have already reported the failures
         var expected = new[] { 0, 3 }.SelectMany(round => Enumerable.Range(0, 200).Select(i => $"{round}-{i}"));
-        Assert.Equal(expected.Order(StringComparer.Ordinal),
-            ReadCommitted(port, topic, 0).Concat(ReadCommitted(port, topic, 1)).Order(StringComparer.Ordinal));
+        Assert.Equal(
+            expected.Order(StringComparer.Ordinal),
+            ReadCommitted(port, topic, 0).Concat(ReadCommitted(port, topic, 1)).Order(StringComparer.Ordinal)
+        );
     }
 
     /// <summary>Returns the values that a read_committed consumer sees.</summary>
@@ -274,13 +294,19 @@ public sealed class TransactionTests(BrokersFixture brokers)
     {
         using var client = new WireClient(brokers.Port(kind));
         var response = Polling.Retry(
-            () => client.Call<OffsetFetchResponse>(
-                new OffsetFetchRequest
-                {
-                    RequireStable = true, Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }],
-                }, 8)
-                .Groups![0],
-            found => found.ErrorCode != ErrorCode.None || found.Topics![0].Partitions![0].ErrorCode != ErrorCode.None);
+            () =>
+                client
+                    .Call<OffsetFetchResponse>(
+                        new OffsetFetchRequest
+                        {
+                            RequireStable = true,
+                            Groups = [new() { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }],
+                        },
+                        8
+                    )
+                    .Groups![0],
+            found => found.ErrorCode != ErrorCode.None || found.Topics![0].Partitions![0].ErrorCode != ErrorCode.None
+        );
         return response.Topics![0].Partitions![0].CommittedOffset;
     }
 }

@@ -10,7 +10,9 @@ namespace Barnabas.Client.Tests.Scheduling;
 /// <summary>Tests delayed sends and cancellation.</summary>
 public sealed class DelayTests
 {
-    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1), Millisecond = TimeSpan.FromMilliseconds(1), Tick = new(1);
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1),
+        Millisecond = TimeSpan.FromMilliseconds(1),
+        Tick = new(1);
 
     [Fact]
     public async Task Fractions_of_a_millisecond_are_rounded_up()
@@ -39,10 +41,18 @@ public sealed class DelayTests
         await using IProducer<string?, string?> other = broker.CreateProducer(options => options.KeyHash = hash);
         var ids = Enumerable.Range(0, 20).Select(i => $"{new string('é', i * 10)}{i}").ToList();
         var places = await Task.WhenAll(
-            ids.Select(id => sender.SendAsync(new Scheduled(Schedule, null, id) { Id = id, Delay = Minute }).AsTask()));
+            ids.Select(id => sender.SendAsync(new Scheduled(Schedule, null, id) { Id = id, Delay = Minute }).AsTask())
+        );
         Assert.Equal(5, places.DistinctBy(place => place.Partition).Count());
         await Task.WhenAll(ids.Skip(2).Select(id => other.CancelAsync(Schedule, null, id).AsTask()));
-        await other.SendAsync(new Scheduled(Schedule, null, "new") { Id = ids[1], Delay = Minute, Action = RecordAction.Replace });
+        await other.SendAsync(
+            new Scheduled(Schedule, null, "new")
+            {
+                Id = ids[1],
+                Delay = Minute,
+                Action = RecordAction.Replace,
+            }
+        );
         broker.Time.Advance(Minute);
         Assert.Equal(["0", "new"], (await broker.ReadDeliveredAsync()).Order());
     }
@@ -56,7 +66,13 @@ public sealed class DelayTests
         await producer.SendAsync(new Scheduled(Schedule, "42", "by id") { Delay = Minute, Id = "reminder" });
         await producer.SendAsync(new Scheduled(Schedule, "42", "kept") { Delay = Minute, Id = "close" });
         var placed = await producer.SendAsync(
-            new Scheduled(Schedule, "42", "by partition") { Delay = Minute, Id = "placed", Partition = (keyed.Partition + 1) % 3 });
+            new Scheduled(Schedule, "42", "by partition")
+            {
+                Delay = Minute,
+                Id = "placed",
+                Partition = (keyed.Partition + 1) % 3,
+            }
+        );
         await producer.CancelAsync(Schedule, "42");
         await producer.CancelAsync(Schedule, "42", "reminder");
         await producer.CancelAsync(Schedule, "42", "placed", placed.Partition);
@@ -100,11 +116,15 @@ public sealed class DelayTests
     {
         await using var broker = await StartAsync();
         await using var producer = broker.CreateProducer();
-        await producer.SendAsync(new Scheduled(Schedule, "k", "v")
-        {
-            Headers = [new("barnabas.id", [1]), new("own", null), new("barnabas.delay.level", [3]), new("barnabas.action", [])],
-            Id = "new", Delay = Minute, Action = RecordAction.Replace,
-        });
+        await producer.SendAsync(
+            new Scheduled(Schedule, "k", "v")
+            {
+                Headers = [new("barnabas.id", [1]), new("own", null), new("barnabas.delay.level", [3]), new("barnabas.action", [])],
+                Id = "new",
+                Delay = Minute,
+                Action = RecordAction.Replace,
+            }
+        );
         Assert.Equal("own=null;barnabas.delay.ms=60000;barnabas.action=replace;barnabas.id=new;", broker.ReadSent()[0].Headers);
     }
 
@@ -115,8 +135,9 @@ public sealed class DelayTests
         await using var producer = broker.CreateProducer();
         for (var i = 0; i < 3; i++)
         {
-            var error = await Assert.ThrowsAsync<BarnabasException>(
-                async () => await producer.SendAsync(new Scheduled(Schedule, "k", "too late") { Delay = TimeSpan.FromDays(400) }));
+            var error = await Assert.ThrowsAsync<BarnabasException>(async () =>
+                await producer.SendAsync(new Scheduled(Schedule, "k", "too late") { Delay = TimeSpan.FromDays(400) })
+            );
             Assert.Equal(ErrorCode.InvalidRecord, error.Error);
             Assert.Contains("barnabas.schedule.delay.max.ms", error.Message);
             Assert.DoesNotContain("may have been written", error.Message);
@@ -157,7 +178,12 @@ public sealed class DelayTests
         const int count = 20_000;
         await using var broker = await StartAsync(partitions: 2);
         await using var producer = broker.CreateProducer();
-        var record = new Scheduled(Schedule, null, new string('v', 50)) { Id = "name", Delay = Minute, Headers = [new("own", [1])] };
+        var record = new Scheduled(Schedule, null, new string('v', 50))
+        {
+            Id = "name",
+            Delay = Minute,
+            Headers = [new("own", [1])],
+        };
         await producer.SendAsync(record);
         long Send()
         {

@@ -12,14 +12,20 @@ namespace Barnabas.Client.Tests.Scheduling;
 /// <summary>Tests that one step of a fake clock releases a delayed record, with no further step.</summary>
 public sealed class FakeTimeTests
 {
-    private const int ThirtyMinutes = 30, ThreeHundredDays = 300 * 24 * 60;
+    private const int ThirtyMinutes = 30,
+        ThreeHundredDays = 300 * 24 * 60;
 
     [Theory, InlineData(ThirtyMinutes), InlineData(ThreeHundredDays)]
     public async Task One_step_releases_on_a_broker(int minutes)
     {
         var time = new FakeTimeProvider();
         await using var broker = await EmbeddedBroker.StartAsync(
-            new() { TimeProvider = time, Config = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "0" } });
+            new()
+            {
+                TimeProvider = time,
+                Config = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "0" },
+            }
+        );
         await AssertReleasedAsync(broker.BootstrapServers, time, TimeSpan.FromMinutes(minutes), "billing");
     }
 
@@ -84,7 +90,14 @@ public sealed class FakeTimeTests
         await admin.Schedules.CreateAsync(new ScheduleTopic(Schedule, Target));
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = servers });
         await using var consumer = new Consumer<string, string>(
-            new ConsumerOptions { BootstrapServers = servers, GroupId = group, OffsetReset = OffsetReset.Earliest, OnWarning = _ => { } });
+            new ConsumerOptions
+            {
+                BootstrapServers = servers,
+                GroupId = group,
+                OffsetReset = OffsetReset.Earliest,
+                OnWarning = _ => { },
+            }
+        );
         if (group is null)
         {
             consumer.Assign(new TopicPartition(Target, 0));
@@ -119,7 +132,8 @@ public sealed class FakeTimeTests
 
         private readonly FakeTimeProvider _time = new();
         private volatile Moment _moment;
-        private int _countdown = -1, _callbacks;
+        private int _countdown = -1,
+            _callbacks;
 
         public int Callbacks => Volatile.Read(ref _callbacks);
 

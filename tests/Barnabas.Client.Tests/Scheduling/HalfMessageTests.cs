@@ -31,8 +31,9 @@ public sealed class HalfMessageTests
         await SendAsync(producer, "rollback", () => Rollback);
         await SendAsync(producer, "unknown", () => Unknown);
         await Assert.ThrowsAsync<InvalidDataException>(() => SendAsync(producer, "exception", () => throw new InvalidDataException()));
-        await Assert.ThrowsAsync<OperationCanceledException>(
-            () => SendAsync(producer, "canceled", () => throw new OperationCanceledException()));
+        await Assert.ThrowsAsync<OperationCanceledException>(() =>
+            SendAsync(producer, "canceled", () => throw new OperationCanceledException())
+        );
         Assert.Equal(["commit"], await broker.ReadDeliveredAsync());
         Assert.Equal(["unknown", "exception", "canceled"], await broker.ListUnresolvedAsync());
     }
@@ -87,7 +88,8 @@ public sealed class HalfMessageTests
                 await request.CancelAsync();
                 return Commit;
             },
-            request.Token);
+            request.Token
+        );
         Assert.Equal(Commit, canceled.Outcome);
         await producer.FlushAsync();
         Assert.Equal(["canceled"], await broker.ReadDeliveredAsync());
@@ -104,8 +106,9 @@ public sealed class HalfMessageTests
         await using var transaction = transactionalId is null ? null : await producer.BeginTransactionAsync();
         var error = await Assert.ThrowsAsync<InvalidOperationException>(() => SendAsync(producer, "a", () => Commit));
         Assert.Contains(reason, error.Message);
-        await Assert.ThrowsAsync<InvalidOperationException>(
-            () => consumer.ResolveChecksAsync(producer, (_, _) => Task.FromResult(Commit)).WaitAsync(Polling.Limit));
+        await Assert.ThrowsAsync<InvalidOperationException>(() =>
+            consumer.ResolveChecksAsync(producer, (_, _) => Task.FromResult(Commit)).WaitAsync(Polling.Limit)
+        );
         Assert.Empty(broker.ReadSent());
     }
 
@@ -120,14 +123,24 @@ public sealed class HalfMessageTests
             await using var transaction = await producer.BeginTransactionAsync();
             for (var partition = 0; partition < 3; partition++)
             {
-                _ = producer.SendAsync(new Scheduled(Schedule, null, $"{partition}") { Id = "a", Partition = partition, Action = action });
+                _ = producer.SendAsync(
+                    new Scheduled(Schedule, null, $"{partition}")
+                    {
+                        Id = "a",
+                        Partition = partition,
+                        Action = action,
+                    }
+                );
             }
 
             await transaction.CommitAsync();
         }
 
-        Polling.Until(() => Enumerable.Range(0, 3).All(
-            partition => TopicReader.ReadAll(broker.Port, Target, partition).Exists(record => record.Value == $"{partition}")));
+        Polling.Until(() =>
+            Enumerable
+                .Range(0, 3)
+                .All(partition => TopicReader.ReadAll(broker.Port, Target, partition).Exists(record => record.Value == $"{partition}"))
+        );
         Assert.Equal(["0", "1", "2"], await broker.ReadDeliveredAsync());
     }
 
@@ -140,22 +153,32 @@ public sealed class HalfMessageTests
         string[] values = ["commit", "rollback", "throws once"];
         for (var i = 0; i < values.Length; i++)
         {
-            await producer.SendAsync(new Scheduled(Schedule, "k", values[i]) { Id = values[i], Partition = i, Action = RecordAction.Hold });
+            await producer.SendAsync(
+                new Scheduled(Schedule, "k", values[i])
+                {
+                    Id = values[i],
+                    Partition = i,
+                    Action = RecordAction.Hold,
+                }
+            );
         }
 
         await producer.SendAsync(new Scheduled(Schedule, "only a key", "only a key") { Action = RecordAction.Hold });
         var consumer = CreateChecker(broker);
-        var checking = consumer.ResolveChecksAsync(producer, (check, _) => Task.FromResult(check switch
-        {
-            { Id: "throws once", Attempt: 1 } => throw new InvalidDataException("the database is down"),
-            { Id: "rollback" } => Rollback,
-            _ => check.Id == check.Record.Value ? Commit : Unknown,
-        }));
+        var checking = consumer.ResolveChecksAsync(producer, (check, _) => Task.FromResult(
+                check switch
+                {
+                    { Id: "throws once", Attempt: 1 } => throw new InvalidDataException("the database is down"),
+                    { Id: "rollback" } => Rollback,
+                    _ => check.Id == check.Record.Value ? Commit : Unknown,
+                }
+            ));
         broker.Time.Advance(CheckAfter);
         Polling.Until(() => _warnings.Any(warning => warning.Contains("the database is down")));
         await Polling.Until(
             () => broker.Admin.Schedules.ListRecordsAsync(Schedule).ToListAsync().AsTask().Result is [] or [{ Checks: 1 }],
-            () => Task.Delay(20));
+            () => Task.Delay(20)
+        );
         Assert.Equal(["throws once"], await broker.ListUnresolvedAsync());
         broker.Time.Advance(CheckInterval);
         await broker.WaitUntilResolvedAsync();
@@ -176,8 +199,9 @@ public sealed class HalfMessageTests
         broker.Broker.Faults.Add(ApiKey.Produce, RequestFault.WithError(ErrorCode.TopicAuthorizationFailed));
         await using (var failing = CreateChecker(broker))
         {
-            var error = await Assert.ThrowsAsync<BarnabasException>(
-                () => failing.ResolveChecksAsync(producer, (_, _) => Task.FromResult(Commit)).WaitAsync(Polling.Limit));
+            var error = await Assert.ThrowsAsync<BarnabasException>(() =>
+                failing.ResolveChecksAsync(producer, (_, _) => Task.FromResult(Commit)).WaitAsync(Polling.Limit)
+            );
             Assert.Equal(ErrorCode.TopicAuthorizationFailed, error.Error);
         }
 
@@ -193,16 +217,22 @@ public sealed class HalfMessageTests
     }
 
     private static Task<LocalTransactionResult> SendAsync(
-        IProducer<string?, string?> producer, string id, Func<LocalTransactionOutcome> run) =>
-        producer.SendWithLocalTransactionAsync(new Scheduled(Schedule, "k", id) { Id = id }, (_, _) => Task.FromResult(run()));
+        IProducer<string?, string?> producer,
+        string id,
+        Func<LocalTransactionOutcome> run
+    ) => producer.SendWithLocalTransactionAsync(new Scheduled(Schedule, "k", id) { Id = id }, (_, _) => Task.FromResult(run()));
 
     private Consumer<string?, string?> CreateChecker(ScheduleBroker broker)
     {
-        var consumer = new Consumer<string?, string?>(new ConsumerOptions
-        {
-            BootstrapServers = broker.Broker.BootstrapServers, GroupId = "checkers", OffsetReset = OffsetReset.Earliest,
-            OnWarning = _warnings.Enqueue,
-        });
+        var consumer = new Consumer<string?, string?>(
+            new ConsumerOptions
+            {
+                BootstrapServers = broker.Broker.BootstrapServers,
+                GroupId = "checkers",
+                OffsetReset = OffsetReset.Earliest,
+                OnWarning = _warnings.Enqueue,
+            }
+        );
         consumer.Subscribe(Checks);
         return consumer;
     }

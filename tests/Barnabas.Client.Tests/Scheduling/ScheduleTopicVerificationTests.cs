@@ -34,8 +34,9 @@ public sealed class ScheduleTopicVerificationTests(BrokersFixture brokers)
         }
 
         await Assert.ThrowsAsync<BarnabasException>(() => producer.CancelAsync(topic, "k").AsTask());
-        await Assert.ThrowsAsync<BarnabasException>(
-            () => producer.SendWithLocalTransactionAsync(new Scheduled(topic, "k", "held"), (_, _) => throw new InvalidDataException()));
+        await Assert.ThrowsAsync<BarnabasException>(() =>
+            producer.SendWithLocalTransactionAsync(new Scheduled(topic, "k", "held"), (_, _) => throw new InvalidDataException())
+        );
         await producer.SendAsync(topic, "k", "last");
         Assert.Equal(["ordinary", "ordinary", "last"], TopicReader.ReadAll(port, topic).Select(record => record.Value));
     }
@@ -90,8 +91,10 @@ public sealed class ScheduleTopicVerificationTests(BrokersFixture brokers)
     public async Task Producer_without_DescribeConfigs_warns_once_and_sends()
     {
         await using var broker = await StartAsync(
-            1, ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-            ("allow.everyone.if.no.acl.found", "true"));
+            1,
+            ("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            ("allow.everyone.if.no.acl.found", "true")
+        );
         await broker.Admin.Acls.AddAsync([new Acl(AclResource.Topic, Schedule, "User:*", AclOperation.Write)]);
         var warnings = new ConcurrentQueue<string>();
         await using var producer = broker.CreateProducer(options => options.OnWarning = warnings.Enqueue);
@@ -114,7 +117,9 @@ public sealed class ScheduleTopicVerificationTests(BrokersFixture brokers)
         // The first request of a client goes to its bootstrap server.
         await using var connected = Admins.To(cluster.GetPort(controller));
         await connected.Configs.SetAsync(
-            ConfigResource.Topic(Schedule), new Dictionary<string, string?> { ["barnabas.schedule.target"] = Target });
+            ConfigResource.Topic(Schedule),
+            new Dictionary<string, string?> { ["barnabas.schedule.target"] = Target }
+        );
         await Polling.Until(() => FindTargetAsync(controller).Result is not null, () => Task.Delay(20));
         Assert.Equal(Target, await FindTargetAsync(stale));
         cluster.Heal();
@@ -137,8 +142,9 @@ public sealed class ScheduleTopicVerificationTests(BrokersFixture brokers)
     public async Task Verification_can_be_disabled()
     {
         var (port, topic) = (brokers.Port(BrokerKind.Barnabas), brokers.NewTopic(BrokerKind.Barnabas));
-        await using var producer =
-            new Producer<string?, string?>(new ProducerOptions { BootstrapServers = $"127.0.0.1:{port}", VerifyScheduleTopics = false });
+        await using var producer = new Producer<string?, string?>(
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{port}", VerifyScheduleTopics = false }
+        );
         await producer.SendAsync(new Scheduled(topic, "k", "v") { Delay = Hour });
         Assert.Equal("barnabas.delay.ms=3600000;", Assert.Single(TopicReader.ReadAll(port, topic)).Headers);
     }

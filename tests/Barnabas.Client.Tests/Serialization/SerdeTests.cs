@@ -7,16 +7,20 @@ namespace Barnabas.Client.Tests.Serialization;
 
 public sealed partial class SerdeTests
 {
-    public static TheoryData<object, string> RecordedFromJava => new()
-    {
-        { "Grüße 😀", "4772c3bcc39f6520f09f9880" },
-        { (short)-2, "fffe" },
-        { 1_234_567_890, "499602d2" },
-        { long.MinValue + 1, "8000000000000001" },
-        { 1.5e-3f, "3ac49ba6" },
-        { -Math.PI, "c00921fb54442d18" },
-        { Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"), "30303131323233332d343435352d363637372d383839392d616162626363646465656666" },
-    };
+    public static TheoryData<object, string> RecordedFromJava =>
+        new()
+        {
+            { "Grüße 😀", "4772c3bcc39f6520f09f9880" },
+            { (short)-2, "fffe" },
+            { 1_234_567_890, "499602d2" },
+            { long.MinValue + 1, "8000000000000001" },
+            { 1.5e-3f, "3ac49ba6" },
+            { -Math.PI, "c00921fb54442d18" },
+            {
+                Guid.Parse("00112233-4455-6677-8899-aabbccddeeff"),
+                "30303131323233332d343435352d363637372d383839392d616162626363646465656666"
+            },
+        };
 
     [Theory]
     [MemberData(nameof(RecordedFromJava))]
@@ -24,13 +28,27 @@ public sealed partial class SerdeTests
     {
         switch (value)
         {
-            case string text: Assert.Equal((hex, text), RoundTrip(text)); break;
-            case short number: Assert.Equal((hex, number), RoundTrip(number)); break;
-            case int number: Assert.Equal((hex, number), RoundTrip(number)); break;
-            case long number: Assert.Equal((hex, number), RoundTrip(number)); break;
-            case float number: Assert.Equal((hex, number), RoundTrip(number)); break;
-            case double number: Assert.Equal((hex, number), RoundTrip(number)); break;
-            default: Assert.Equal((hex, (Guid)value), RoundTrip((Guid)value)); break;
+            case string text:
+                Assert.Equal((hex, text), RoundTrip(text));
+                break;
+            case short number:
+                Assert.Equal((hex, number), RoundTrip(number));
+                break;
+            case int number:
+                Assert.Equal((hex, number), RoundTrip(number));
+                break;
+            case long number:
+                Assert.Equal((hex, number), RoundTrip(number));
+                break;
+            case float number:
+                Assert.Equal((hex, number), RoundTrip(number));
+                break;
+            case double number:
+                Assert.Equal((hex, number), RoundTrip(number));
+                break;
+            default:
+                Assert.Equal((hex, (Guid)value), RoundTrip((Guid)value));
+                break;
         }
     }
 
@@ -49,7 +67,9 @@ public sealed partial class SerdeTests
     public void Number_with_the_wrong_size_or_null_is_rejected()
     {
         Assert.Contains(
-            "3 bytes as Int32, which has 4", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(new byte[3], false)).Message);
+            "3 bytes as Int32, which has 4",
+            Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(new byte[3], false)).Message
+        );
         Assert.Contains("Int32?", Assert.Throws<FormatException>(() => Serdes.Int32.Deserialize(default, true)).Message);
     }
 

@@ -53,25 +53,33 @@ public sealed class GroupTypeAdminTests(QueueBrokers brokers)
         await using var queue = await brokers.CreateAsync(kind, "a", "b");
         var (groups, name, wide) = (queue.Admin.Groups, $"{queue.Name}-app", $"{queue.Name}-wide");
         using var wire = new WireClient(queue.Port);
-        var epoch = Heartbeat(new StreamsGroupHeartbeatRequest
-        {
-            RebalanceTimeoutMs = 600_000, ProcessId = "process", ClientTags = [],
-            ActiveTasks = [], StandbyTasks = [], WarmupTasks = [],
-            Topology = new()
+        var epoch = Heartbeat(
+            new StreamsGroupHeartbeatRequest
             {
-                Subtopologies =
-                [
-                    new()
-                    {
-                        SubtopologyId = "0", SourceTopics = [queue.Name, wide], StateChangelogTopics = [new() { Name = $"{name}-log" }],
-                    },
-                ],
-            },
-        });
+                RebalanceTimeoutMs = 600_000,
+                ProcessId = "process",
+                ClientTags = [],
+                ActiveTasks = [],
+                StandbyTasks = [],
+                WarmupTasks = [],
+                Topology = new()
+                {
+                    Subtopologies =
+                    [
+                        new()
+                        {
+                            SubtopologyId = "0",
+                            SourceTopics = [queue.Name, wide],
+                            StateChangelogTopics = [new() { Name = $"{name}-log" }],
+                        },
+                    ],
+                },
+            }
+        );
         Assert.Equal(GroupState.NotReady, (await groups.DescribeAsync(name)).State);
-        Assert.Contains(
-            await new ClusterDiagnosis(queue.Admin).CheckGroupsAsync(default),
-            finding => finding.ToString().Contains($"streams group {name} is not ready", StringComparison.Ordinal));
+        Assert.Contains(await new ClusterDiagnosis(queue.Admin).CheckGroupsAsync(default), finding =>
+            finding.ToString().Contains($"streams group {name} is not ready", StringComparison.Ordinal)
+        );
         BrokersFixture.CreateTopic(queue.Port, wide, partitions: 2);
         Polling.Until(() =>
         {
@@ -79,7 +87,13 @@ public sealed class GroupTypeAdminTests(QueueBrokers brokers)
             return groups.DescribeAsync(name).Result.Members[0].Streams!.ActiveTasks.Count == 2;
         });
 
-        Heartbeat(new StreamsGroupHeartbeatRequest { MemberEpoch = epoch, UserEndpoint = new() { Host = "app", Port = 8080 } });
+        Heartbeat(
+            new StreamsGroupHeartbeatRequest
+            {
+                MemberEpoch = epoch,
+                UserEndpoint = new() { Host = "app", Port = 8080 },
+            }
+        );
         var described = await groups.DescribeAsync(name);
         var (member, part) = (described.Members[0], Assert.Single(described.Topology!.Subtopologies));
         Assert.Equal((GroupKind.Streams, "process", "app:8080"), (described.Kind, member.Streams!.ProcessId, member.Streams.Endpoint));
@@ -122,12 +136,17 @@ public sealed class GroupTypeAdminTests(QueueBrokers brokers)
         BrokersFixture.CreateTopic(queue.Port, topic);
         WaitForFinding($"topic {topic} does not accept them");
         await queue.Admin.Configs.SetAsync(
-            ConfigResource.Topic(topic), new Dictionary<string, string?> { ["errors.deadletterqueue.group.enable"] = "true" });
+            ConfigResource.Topic(topic),
+            new Dictionary<string, string?> { ["errors.deadletterqueue.group.enable"] = "true" }
+        );
         WaitForFinding(null);
 
-        void WaitForFinding(string? text) => Polling.Until(
-            () => ShareGroupDiagnosis.CheckAsync(queue.Admin, [queue.Name], queue.Limit).Result.SingleOrDefault() is var finding
-                && (text is null ? finding is null : $"{finding}".Contains(text, StringComparison.Ordinal)),
-            $"{text}");
+        void WaitForFinding(string? text) =>
+            Polling.Until(
+                () =>
+                    ShareGroupDiagnosis.CheckAsync(queue.Admin, [queue.Name], queue.Limit).Result.SingleOrDefault() is var finding
+                    && (text is null ? finding is null : $"{finding}".Contains(text, StringComparison.Ordinal)),
+                $"{text}"
+            );
     }
 }

@@ -26,7 +26,8 @@ public sealed class HostedShareConsumerTests(QueueBrokers brokers)
                 services.AddSingleton(calls);
                 barnabas.AddShareConsumer<string, string, Worker>(queue.Name, queue.Name);
             },
-            Fast);
+            Fast
+        );
 
         await queue.WaitUntilDrainedAsync();
         Assert.Equal(HealthStatus.Healthy, (await CheckAsync(host)).Status);
@@ -40,18 +41,23 @@ public sealed class HostedShareConsumerTests(QueueBrokers brokers)
     public async Task Shutdown_lets_a_running_handler_finish_until_the_timeout(bool finishes)
     {
         await using var queue = await brokers.CreateAsync("a", "b");
-        TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously), finish = new();
+        TaskCompletionSource started = new(TaskCreationOptions.RunContinuationsAsynchronously),
+            finish = new();
         var host = await Hosts.StartAsync(
             queue.Port,
-            (_, barnabas) => barnabas.AddShareConsumer<string, string>(
-                queue.Name, queue.Name,
-                async (_, token) =>
-                {
-                    started.TrySetResult();
-                    await finish.Task.WaitAsync(token);
-                },
-                options => (options.Concurrency, options.Consumer.DisposeTimeoutMs) = (1, 120_000)),
-            Fast);
+            (_, barnabas) =>
+                barnabas.AddShareConsumer<string, string>(
+                    queue.Name,
+                    queue.Name,
+                    async (_, token) =>
+                    {
+                        started.TrySetResult();
+                        await finish.Task.WaitAsync(token);
+                    },
+                    options => (options.Concurrency, options.Consumer.DisposeTimeoutMs) = (1, 120_000)
+                ),
+            Fast
+        );
         await started.Task.WaitAsync(queue.Limit);
 
         using var timeout = new CancellationTokenSource();
@@ -69,10 +75,15 @@ public sealed class HostedShareConsumerTests(QueueBrokers brokers)
         await using var queue = await brokers.CreateAsync("a");
         using var proxy = new ProtocolProxy(queue.Port) { Intercept = ShareFaultTests.DenyFetches };
         var host = await Hosts.StartAsync(
-            proxy.Port, (_, barnabas) => barnabas.AddShareConsumer<string, string>(queue.Name, queue.Name, (_, _) => default), Fast);
+            proxy.Port,
+            (_, barnabas) => barnabas.AddShareConsumer<string, string>(queue.Name, queue.Name, (_, _) => default),
+            Fast
+        );
 
-        Polling.Until(() => CheckAsync(host).Result is { Status: HealthStatus.Unhealthy, Description: var text }
-            && text!.Contains("Grant this principal READ on the group", StringComparison.Ordinal));
+        Polling.Until(() =>
+            CheckAsync(host).Result is { Status: HealthStatus.Unhealthy, Description: var text }
+            && text!.Contains("Grant this principal READ on the group", StringComparison.Ordinal)
+        );
         proxy.Intercept = null;
 
         await queue.WaitUntilDrainedAsync();
@@ -83,12 +94,16 @@ public sealed class HostedShareConsumerTests(QueueBrokers brokers)
     public async Task Registered_consumer_takes_the_common_settings_and_its_own_section()
     {
         await using var queue = await brokers.CreateAsync("a");
-        ClientOptions? share = null, producer = null;
+        ClientOptions? share = null,
+            producer = null;
         var host = await Hosts.StartAsync(
             queue.Port,
-            (_, barnabas) => barnabas.AddShareConsumer<string, string>(options => share = options)
-                .AddProducer<string, string>(options => producer = options),
-            [.. Fast, ("ShareConsumer:GroupId", queue.Name), ("ShareConsumer:AcquireMode", "BatchOptimized")]);
+            (_, barnabas) =>
+                barnabas
+                    .AddShareConsumer<string, string>(options => share = options)
+                    .AddProducer<string, string>(options => producer = options),
+            [.. Fast, ("ShareConsumer:GroupId", queue.Name), ("ShareConsumer:AcquireMode", "BatchOptimized")]
+        );
         host.Services.GetRequiredService<IProducer<string, string>>();
         var consumer = host.Services.GetRequiredService<IShareConsumer<string, string>>();
         consumer.Subscribe(queue.Name);

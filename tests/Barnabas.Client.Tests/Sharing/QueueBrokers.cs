@@ -9,16 +9,26 @@ public sealed class QueueBrokers : IAsyncLifetime
     /// <summary>Locks outlast every test, so that a record returns only if the client releases it.</summary>
     internal static readonly Dictionary<string, string> Settings = new(BrokersFixture.Settings)
     {
-        ["group.share.min.heartbeat.interval.ms"] = "100", ["group.share.heartbeat.interval.ms"] = "100",
-        ["group.share.assignment.interval.ms"] = "0", ["share.coordinator.state.topic.num.partitions"] = "2",
-        ["group.share.max.record.lock.duration.ms"] = "600000", ["group.share.record.lock.duration.ms"] = "600000",
-        ["group.streams.initial.rebalance.delay.ms"] = "0", ["group.streams.assignment.interval.ms"] = "0",
+        ["group.share.min.heartbeat.interval.ms"] = "100",
+        ["group.share.heartbeat.interval.ms"] = "100",
+        ["group.share.assignment.interval.ms"] = "0",
+        ["share.coordinator.state.topic.num.partitions"] = "2",
+        ["group.share.max.record.lock.duration.ms"] = "600000",
+        ["group.share.record.lock.duration.ms"] = "600000",
+        ["group.streams.initial.rebalance.delay.ms"] = "0",
+        ["group.streams.assignment.interval.ms"] = "0",
     };
 
-    private readonly Lazy<KafkaProcess> _kafka = new(() => new KafkaProcess("4.4.0", new Dictionary<string, string>(Settings)
-    {
-        ["share.coordinator.state.topic.replication.factor"] = "1", ["share.coordinator.state.topic.min.isr"] = "1",
-    }));
+    private readonly Lazy<KafkaProcess> _kafka = new(() =>
+        new KafkaProcess(
+            "4.4.0",
+            new Dictionary<string, string>(Settings)
+            {
+                ["share.coordinator.state.topic.replication.factor"] = "1",
+                ["share.coordinator.state.topic.min.isr"] = "1",
+            }
+        )
+    );
 
     private EmbeddedBroker _barnabas = null!;
 

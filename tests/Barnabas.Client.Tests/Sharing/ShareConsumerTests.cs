@@ -53,7 +53,14 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
                     continue;
                 }
 
-                await (end switch { "cancel" => stop.CancelAsync(), "commit" => consumer.CommitAsync(), _ => Task.CompletedTask });
+                await (
+                    end switch
+                    {
+                        "cancel" => stop.CancelAsync(),
+                        "commit" => consumer.CommitAsync(),
+                        _ => Task.CompletedTask,
+                    }
+                );
                 if (end != "cancel")
                 {
                     _ = end == "throw" ? throw new FormatException() : 0;
@@ -124,15 +131,19 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
     public async Task Transaction_markers_are_acknowledged_as_gaps_and_records_keep_their_content(BrokerKind kind)
     {
         await using var queue = await brokers.CreateAsync(kind);
-        await using var producer = new Producer<string, string>(ProducerOptions.FromProperties(
-            [new("bootstrap.servers", $"127.0.0.1:{queue.Port}"), new("transactional.id", queue.Name), new("compression.type", "zstd")]));
+        await using var producer = new Producer<string, string>(
+            ProducerOptions.FromProperties([
+                new("bootstrap.servers", $"127.0.0.1:{queue.Port}"),
+                new("transactional.id", queue.Name),
+                new("compression.type", "zstd"),
+            ])
+        );
         foreach (var value in WorkQueue.Numbers(3))
         {
             await using var transaction = await producer.BeginTransactionAsync();
-            await producer.SendAsync(new ProduceRecord<string, string>(queue.Name, $"key {value}", value)
-            {
-                Headers = [new("number", [(byte)value[0]])],
-            });
+            await producer.SendAsync(
+                new ProduceRecord<string, string>(queue.Name, $"key {value}", value) { Headers = [new("number", [(byte)value[0]])] }
+            );
             await transaction.CommitAsync();
         }
 
@@ -141,7 +152,8 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
 
         Assert.Equal(
             [(0, "key 0", '0'), (2, "key 1", '1'), (4, "key 2", '2')],
-            records.Select(record => ((int)record.Offset, record.Key, (char)record.Headers.ToArray()[0].Value![0])));
+            records.Select(record => ((int)record.Offset, record.Key, (char)record.Headers.ToArray()[0].Value![0]))
+        );
         Assert.All(records, record => Assert.True(record.TimestampMs > 0));
         Assert.Empty(await queue.DrainAsync());
     }
@@ -165,8 +177,9 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
     public async Task Application_decides_about_an_unreadable_record(bool throws)
     {
         await using var queue = await brokers.CreateAsync("bad", "four");
-        var options = queue.CreateOptions(options => options.OnUnreadableRecord =
-            error => throws || error.Value is not [(byte)'b', _, _] ? throw error : AcknowledgeType.Reject);
+        var options = queue.CreateOptions(options =>
+            options.OnUnreadableRecord = error => throws || error.Value is not [(byte)'b', _, _] ? throw error : AcknowledgeType.Reject
+        );
         await using (var consumer = new ShareConsumer<string, int>(options))
         {
             consumer.Subscribe(queue.Name);
@@ -202,7 +215,8 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
     {
         await using var queue = await brokers.CreateAsync(kind, [.. WorkQueue.Numbers(200), "flaky", "poison"]);
         var handled = new ConcurrentQueue<string>();
-        await using ShareConsumer<string, string> first = queue.Subscribe(), second = queue.Subscribe();
+        await using ShareConsumer<string, string> first = queue.Subscribe(),
+            second = queue.Subscribe();
         Task[] loops = [first.HandleAsync(HandleAsync, 8, queue.Limit), second.HandleAsync(HandleAsync, 8, queue.Limit)];
 
         await queue.WaitUntilDrainedAsync();
@@ -239,7 +253,9 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
                     Interlocked.Increment(ref started);
                     await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 },
-                concurrency: 2, stop.Token);
+                concurrency: 2,
+                stop.Token
+            );
             Polling.Until(() => started == 2);
             await using (var other = queue.Subscribe())
             {
@@ -256,7 +272,8 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
     [Fact]
     public async Task Consumer_that_stops_reading_leaves_its_group_and_rejoins_with_a_new_subscription()
     {
-        await using WorkQueue queue = await brokers.CreateAsync("a"), other = await brokers.CreateAsync("b");
+        await using WorkQueue queue = await brokers.CreateAsync("a"),
+            other = await brokers.CreateAsync("b");
         await queue.Admin.ShareGroups.SetOffsetsAsync(queue.Name, new Dictionary<TopicPartition, long> { [other.Partition] = 0 });
         await using var consumer = queue.Subscribe(options => options.MaxPollIntervalMs = 50);
         await queue.TakeAsync(consumer, 1);
@@ -274,7 +291,9 @@ public sealed class ShareConsumerTests(QueueBrokers brokers)
     {
         await using var queue = await brokers.CreateAsync(kind, "a");
         await queue.Admin.Groups.SetOffsetsAsync(
-            $"{queue.Name}-classic", new Dictionary<TopicPartition, Client.Administering.GroupOffset> { [queue.Partition] = new(0) });
+            $"{queue.Name}-classic",
+            new Dictionary<TopicPartition, Client.Administering.GroupOffset> { [queue.Partition] = new(0) }
+        );
         await using var consumer = queue.Subscribe(options => options.GroupId += "-classic");
 
         var error = await Assert.ThrowsAsync<BarnabasException>(() => queue.TakeAsync(consumer, 1));

@@ -35,7 +35,9 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         }
 
         Assert.Equal(
-            [(0, AcknowledgeType.Accept), (1, AcknowledgeType.Accept)], queue.Failures.Select(each => (each.Offsets.Single(), each.Type)));
+            [(0, AcknowledgeType.Accept), (1, AcknowledgeType.Accept)],
+            queue.Failures.Select(each => (each.Offsets.Single(), each.Type))
+        );
         proxy.Intercept = null;
         Assert.Equal(["a", "b"], (await queue.TakeAsync(consumer, 2)).Select(record => record.Value).Order());
     }
@@ -48,9 +50,14 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         using var proxy = new ProtocolProxy(queue.Port);
         await using var consumer = queue.Subscribe(proxy, options => options.OnAcknowledgementFailed = _ => throw new FormatException());
         var records = await queue.TakeAsync(consumer, 2);
-        proxy.Intercept = exchange => Edit<ShareAcknowledgeResponse>(exchange, ApiKey.ShareAcknowledge, response =>
-            response.Responses.ForEach(topic => topic.Partitions.ForEach(
-                each => each.ErrorCode = each.PartitionIndex == 1 ? ErrorCode.InvalidRecordState : each.ErrorCode)));
+        proxy.Intercept = exchange =>
+            Edit<ShareAcknowledgeResponse>(exchange, ApiKey.ShareAcknowledge, response =>
+                response.Responses.ForEach(topic =>
+                    topic.Partitions.ForEach(each =>
+                        each.ErrorCode = each.PartitionIndex == 1 ? ErrorCode.InvalidRecordState : each.ErrorCode
+                    )
+                )
+            );
 
         records.ForEach(record => consumer.Acknowledge(record));
         var results = await consumer.CommitAsync();
@@ -67,13 +74,16 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         using var proxy = new ProtocolProxy(queue.Port);
         var damaged = 0;
         proxy.Intercept = exchange => Edit<ShareFetchResponse>(exchange, ApiKey.ShareFetch, response =>
-        {
-            if (response.Responses is [{ Partitions: [{ AcquiredRecords.Count: > 0 } data] }] && Interlocked.Increment(ref damaged) == 1)
             {
-                data.Records![(data.Records.Length / 2) - 2] ^= (byte)(damage == "corrupt" ? 1 : 0);
-                data.Records = damage == "corrupt" ? data.Records : data.Records[..^1];
-            }
-        });
+                if (
+                    response.Responses is [{ Partitions: [{ AcquiredRecords.Count: > 0 } data] }]
+                    && Interlocked.Increment(ref damaged) == 1
+                )
+                {
+                    data.Records![(data.Records.Length / 2) - 2] ^= (byte)(damage == "corrupt" ? 1 : 0);
+                    data.Records = damage == "corrupt" ? data.Records : data.Records[..^1];
+                }
+            });
         await using var consumer = queue.Subscribe(proxy);
 
         var batches = await consumer.ReadBatchesAsync(2, queue.Limit).Take(2).ToListAsync();
@@ -108,13 +118,17 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
                 await Polling.Until(() => renewals >= before + 4, () => Task.Delay(5, token));
                 outlasted.TrySetResult();
             },
-            concurrency: 1);
+            concurrency: 1
+        );
 
-        await Polling.Until(() => outlasted.Task.IsCompleted, async () =>
-        {
-            await Task.WhenAny(outlasted.Task, Task.Delay(3000));
-            queue.Write("again");
-        });
+        await Polling.Until(
+            () => outlasted.Task.IsCompleted,
+            async () =>
+            {
+                await Task.WhenAny(outlasted.Task, Task.Delay(3000));
+                queue.Write("again");
+            }
+        );
     }
 
     [Theory, InlineData("disabled"), InlineData("stuck")]
@@ -123,8 +137,11 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         await using var queue = await brokers.CreateAsync("a");
         using var proxy = new ProtocolProxy(queue.Port);
         proxy.Intercept = exchange => ShortenLocks(exchange, 150);
-        await using (var consumer = queue.Subscribe(
-            proxy, options => (options.EnableAutoRenew, options.MaxPollIntervalMs) = reason == "stuck" ? (true, 100) : (false, 300_000)))
+        await using (
+            var consumer = queue.Subscribe(proxy, options =>
+                (options.EnableAutoRenew, options.MaxPollIntervalMs) = reason == "stuck" ? (true, 100) : (false, 300_000)
+            )
+        )
         {
             var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _ = consumer.HandleAsync(
@@ -133,14 +150,18 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
                     started.TrySetResult();
                     await Task.Delay(Timeout.Infinite, token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 },
-                concurrency: 1);
+                concurrency: 1
+            );
 
             // After a stall, the lock can expire before the handler starts. Another record then repeats the experiment.
-            await Polling.Until(() => started.Task.IsCompleted, async () =>
-            {
-                await Task.WhenAny(started.Task, Task.Delay(3000));
-                queue.Write("again");
-            });
+            await Polling.Until(
+                () => started.Task.IsCompleted,
+                async () =>
+                {
+                    await Task.WhenAny(started.Task, Task.Delay(3000));
+                    queue.Write("again");
+                }
+            );
             Polling.Until(() => !queue.Failures.IsEmpty);
         }
 
@@ -153,8 +174,12 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
     {
         await using var queue = await brokers.CreateAsync("a");
         using var proxy = new ProtocolProxy(queue.Port);
-        proxy.Intercept = exchange => Edit<ApiVersionsResponse>(exchange, ApiKey.ApiVersions, response => response.ApiKeys
-            .FindAll(api => (ApiKey)api.ApiKey is ApiKey.ShareFetch or ApiKey.ShareAcknowledge).ForEach(api => api.MaxVersion = 1));
+        proxy.Intercept = exchange =>
+            Edit<ApiVersionsResponse>(exchange, ApiKey.ApiVersions, response =>
+                response
+                    .ApiKeys.FindAll(api => (ApiKey)api.ApiKey is ApiKey.ShareFetch or ApiKey.ShareAcknowledge)
+                    .ForEach(api => api.MaxVersion = 1)
+            );
         await using var consumer = queue.Subscribe(proxy);
         var record = (await queue.TakeAsync(consumer, 1))[0];
 
@@ -193,8 +218,11 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
         var heartbeats = 0;
         proxy.Intercept = exchange =>
         {
-            if (exchange.Api == ApiKey.ShareGroupHeartbeat && exchange.GetRequest<ShareGroupHeartbeatRequest>().MemberEpoch > 0
-                && Interlocked.Increment(ref heartbeats) == 1)
+            if (
+                exchange.Api == ApiKey.ShareGroupHeartbeat
+                && exchange.GetRequest<ShareGroupHeartbeatRequest>().MemberEpoch > 0
+                && Interlocked.Increment(ref heartbeats) == 1
+            )
             {
                 exchange.Respond(new ShareGroupHeartbeatResponse { ErrorCode = error });
             }
@@ -244,17 +272,22 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
     public async Task Every_record_is_processed_through_leader_changes_and_restarts(ShareAcquireMode mode)
     {
         const int perRound = 90;
-        await using var cluster = await EmbeddedCluster.StartAsync(3, new EmbeddedClusterOptions
-        {
-            Config = new Dictionary<string, string>(QueueBrokers.Settings)
+        await using var cluster = await EmbeddedCluster.StartAsync(
+            3,
+            new EmbeddedClusterOptions
             {
-                ["group.share.delivery.count.limit"] = "10", ["offsets.topic.num.partitions"] = "2",
-            },
-        });
+                Config = new Dictionary<string, string>(QueueBrokers.Settings)
+                {
+                    ["group.share.delivery.count.limit"] = "10",
+                    ["offsets.topic.num.partitions"] = "2",
+                },
+            }
+        );
         await using var queue = await WorkQueue.CreateAsync(cluster.GetPort(1), [], partitions: 3, replicas: 3);
         await using var producer = new Producer<string?, string>(new ProducerOptions { BootstrapServers = cluster.BootstrapServers });
-        await using var consumer = queue.Subscribe(
-            options => (options.BootstrapServers, options.AcquireMode) = (cluster.BootstrapServers, mode));
+        await using var consumer = queue.Subscribe(options =>
+            (options.BootstrapServers, options.AcquireMode) = (cluster.BootstrapServers, mode)
+        );
         var handled = new ConcurrentDictionary<string, bool>();
         var handling = consumer.HandleAsync(
             async (record, token) =>
@@ -262,18 +295,22 @@ public sealed class ShareFaultTests(QueueBrokers brokers)
                 await Task.Delay(2, token);
                 handled[record.Value] = true;
             },
-            concurrency: 4);
+            concurrency: 4
+        );
         Func<Task>[] faults =
         [
-            () => Leaders.TryMoveAsync(queue.Admin, queue.Partition), () => cluster.StopAsync(2), () => cluster.RestartAsync(2),
+            () => Leaders.TryMoveAsync(queue.Admin, queue.Partition),
+            () => cluster.StopAsync(2),
+            () => cluster.RestartAsync(2),
         ];
 
         var sent = 0;
         foreach (var fault in faults)
         {
             var before = sent;
-            await Task.WhenAll(Enumerable.Range(before, perRound).Select(
-                number => producer.SendAsync(queue.Name, $"{number}", $"{number}").AsTask()));
+            await Task.WhenAll(
+                Enumerable.Range(before, perRound).Select(number => producer.SendAsync(queue.Name, $"{number}", $"{number}").AsTask())
+            );
             Polling.Until(() => handled.Count > before);
             await fault();
             sent += perRound;

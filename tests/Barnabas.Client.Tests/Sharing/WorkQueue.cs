@@ -65,8 +65,14 @@ internal sealed class WorkQueue(int port, string name) : IAsyncDisposable
     {
         var options = new ShareConsumerOptions
         {
-            BootstrapServers = $"127.0.0.1:{port}", GroupId = name, RetryBackoffMs = 10, MaxBackoffMs = 100, MaxFetchWaitMs = 50,
-            DisposeTimeoutMs = 120_000, OnWarning = Warnings.Enqueue, OnAcknowledgementFailed = Failures.Enqueue,
+            BootstrapServers = $"127.0.0.1:{port}",
+            GroupId = name,
+            RetryBackoffMs = 10,
+            MaxBackoffMs = 100,
+            MaxFetchWaitMs = 50,
+            DisposeTimeoutMs = 120_000,
+            OnWarning = Warnings.Enqueue,
+            OnAcknowledgementFailed = Failures.Enqueue,
         };
         configure?.Invoke(options);
         return options;
@@ -106,7 +112,8 @@ internal sealed class WorkQueue(int port, string name) : IAsyncDisposable
                     records.Enqueue(record);
                     return default;
                 },
-                concurrency: 100);
+                concurrency: 100
+            );
             await WaitUntilDrainedAsync();
         }
 

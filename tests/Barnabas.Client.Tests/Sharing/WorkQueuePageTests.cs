@@ -20,7 +20,8 @@ public sealed class WorkQueuePageTests(QueueBrokers brokers)
         await admin.ShareGroups.SetOffsetsAsync("workers", new Dictionary<TopicPartition, long> { [new("jobs", 0)] = 0 });
         (string Program, string Line)[] runs =
         [
-            ("concurrency: 8", "crop is done in delivery "), ("CommitAsync", "jobs-0 at offset 1: confirmed"),
+            ("concurrency: 8", "crop is done in delivery "),
+            ("CommitAsync", "jobs-0 at offset 1: confirmed"),
             ("AddShareConsumer", "crop is done"),
         ];
         foreach (var (program, expected) in runs)
@@ -29,8 +30,10 @@ public sealed class WorkQueuePageTests(QueueBrokers brokers)
             using var process = page.Run(program, port);
             try
             {
-                while (await process.StandardOutput.ReadLineAsync(limit.Token) is var line
-                    && line?.StartsWith(expected, StringComparison.Ordinal) != true)
+                while (
+                    await process.StandardOutput.ReadLineAsync(limit.Token) is var line
+                    && line?.StartsWith(expected, StringComparison.Ordinal) != true
+                )
                 {
                     Assert.NotNull(line);
                 }

@@ -12,7 +12,8 @@ public sealed class BrokersFixture : IAsyncLifetime
     /// <summary>Short rebalance delays and heartbeat intervals keep the tests fast.</summary>
     internal static readonly Dictionary<string, string> Settings = new()
     {
-        ["group.initial.rebalance.delay.ms"] = "0", ["group.consumer.min.heartbeat.interval.ms"] = "100",
+        ["group.initial.rebalance.delay.ms"] = "0",
+        ["group.consumer.min.heartbeat.interval.ms"] = "100",
         ["group.consumer.heartbeat.interval.ms"] = "100",
         ["group.consumer.assignment.interval.ms"] = "0",
 
@@ -51,33 +52,45 @@ public sealed class BrokersFixture : IAsyncLifetime
                 [
                     new()
                     {
-                        Name = name, NumPartitions = partitions, ReplicationFactor = replicas,
-                        Configs = [.. (config ?? []).Select(
-                            pair => new CreateTopicsRequest.CreatableTopicConfig { Name = pair.Key, Value = pair.Value })],
+                        Name = name,
+                        NumPartitions = partitions,
+                        ReplicationFactor = replicas,
+                        Configs =
+                        [
+                            .. (config ?? []).Select(pair => new CreateTopicsRequest.CreatableTopicConfig
+                            {
+                                Name = pair.Key,
+                                Value = pair.Value,
+                            }),
+                        ],
                     },
                 ],
             },
-            7);
+            7
+        );
         Assert.Equal(ErrorCode.None, created.Topics![0].ErrorCode);
-        Polling.Until(() => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = name }] }, 12)
-            .Topics![0] is { ErrorCode: ErrorCode.None, Partitions: var found } && found!.All(partition => partition.LeaderId >= 0));
+        Polling.Until(() =>
+            client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = name }] }, 12).Topics![0]
+                is { ErrorCode: ErrorCode.None, Partitions: var found }
+            && found!.All(partition => partition.LeaderId >= 0)
+        );
     }
 
     /// <summary>Creates a client for the broker.</summary>
     internal ClientCore Connect(BrokerKind kind) => new(CreateSettings(Port(kind)));
 
     /// <summary>Returns the connection settings for brokers on these loopback ports.</summary>
-    internal static ConnectionSettings CreateSettings(params int[] ports) => new()
-    {
-        Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests",
-    };
+    internal static ConnectionSettings CreateSettings(params int[] ports) =>
+        new() { Bootstrap = [.. ports.Select(port => new BrokerAddress("127.0.0.1", port))], ClientId = "tests" };
 
     async ValueTask IAsyncLifetime.InitializeAsync()
     {
-        _barnabas = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = Settings.Concat(_secure.CreateBrokerConfig(port: 0, controllerPort: 0)).ToDictionary(StringComparer.Ordinal),
-        });
+        _barnabas = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                Config = Settings.Concat(_secure.CreateBrokerConfig(port: 0, controllerPort: 0)).ToDictionary(StringComparer.Ordinal),
+            }
+        );
         await using var admin = Admins.To(_barnabas.Port);
         await admin.Users.SetPasswordAsync(SecureListeners.User, SecureListeners.Password);
     }

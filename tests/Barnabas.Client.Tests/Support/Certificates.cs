@@ -7,7 +7,8 @@ namespace Barnabas.Client.Tests.Support;
 /// <summary>Creates certificates for brokers on loopback. Stateless.</summary>
 internal static class Certificates
 {
-    public const string KeyStore = "broker.p12", Password = "store-password";
+    public const string KeyStore = "broker.p12",
+        Password = "store-password";
 
     /// <summary>Writes a broker keystore and its CA certificate, and returns the path of the CA certificate.</summary>
     public static string WriteKeystoreAndCa(string folder)

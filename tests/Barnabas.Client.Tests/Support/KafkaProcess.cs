@@ -13,21 +13,39 @@ internal sealed class KafkaProcess : IDisposable
         Port = Ports.Take();
         var controller = Ports.Take();
         var properties = _folder.At("server.properties");
-        File.WriteAllLines(properties,
-        [
-            "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER",
-            $"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
-            .. Secure.CreateBrokerConfig(Port, controller).Select(setting => $"{setting.Key}={setting.Value}"),
-            $"log.dirs={_folder.At("data")}",
-            "offsets.topic.replication.factor=1", "offsets.topic.num.partitions=5", "transaction.state.log.replication.factor=1",
-            "transaction.state.log.min.isr=1", "transaction.state.log.num.partitions=5",
-            .. (settings ?? BrokersFixture.Settings).Select(setting => $"{setting.Key}={setting.Value}"),
-        ]);
+        File.WriteAllLines(
+            properties,
+            [
+                "process.roles=broker,controller",
+                "node.id=1",
+                "controller.listener.names=CONTROLLER",
+                $"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
+                .. Secure.CreateBrokerConfig(Port, controller).Select(setting => $"{setting.Key}={setting.Value}"),
+                $"log.dirs={_folder.At("data")}",
+                "offsets.topic.replication.factor=1",
+                "offsets.topic.num.partitions=5",
+                "transaction.state.log.replication.factor=1",
+                "transaction.state.log.min.isr=1",
+                "transaction.state.log.num.partitions=5",
+                .. (settings ?? BrokersFixture.Settings).Select(setting => $"{setting.Key}={setting.Value}"),
+            ]
+        );
         var credentials = $"[name={SecureListeners.User},password={SecureListeners.Password}]";
         string[] format =
         [
-            $"KAFKA_VERSION={version}", ApacheKafka.GetLauncher(version), "storage", "format", "--standalone", "-t", Uuid(),
-            "-c", properties, "--add-scram", $"SCRAM-SHA-256={credentials}", "--add-scram", $"SCRAM-SHA-512={credentials}",
+            $"KAFKA_VERSION={version}",
+            ApacheKafka.GetLauncher(version),
+            "storage",
+            "format",
+            "--standalone",
+            "-t",
+            Uuid(),
+            "-c",
+            properties,
+            "--add-scram",
+            $"SCRAM-SHA-256={credentials}",
+            "--add-scram",
+            $"SCRAM-SHA-512={credentials}",
         ];
         Command.Run("env", format, limit: TimeSpan.FromMinutes(5)).Succeeded();
         _server = KafkaServerProcess.Start(properties, Port, version: version);

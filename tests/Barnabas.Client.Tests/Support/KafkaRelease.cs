@@ -9,23 +9,32 @@ internal sealed class KafkaRelease
     /// <summary>The version changes of each release. Up to 3.1 the cluster runs on ZooKeeper, later on KRaft.</summary>
     private static readonly (string Name, string Versions)[] Changes =
     [
-        ("2.8", "Produce 9 Fetch 12 ListOffsets 6 Metadata 11 OffsetCommit 8 OffsetFetch 7 FindCoordinator 3 JoinGroup 7 Heartbeat 4 "
-            + "LeaveGroup 4 SyncGroup 5 DescribeGroups 5 ListGroups 4 SaslHandshake 1 ApiVersions 3 CreateTopics 7 DeleteTopics 6 "
-            + "DeleteRecords 2 InitProducerId 4 OffsetForLeaderEpoch 4 AddPartitionsToTxn 3 AddOffsetsToTxn 3 EndTxn 3 WriteTxnMarkers 1 "
-            + "TxnOffsetCommit 3 DescribeAcls 2 CreateAcls 2 DeleteAcls 2 DescribeConfigs 4 AlterConfigs 2 AlterReplicaLogDirs 2 "
-            + "DescribeLogDirs 2 SaslAuthenticate 2 CreatePartitions 3 CreateDelegationToken 2 RenewDelegationToken 2 "
-            + "ExpireDelegationToken 2 DescribeDelegationToken 2 DeleteGroups 2 ElectLeaders 2 IncrementalAlterConfigs 1 "
-            + "AlterPartitionReassignments 0 ListPartitionReassignments 0 OffsetDelete 0 DescribeClientQuotas 1 AlterClientQuotas 1 "
-            + "DescribeUserScramCredentials 0 AlterUserScramCredentials 0 UpdateFeatures 0 DescribeCluster 0 DescribeProducers 0"),
+        (
+            "2.8",
+            "Produce 9 Fetch 12 ListOffsets 6 Metadata 11 OffsetCommit 8 OffsetFetch 7 FindCoordinator 3 JoinGroup 7 Heartbeat 4 "
+                + "LeaveGroup 4 SyncGroup 5 DescribeGroups 5 ListGroups 4 SaslHandshake 1 ApiVersions 3 CreateTopics 7 DeleteTopics 6 "
+                + "DeleteRecords 2 InitProducerId 4 OffsetForLeaderEpoch 4 AddPartitionsToTxn 3 AddOffsetsToTxn 3 EndTxn 3 WriteTxnMarkers "
+                + "1 TxnOffsetCommit 3 DescribeAcls 2 CreateAcls 2 DeleteAcls 2 DescribeConfigs 4 AlterConfigs 2 AlterReplicaLogDirs 2 "
+                + "DescribeLogDirs 2 SaslAuthenticate 2 CreatePartitions 3 CreateDelegationToken 2 RenewDelegationToken 2 "
+                + "ExpireDelegationToken 2 DescribeDelegationToken 2 DeleteGroups 2 ElectLeaders 2 IncrementalAlterConfigs 1 "
+                + "AlterPartitionReassignments 0 ListPartitionReassignments 0 OffsetDelete 0 DescribeClientQuotas 1 AlterClientQuotas 1 "
+                + "DescribeUserScramCredentials 0 AlterUserScramCredentials 0 UpdateFeatures 0 DescribeCluster 0 DescribeProducers 0"
+        ),
         ("3.0", "ListOffsets 7 OffsetFetch 8 FindCoordinator 4 DescribeTransactions 0 ListTransactions 0"),
         ("3.1", "Fetch 13 Metadata 12"),
-        ("3.3", "JoinGroup 9 LeaveGroup 5 DescribeLogDirs 4 DescribeAcls 3 CreateAcls 3 DeleteAcls 3 CreateDelegationToken 3 "
-            + "DescribeDelegationToken 3 UpdateFeatures 1 DescribeQuorum 1 UnregisterBroker 0"),
+        (
+            "3.3",
+            "JoinGroup 9 LeaveGroup 5 DescribeLogDirs 4 DescribeAcls 3 CreateAcls 3 DeleteAcls 3 CreateDelegationToken 3 "
+                + "DescribeDelegationToken 3 UpdateFeatures 1 DescribeQuorum 1 UnregisterBroker 0"
+        ),
         ("3.6", "Fetch 15 ListOffsets 8 AddPartitionsToTxn 4"),
-        ("3.9", "Produce 11 Fetch 17 ListOffsets 9 OffsetCommit 9 OffsetFetch 9 FindCoordinator 6 ListGroups 5 ApiVersions 4 "
-            + "InitProducerId 5 "
-            + "AddPartitionsToTxn 5 AddOffsetsToTxn 4 EndTxn 4 TxnOffsetCommit 4 DescribeQuorum 2 DescribeCluster 1 ListTransactions 1 "
-            + "ListConfigResources 0 DescribeTopicPartitions 0 AddRaftVoter 0 RemoveRaftVoter 0"),
+        (
+            "3.9",
+            "Produce 11 Fetch 17 ListOffsets 9 OffsetCommit 9 OffsetFetch 9 FindCoordinator 6 ListGroups 5 ApiVersions 4 "
+                + "InitProducerId 5 "
+                + "AddPartitionsToTxn 5 AddOffsetsToTxn 4 EndTxn 4 TxnOffsetCommit 4 DescribeQuorum 2 DescribeCluster 1 ListTransactions 1 "
+                + "ListConfigResources 0 DescribeTopicPartitions 0 AddRaftVoter 0 RemoveRaftVoter 0"
+        ),
     ];
 
     private readonly Dictionary<ApiKey, short> _highest = [];

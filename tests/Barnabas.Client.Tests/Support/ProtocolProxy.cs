@@ -130,7 +130,8 @@ internal sealed class ProtocolProxy : IDisposable
 
             client.NoDelay = true;
             broker.Connect(IPAddress.Loopback, brokerPort);
-            using NetworkStream downstream = new(client), upstream = new(broker);
+            using NetworkStream downstream = new(client),
+                upstream = new(broker);
             while (Handle(new ProxyExchange(ReadFrame(downstream), brokerPort, exchange => Forward(exchange, upstream)), downstream))
             {
                 // Continue with the next request.
@@ -197,8 +198,9 @@ internal sealed class ProtocolProxy : IDisposable
                 exchange.EditResponse<MetadataResponse>(response => response.Brokers.ForEach(broker => broker.Port = Map(broker.Port)));
                 break;
             case ApiKey.DescribeCluster:
-                exchange.EditResponse<DescribeClusterResponse>(
-                    response => response.Brokers.ForEach(broker => broker.Port = Map(broker.Port)));
+                exchange.EditResponse<DescribeClusterResponse>(response =>
+                    response.Brokers.ForEach(broker => broker.Port = Map(broker.Port))
+                );
                 break;
             case ApiKey.FindCoordinator:
                 exchange.EditResponse<FindCoordinatorResponse>(response =>

@@ -11,7 +11,8 @@ namespace Barnabas.Client.Tests.Support;
 internal sealed class ProxyExchange
 {
     private readonly byte[] _frame;
-    private readonly int _bodyOffset, _correlationId;
+    private readonly int _bodyOffset,
+        _correlationId;
     private readonly Func<ProxyExchange, byte[]?> _forward;
 
     /// <summary>Parses the header of a request frame without its length prefix.</summary>

@@ -27,12 +27,17 @@ internal sealed class Reader : IAsyncDisposable
 
     /// <summary>Returns the settings of a group member that starts at the earliest offset.</summary>
     public static ConsumerSettings Member(
-        string group, bool usesConsumerProtocol = false, Func<MemberSettings, MemberSettings>? change = null)
+        string group,
+        bool usesConsumerProtocol = false,
+        Func<MemberSettings, MemberSettings>? change = null
+    )
     {
         var member = new MemberSettings { GroupId = group, HeartbeatIntervalMs = 100 };
         return new ConsumerSettings
         {
-            Reset = OffsetReset.Earliest, UsesConsumerProtocol = usesConsumerProtocol, Member = change is null ? member : change(member),
+            Reset = OffsetReset.Earliest,
+            UsesConsumerProtocol = usesConsumerProtocol,
+            Member = change is null ? member : change(member),
         };
     }
 

@@ -95,7 +95,7 @@ internal sealed class Relay : IDisposable
                 new Thread(() => Pump(to, from, connects: false)) { IsBackground = true }.Start();
             }
 
-            for (int read; (read = from.Receive(buffer)) > 0;)
+            for (int read; (read = from.Receive(buffer)) > 0; )
             {
                 _flows.Wait();
                 to.Send(buffer.AsSpan(0, read));

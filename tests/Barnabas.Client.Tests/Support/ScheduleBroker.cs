@@ -9,10 +9,13 @@ namespace Barnabas.Client.Tests.Support;
 /// <summary>A broker with a schedule topic, on which records become due only when the test advances the clock. Owned by one test.</summary>
 internal sealed class ScheduleBroker : IAsyncDisposable
 {
-    public const string Schedule = "orders.later", Target = "orders", Checks = "orders.checks";
+    public const string Schedule = "orders.later",
+        Target = "orders",
+        Checks = "orders.checks";
 
     /// <summary>The default of <c>barnabas.schedule.check.after.ms</c>, and that of <c>barnabas.schedule.check.interval.ms</c>.</summary>
-    public static readonly TimeSpan CheckAfter = TimeSpan.FromSeconds(6), CheckInterval = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan CheckAfter = TimeSpan.FromSeconds(6),
+        CheckInterval = TimeSpan.FromSeconds(30);
 
     private const string Marker = "marker ";
     private int _markers;
@@ -33,14 +36,24 @@ internal sealed class ScheduleBroker : IAsyncDisposable
         var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeSeconds(DateTimeOffset.UtcNow.ToUnixTimeSeconds()));
         var settings = new Dictionary<string, string>(BrokersFixture.Settings)
         {
-            ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1",
+            ["offsets.topic.num.partitions"] = "1",
+            ["transaction.state.log.num.partitions"] = "1",
 
             // The test's clock stands still, while clients stamp their records with the real time.
             ["log.message.timestamp.after.max.ms"] = $"{long.MaxValue}",
         };
         Array.ForEach(config, setting => settings[setting.Key] = setting.Value);
         var started = new ScheduleBroker(
-            await EmbeddedBroker.StartAsync(new() { TimeProvider = time, UseRealTimeTimeouts = true, Config = settings }), time);
+            await EmbeddedBroker.StartAsync(
+                new()
+                {
+                    TimeProvider = time,
+                    UseRealTimeTimeouts = true,
+                    Config = settings,
+                }
+            ),
+            time
+        );
         if (partitions > 0)
         {
             await started.Admin.Topics.CreateAsync(new NewTopic(Target) { Partitions = partitions });
@@ -81,9 +94,12 @@ internal sealed class ScheduleBroker : IAsyncDisposable
     }
 
     /// <summary>Returns the names of the records that are held or parked.</summary>
-    public async Task<List<string>> ListUnresolvedAsync(string schedule = Schedule) => await Admin.Schedules.ListRecordsAsync(schedule)
-        .Where(record => record.State != ScheduledRecordState.Waiting).Select(record => Encoding.UTF8.GetString(record.Name!))
-        .ToListAsync();
+    public async Task<List<string>> ListUnresolvedAsync(string schedule = Schedule) =>
+        await Admin
+            .Schedules.ListRecordsAsync(schedule)
+            .Where(record => record.State != ScheduledRecordState.Waiting)
+            .Select(record => Encoding.UTF8.GetString(record.Name!))
+            .ToListAsync();
 
     /// <summary>Waits until no record is held or parked.</summary>
     public Task WaitUntilResolvedAsync(string schedule = Schedule) =>

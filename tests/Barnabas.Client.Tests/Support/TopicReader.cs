@@ -23,8 +23,9 @@ internal static class TopicReader
     {
         using (var client = new WireClient(port))
         {
-            Polling.Until(
-                () => Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark);
+            Polling.Until(() =>
+                Fetch(client, topic, partition, 0, committedOnly: true) is var data && data.LastStableOffset == data.HighWatermark
+            );
         }
 
         return Read(port, topic, partition, committedOnly: true);
@@ -43,17 +44,21 @@ internal static class TopicReader
     {
         using var client = new WireClient(port);
         var records = new List<StoredRecord>();
-        for (long offset = 0; ;)
+        for (long offset = 0; ; )
         {
             var data = Fetch(client, topic, partition, offset, committedOnly);
             var aborted = (data.AbortedTransactions ?? []).ToList();
             var before = offset;
-            for (ReadOnlySpan<byte> remaining = data.Records; RecordBatchHeader.TryRead(remaining, out var header)
-                && header.SizeBytes <= remaining.Length;)
+            for (
+                ReadOnlySpan<byte> remaining = data.Records;
+                RecordBatchHeader.TryRead(remaining, out var header) && header.SizeBytes <= remaining.Length;
+
+            )
             {
                 // An aborted transaction extends from its first offset to its producer's next marker.
-                var open = aborted.Find(
-                    transaction => transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset);
+                var open = aborted.Find(transaction =>
+                    transaction.ProducerId == header.ProducerId && transaction.FirstOffset <= header.BaseOffset
+                );
                 if (header.IsControl && open is not null)
                 {
                     aborted.Remove(open);
@@ -84,10 +89,17 @@ internal static class TopicReader
 
     private static FetchResponse.PartitionData TryFetch(WireClient client, string topic, int partition, long offset, bool committedOnly)
     {
-        var fetchPartition = new FetchRequest.FetchPartition { Partition = partition, FetchOffset = offset, PartitionMaxBytes = 1 << 20 };
+        var fetchPartition = new FetchRequest.FetchPartition
+        {
+            Partition = partition,
+            FetchOffset = offset,
+            PartitionMaxBytes = 1 << 20,
+        };
         var request = new FetchRequest
         {
-            MaxWaitMs = 0, MinBytes = 0, IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0,
+            MaxWaitMs = 0,
+            MinBytes = 0,
+            IsolationLevel = committedOnly ? (sbyte)1 : (sbyte)0,
             Topics = [new() { Topic = topic, Partitions = [fetchPartition] }],
         };
         return client.Call<FetchResponse>(request, 12).Responses![0].Partitions![0];
@@ -108,9 +120,16 @@ internal static class TopicReader
                 headers.Append($"{Encoding.UTF8.GetString(name)}={Text(value) ?? "null"};");
             }
 
-            records.Add(new StoredRecord(
-                header.BaseOffset + record.OffsetDelta, Text(record.Key), Text(record.Value), header.BaseTimestamp + record.TimestampDelta,
-                headers.ToString(), header));
+            records.Add(
+                new StoredRecord(
+                    header.BaseOffset + record.OffsetDelta,
+                    Text(record.Key),
+                    Text(record.Value),
+                    header.BaseTimestamp + record.TimestampDelta,
+                    headers.ToString(),
+                    header
+                )
+            );
         }
     }
 

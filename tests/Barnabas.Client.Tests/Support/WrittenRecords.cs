@@ -15,8 +15,14 @@ internal static class WrittenRecords
 
     /// <inheritdoc cref="Write(int, string, int, IEnumerable{string})"/>
     public static long Write(
-        int port, string topic, int partition, BatchOptions options, IEnumerable<string> values, string? transactionalId = null,
-        bool hasOwnKeys = false)
+        int port,
+        string topic,
+        int partition,
+        BatchOptions options,
+        IEnumerable<string> values,
+        string? transactionalId = null,
+        bool hasOwnKeys = false
+    )
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
@@ -24,7 +30,10 @@ internal static class WrittenRecords
         foreach (var value in values)
         {
             batch.Append(
-                1_700_000_000_000, System.Text.Encoding.UTF8.GetBytes(hasOwnKeys ? value : "k"), System.Text.Encoding.UTF8.GetBytes(value));
+                1_700_000_000_000,
+                System.Text.Encoding.UTF8.GetBytes(hasOwnKeys ? value : "k"),
+                System.Text.Encoding.UTF8.GetBytes(value)
+            );
         }
 
         batch.End();
@@ -37,14 +46,17 @@ internal static class WrittenRecords
         using var client = new WireClient(port);
         var request = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 30_000, TransactionalId = transactionalId,
+            Acks = -1,
+            TimeoutMs = 30_000,
+            TransactionalId = transactionalId,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
 
         // The metadata can name a leader before that broker has become the leader.
         var written = Polling.Retry(
             () => client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses[0],
-            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
+            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
+        );
         Assert.Equal(ErrorCode.None, written.ErrorCode);
         return written.BaseOffset;
     }

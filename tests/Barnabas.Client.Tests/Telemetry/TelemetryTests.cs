@@ -30,17 +30,27 @@ public sealed class TelemetryTests(BrokersFixture brokers)
                 inHandler = Activity.Current!.SpanId;
                 return default;
             },
-            concurrency: 1);
+            concurrency: 1
+        );
         Polling.Until(() => listener.Spans.Count == 2);
         await consumer.DisposeAsync();
         await handling;
         var (sent, processed) = (listener.Spans.First(), listener.Spans.Last());
         Assert.Equal(("send " + topic, ActivityKind.Producer, caller.SpanId), (sent.DisplayName, sent.Kind, sent.ParentSpanId));
         Assert.Equal(
-            ("process " + topic, ActivityKind.Consumer, sent.SpanId), (processed.DisplayName, processed.Kind, processed.ParentSpanId));
+            ("process " + topic, ActivityKind.Consumer, sent.SpanId),
+            (processed.DisplayName, processed.Kind, processed.ParentSpanId)
+        );
         Assert.Equal((caller.TraceId, inHandler), (processed.TraceId, processed.SpanId));
-        Assert.Equal(("kafka", "42", "0", 0L), (sent.GetTagItem("messaging.system.name"), sent.GetTagItem("kafka.message.key"),
-            sent.GetTagItem("messaging.destination.partition.id"), sent.GetTagItem("kafka.offset")));
+        Assert.Equal(
+            ("kafka", "42", "0", 0L),
+            (
+                sent.GetTagItem("messaging.system.name"),
+                sent.GetTagItem("kafka.message.key"),
+                sent.GetTagItem("messaging.destination.partition.id"),
+                sent.GetTagItem("kafka.offset")
+            )
+        );
         Assert.Equal(("g-" + topic, 0L), (processed.GetTagItem("messaging.consumer.group.name"), processed.GetTagItem("kafka.offset")));
     }
 
@@ -61,7 +71,8 @@ public sealed class TelemetryTests(BrokersFixture brokers)
             }
 
             await producer.SendAsync(
-                new ProduceRecord<string, string>(topic, record.Key, record.Value) { Headers = record.Headers.ToArray() });
+                new ProduceRecord<string, string>(topic, record.Key, record.Value) { Headers = record.Headers.ToArray() }
+            );
         }
 
         Assert.Equal(listener.Spans.First().Context.SpanId, Assert.Single(listener.Spans.Last().Links).Context.SpanId);
@@ -89,7 +100,9 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         await using var consumer = Subscribed(topic);
         var times = 0;
         var handling = consumer.HandleAsync(
-            (_, _) => ++times < 3 ? throw new PostponeException(TimeSpan.FromMilliseconds(1)) : default, concurrency: 1);
+            (_, _) => ++times < 3 ? throw new PostponeException(TimeSpan.FromMilliseconds(1)) : default,
+            concurrency: 1
+        );
         Polling.Until(() => listener.Spans.Count == 3);
         await consumer.DisposeAsync();
         await handling;
@@ -105,8 +118,9 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         await Hosting.Hosts.WriteAsync(brokers.Port(BrokerKind.Barnabas), topic, ("42", "good"), ("42", "bad"));
         await using (var consumer = Subscribed(topic))
         {
-            await Assert.ThrowsAsync<InvalidOperationException>(() => consumer.HandleAsync(
-                (record, _) => record.Value == "bad" ? throw new InvalidOperationException() : default, concurrency: 1));
+            await Assert.ThrowsAsync<InvalidOperationException>(() =>
+                consumer.HandleAsync((record, _) => record.Value == "bad" ? throw new InvalidOperationException() : default, concurrency: 1)
+            );
         }
 
         double Sum(string name) => listener.Measured.Where(measurement => measurement.Name == name).Sum(measurement => measurement.Value);
@@ -114,8 +128,10 @@ public sealed class TelemetryTests(BrokersFixture brokers)
         Assert.InRange(Sum("messaging.client.operation.duration"), 1e-6, Polling.Limit.TotalSeconds);
         Assert.Equal(
             [null, "System.InvalidOperationException"],
-            listener.Measured.Where(measurement => measurement.Name == "messaging.process.duration")
-                .Select(measurement => measurement.Error));
+            listener
+                .Measured.Where(measurement => measurement.Name == "messaging.process.duration")
+                .Select(measurement => measurement.Error)
+        );
     }
 
     private Consumer<string, string> Subscribed(string topic)

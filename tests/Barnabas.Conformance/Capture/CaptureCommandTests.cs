@@ -65,11 +65,16 @@ public sealed class CaptureCommandTests
         using var folder = new TempFolder();
         var (file, database, kafka, http) = (folder.At("shop.properties"), Ports.Take(), Ports.Take(), Ports.Take());
         AssertFails(Command.Run(Checkout.Program, ["capture", "run", file]), "does not exist");
-        File.WriteAllLines(file,
-        [
-            "name=shop", "tables=shop.orders", $"source=mysql://capture:sesame@127.0.0.1:{database}",
-            $"kafka.bootstrap.servers=127.0.0.1:{kafka}", $"http.listen={http}",
-        ]);
+        File.WriteAllLines(
+            file,
+            [
+                "name=shop",
+                "tables=shop.orders",
+                $"source=mysql://capture:sesame@127.0.0.1:{database}",
+                $"kafka.bootstrap.servers=127.0.0.1:{kafka}",
+                $"http.listen={http}",
+            ]
+        );
         var check = Command.Run(Checkout.Program, ["capture", "check", file]);
         Assert.Equal(1, check.ExitCode);
         Assert.Matches($"^error: .*:{database}.*\nerror: .*:{kafka}.*kafka.bootstrap.servers\n$", check.Text);

@@ -16,7 +16,8 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
 
     private static readonly Dictionary<string, string> BrokerSettings = new()
     {
-        ["num.partitions"] = "3", ["group.min.session.timeout.ms"] = $"{SessionTimeoutMs}",
+        ["num.partitions"] = "3",
+        ["group.min.session.timeout.ms"] = $"{SessionTimeoutMs}",
     };
 
     private enum Fault
@@ -49,12 +50,15 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
         output.WriteLine($"BARNABAS_SEED={seed}");
         using var broker = BrokerProcess.Start(brokerKind, BrokerSettings);
         using var capture = new TestCapture(
-            broker, [.. database.Settings, $"kafka.session.timeout.ms={SessionTimeoutMs}", "kafka.heartbeat.interval.ms=200"]);
+            broker,
+            [.. database.Settings, $"kafka.session.timeout.ms={SessionTimeoutMs}", "kafka.heartbeat.interval.ms=200"]
+        );
         using var stopping = new CancellationTokenSource();
         RandomWorkload.Prepare(database);
         RandomWorkload[] workloads = [new(database, seed + 1, changesSchema: true), new(database, seed + 2, changesSchema: false)];
-        var writing = Task.WhenAll(workloads.Select(
-            workload => Task.Factory.StartNew(() => workload.Run(stopping.Token), TaskCreationOptions.LongRunning)));
+        var writing = Task.WhenAll(
+            workloads.Select(workload => Task.Factory.StartNew(() => workload.Run(stopping.Token), TaskCreationOptions.LongRunning))
+        );
         try
         {
             CaptureInstance[] instances = [capture.Start(), capture.Start()];
@@ -129,7 +133,13 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
 
     // The pauses are inputs of the test. They do not wait for a condition.
     private void InjectFaults(
-        Random random, Fault[] faults, TestDatabase database, BrokerProcess broker, TestCapture capture, CaptureInstance[] instances)
+        Random random,
+        Fault[] faults,
+        TestDatabase database,
+        BrokerProcess broker,
+        TestCapture capture,
+        CaptureInstance[] instances
+    )
     {
         var duration = TimeSpan.FromSeconds(ReadOption("BARNABAS_CAPTURE_SECONDS") ?? 8);
         var active = 0;

@@ -12,7 +12,8 @@ internal sealed class RandomWorkload(TestDatabase database, int seed, bool chang
     public const string Events = "events";
 
     private const string Orders = "orders";
-    private const int InitialRows = 5000, MaxTables = 6;
+    private const int InitialRows = 5000,
+        MaxTables = 6;
 
     private readonly Random _random = new(seed);
 
@@ -36,9 +37,13 @@ internal sealed class RandomWorkload(TestDatabase database, int seed, bool chang
         + (database.IsPostgreSql ? $"; ALTER TABLE shop.{name} REPLICA IDENTITY FULL" : "");
 
     /// <summary>Returns the columns of each table.</summary>
-    public static ILookup<string, string> ReadSchema(TestDatabase database) => database
-        .Query("SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = 'shop' ORDER BY 1, ordinal_position")
-        .Select(row => row.Split('|')).ToLookup(row => row[0], row => row[1]);
+    public static ILookup<string, string> ReadSchema(TestDatabase database) =>
+        database
+            .Query(
+                "SELECT table_name, column_name FROM information_schema.columns WHERE table_schema = 'shop' ORDER BY 1, ordinal_position"
+            )
+            .Select(row => row.Split('|'))
+            .ToLookup(row => row[0], row => row[1]);
 
     public void Run(CancellationToken cancellationToken)
     {

@@ -12,8 +12,11 @@ internal sealed class TestCapture(BrokerProcess broker, params string[] settings
     private readonly List<CaptureInstance> _instances = [];
 
     /// <summary>The output of every instance so far.</summary>
-    public string Log => string.Join('\n', _instances.Select(
-        instance => $"instance {instance.Process.Id}:\n{instance.Process.Output}{instance.Process.Errors}"));
+    public string Log =>
+        string.Join(
+            '\n',
+            _instances.Select(instance => $"instance {instance.Process.Id}:\n{instance.Process.Output}{instance.Process.Errors}")
+        );
 
     /// <summary>Writes a properties file with additional lines, and returns its path.</summary>
     public string WriteFile(params string[] lines)
@@ -92,9 +95,11 @@ internal sealed record CaptureInstance(ChildProcess Process, int HttpPort)
     }
 
     /// <summary>Returns the value of a metric, named without its prefix, or 0 if it is absent.</summary>
-    public double GetMetric(string name) => (Get("/metrics") ?? "").Split('\n')
-        .Where(line => line.StartsWith($"barnabas_capture_{name}{{", StringComparison.Ordinal))
-        .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+    public double GetMetric(string name) =>
+        (Get("/metrics") ?? "")
+            .Split('\n')
+            .Where(line => line.StartsWith($"barnabas_capture_{name}{{", StringComparison.Ordinal))
+            .Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
 
     /// <summary>Sends a signal, and returns the exit code.</summary>
     public int Stop(int signal = ChildProcess.SigTerm)

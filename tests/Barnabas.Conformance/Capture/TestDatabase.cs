@@ -6,7 +6,9 @@ namespace Barnabas.Conformance.Capture;
 /// <summary>A private server of any supported kind, with the empty database or schema <c>shop</c>. Any thread may query it.</summary>
 internal sealed class TestDatabase : IDisposable
 {
-    public const string MariaDb = "mariadb", MySql = "mysql", PostgreSql = "postgresql";
+    public const string MariaDb = "mariadb",
+        MySql = "mysql",
+        PostgreSql = "postgresql";
 
     private readonly MySqlServer? _mySql;
     private readonly PostgreSqlServer? _postgreSql;
@@ -28,13 +30,14 @@ internal sealed class TestDatabase : IDisposable
     public bool IsPostgreSql => _postgreSql is not null;
 
     /// <summary>The lines of a capture's file that select this server.</summary>
-    public string[] Settings => _mySql is not null
-        ? [$"source={_mySql.Url}", $"source.password={MySqlServer.Password}", $"source.tls.ca={_mySql.CaFile}"]
-        :
-        [
-            $"source=postgresql://{PostgreSqlServer.User}@127.0.0.1:{_postgreSql!.Port}/postgres",
-            $"source.password={PostgreSqlServer.Password}",
-        ];
+    public string[] Settings =>
+        _mySql is not null
+            ? [$"source={_mySql.Url}", $"source.password={MySqlServer.Password}", $"source.tls.ca={_mySql.CaFile}"]
+            :
+            [
+                $"source=postgresql://{PostgreSqlServer.User}@127.0.0.1:{_postgreSql!.Port}/postgres",
+                $"source.password={PostgreSqlServer.Password}",
+            ];
 
     /// <summary>Runs statements, and returns the rows of the result, with a <c>|</c> between columns.</summary>
     /// <exception cref="InvalidOperationException">A statement failed, or the server is down.</exception>

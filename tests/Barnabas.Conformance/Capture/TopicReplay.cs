@@ -20,21 +20,31 @@ internal sealed class TopicReplay
     public static async Task<TopicReplay> ReadAsync(string bootstrap, long lastSequence)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap, CallTimeout = Polling.Limit });
-        await using var producer =
-            new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, DeliveryTimeout = Polling.Limit });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = bootstrap, DeliveryTimeout = Polling.Limit }
+        );
         TopicPartition[] partitions =
         [
             .. from topic in await admin.Topics.ListAsync()
-               where topic.Name.StartsWith("shop", StringComparison.Ordinal)
-               from partition in topic.Partitions
-               select new TopicPartition(topic.Name, partition.Partition),
+            where topic.Name.StartsWith("shop", StringComparison.Ordinal)
+            from partition in topic.Partitions
+            select new TopicPartition(topic.Name, partition.Partition),
         ];
-        await Task.WhenAll(partitions.Select(partition =>
-            producer.SendAsync(new ProduceRecord<string, string>(partition.Topic, End, End) { Partition = partition.Partition }).AsTask()));
-        await using var consumer = new Consumer<string?, string?>(new ConsumerOptions
-        {
-            BootstrapServers = bootstrap, OffsetReset = OffsetReset.Earliest, IsolationLevel = ConsumerIsolationLevel.ReadCommitted,
-        });
+        await Task.WhenAll(
+            partitions.Select(partition =>
+                producer
+                    .SendAsync(new ProduceRecord<string, string>(partition.Topic, End, End) { Partition = partition.Partition })
+                    .AsTask()
+            )
+        );
+        await using var consumer = new Consumer<string?, string?>(
+            new ConsumerOptions
+            {
+                BootstrapServers = bootstrap,
+                OffsetReset = OffsetReset.Earliest,
+                IsolationLevel = ConsumerIsolationLevel.ReadCommitted,
+            }
+        );
         consumer.Assign(partitions);
         using var timeout = new CancellationTokenSource(Polling.Limit);
         var (replay, remaining) = (new TopicReplay(), partitions.Length);
@@ -85,8 +95,8 @@ internal sealed class TopicReplay
         // A table without a key has no identity for its rows, so a consumer would count a repeated read twice.
         if (rows.Remove((long)(before ?? after)!["id"]!, out var current))
         {
-            var isRepeat = operation == "c"
-                || (operation == "r" && partition.Topic.EndsWith(RandomWorkload.Events, StringComparison.Ordinal));
+            var isRepeat =
+                operation == "c" || (operation == "r" && partition.Topic.EndsWith(RandomWorkload.Events, StringComparison.Ordinal));
             if (isRepeat || (int)current["version"]! != (int)(before ?? after)!["version"]!)
             {
                 Assert.Fail($"barnabas.seq {sequence} in {partition} does not follow from {current.ToJsonString()}: {value}");

@@ -48,8 +48,10 @@ public sealed class KcatTests(BrokerFixture fixture)
         var stamp = long.Parse(Kcat.Consume(Broker, topic, "-c", "1", "-f", "%T").Succeeded().Text);
         var query = Command.Run("kcat", ["-b", Broker.Bootstrap, "-Q", "-t", $"{topic}:0:{stamp}"]).Succeeded().Text;
         Assert.Contains("offset 0", query);
-        Assert.Equal("second\n", Command.Run("kcat",
-            ["-b", Broker.Bootstrap, "-C", "-t", topic, "-p", "0", "-o", "-1", "-e", "-q"]).Succeeded().Text);
+        Assert.Equal(
+            "second\n",
+            Command.Run("kcat", ["-b", Broker.Bootstrap, "-C", "-t", topic, "-p", "0", "-o", "-1", "-e", "-q"]).Succeeded().Text
+        );
     }
 
     [BrokerFact(Need.Kcat)]

@@ -27,8 +27,10 @@ public sealed class ClusterExpansionTests
         using var tools = new KafkaTools();
         string Describe() => tools.Run("topics", "--bootstrap-server", first.Bootstrap, "--describe", "--topic", "__consumer_offsets");
         Assert.Equal("c", ProduceAndConsumeInGroup(first, "c\n"));
-        Polling.Until(() => Describe().Split('\n')
-            .Count(line => line.Contains("Isr: ") && line.Split("Isr: ")[1].Split('\t')[0].Count(c => c == ',') == 2) == 5);
+        Polling.Until(() =>
+            Describe().Split('\n').Count(line => line.Contains("Isr: ") && line.Split("Isr: ")[1].Split('\t')[0].Count(c => c == ',') == 2)
+            == 5
+        );
         Assert.Equal("d", ProduceAndConsumeInGroup(second, "d\n"));
     }
 

@@ -8,7 +8,8 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Verifies that deleted records are gone from every replica when DeleteRecords returns, as in Apache Kafka 4.3.1.</summary>
 public sealed class DeletedRecordsTests : IDisposable
 {
-    private const int SigStop = 19, SigCont = 18;
+    private const int SigStop = 19,
+        SigCont = 18;
     private readonly List<BrokerProcess> _brokers = [];
 
     public void Dispose() => _brokers.ForEach(broker => broker.Dispose());
@@ -21,19 +22,40 @@ public sealed class DeletedRecordsTests : IDisposable
 
     private void RunScenario(BrokerKind kind)
     {
-        _brokers.Add(BrokerProcess.Start(kind, kafkaFormatArguments:
-            ["--feature", "eligible.leader.replicas.version=0", "--feature", "share.version=0", "--feature", "streams.version=0"]));
+        _brokers.Add(
+            BrokerProcess.Start(
+                kind,
+                kafkaFormatArguments:
+                [
+                    "--feature",
+                    "eligible.leader.replicas.version=0",
+                    "--feature",
+                    "share.version=0",
+                    "--feature",
+                    "streams.version=0",
+                ]
+            )
+        );
         _brokers.Add(BrokerProcess.Join(_brokers[0], 2, kind));
         _brokers.Add(BrokerProcess.Join(_brokers[0], 3));
         using var leader = new WireClient(_brokers[0].Port);
-        leader.Call<CreateTopicsResponse>(new CreateTopicsRequest
-        {
-            TimeoutMs = 60_000,
-            Topics = [new()
+        leader.Call<CreateTopicsResponse>(
+            new CreateTopicsRequest
             {
-                Name = "t", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { PartitionIndex = 0, BrokerIds = [1, 2, 3] }],
-            }],
-        }, 5);
+                TimeoutMs = 60_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "t",
+                        NumPartitions = -1,
+                        ReplicationFactor = -1,
+                        Assignments = [new() { PartitionIndex = 0, BrokerIds = [1, 2, 3] }],
+                    },
+                ],
+            },
+            5
+        );
         Kcat.Produce(_brokers[0], "t", "a\nb\nc\n"u8.ToArray(), "-X", "acks=all").Succeeded();
 
         Assert.Equal((ErrorCode.None, 2), Delete(leader, 2, 30_000));
@@ -48,20 +70,49 @@ public sealed class DeletedRecordsTests : IDisposable
 
     private static (ErrorCode, long) Delete(WireClient leader, long offset, int timeoutMs)
     {
-        var response = leader.Call<DeleteRecordsResponse>(new DeleteRecordsRequest
-        {
-            TimeoutMs = timeoutMs, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = offset }] }],
-        }, 2).Topics[0].Partitions[0];
+        var response = leader
+            .Call<DeleteRecordsResponse>(
+                new DeleteRecordsRequest
+                {
+                    TimeoutMs = timeoutMs,
+                    Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = offset }] }],
+                },
+                2
+            )
+            .Topics[0]
+            .Partitions[0];
         return (response.ErrorCode, response.LowWatermark);
     }
 
     private static long GetLogStartOffset(BrokerProcess broker)
     {
         using var follower = new WireClient(broker.Port);
-        return follower.Call<FetchResponse>(new FetchRequest
-        {
-            MaxBytes = 100_000,
-            Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, FetchOffset = 2, PartitionMaxBytes = 10_000 }] }],
-        }, 12).Responses[0].Partitions[0].LogStartOffset;
+        return follower
+            .Call<FetchResponse>(
+                new FetchRequest
+                {
+                    MaxBytes = 100_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Topic = "t",
+                            Partitions =
+                            [
+                                new()
+                                {
+                                    Partition = 0,
+                                    FetchOffset = 2,
+                                    PartitionMaxBytes = 10_000,
+                                },
+                            ],
+                        },
+                    ],
+                },
+                12
+            )
+            .Responses[0]
+            .Partitions[0]
+            .LogStartOffset;
     }
 }

@@ -29,10 +29,24 @@ public sealed class MixedClusterTests
     private static void CheckReplication(BrokerProcess first, BrokerProcess second)
     {
         using var tools = new KafkaTools();
-        tools.Run("topics", "--bootstrap-server", first.Bootstrap, "--create", "--topic", "both", "--partitions", "4",
-            "--replication-factor", "2", "--config", "min.insync.replicas=2");
-        var metadata = Polling.Retry(() => Kcat.List(first).Text, text => !text.Contains("leader 1", StringComparison.Ordinal)
-            || !text.Contains("leader 2", StringComparison.Ordinal));
+        tools.Run(
+            "topics",
+            "--bootstrap-server",
+            first.Bootstrap,
+            "--create",
+            "--topic",
+            "both",
+            "--partitions",
+            "4",
+            "--replication-factor",
+            "2",
+            "--config",
+            "min.insync.replicas=2"
+        );
+        var metadata = Polling.Retry(
+            () => Kcat.List(first).Text,
+            text => !text.Contains("leader 1", StringComparison.Ordinal) || !text.Contains("leader 2", StringComparison.Ordinal)
+        );
         Assert.Contains("leader 1", metadata);
         Assert.Contains("leader 2", metadata);
 

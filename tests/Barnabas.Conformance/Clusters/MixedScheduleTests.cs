@@ -11,13 +11,15 @@ namespace Barnabas.Conformance.Clusters;
 /// <summary>Tests schedule topics while Apache Kafka is the controller, leads the schedule topic, or leads the target.</summary>
 public sealed class MixedScheduleTests
 {
-    private const string Later = "orders.later", Target = "orders";
+    private const string Later = "orders.later",
+        Target = "orders";
     private const int DelayMs = 2000;
 
     // Kafka writes a snapshot, which lacks the barnabas.* topic keys, soon after every change.
     private static readonly Dictionary<string, string> FrequentSnapshots = new()
     {
-        ["metadata.log.max.record.bytes.between.snapshots"] = "1", ["metadata.max.idle.interval.ms"] = "200",
+        ["metadata.log.max.record.bytes.between.snapshots"] = "1",
+        ["metadata.max.idle.interval.ms"] = "200",
     };
 
     [BrokerFact(Need.Kafka, Need.Kcat)]
@@ -28,8 +30,12 @@ public sealed class MixedScheduleTests
         Create(tools, before, Target, "barnabas.flush.on.ack=true");
         Create(tools, before, "checks");
         Create(tools, before, "gone", "barnabas.flush.on.ack=true");
-        Create(tools, before, Later,
-            $"barnabas.schedule.target={Target},barnabas.schedule.check.topic=checks,barnabas.schedule.check.after.ms=86400000");
+        Create(
+            tools,
+            before,
+            Later,
+            $"barnabas.schedule.target={Target},barnabas.schedule.check.topic=checks,barnabas.schedule.check.after.ms=86400000"
+        );
         Produce(before, "held", "barnabas.action=hold");
         Produce(before, "before", $"barnabas.delay.ms={DelayMs}");
         Assert.Equal(0, before.Terminate());
@@ -41,8 +47,11 @@ public sealed class MixedScheduleTests
         Produce(kafka, "held", "barnabas.action=commit");
         tools.Run("topics", "--bootstrap-server", kafka.Bootstrap, "--delete", "--topic", "gone");
         Create(tools, kafka, "gone");
-        Polling.Until(() => ReadLatestSnapshot(kafka) is var text && text.Contains("barnabas.topic.", StringComparison.Ordinal)
-            && !text.Contains("barnabas.schedule.target", StringComparison.Ordinal));
+        Polling.Until(() =>
+            ReadLatestSnapshot(kafka) is var text
+            && text.Contains("barnabas.topic.", StringComparison.Ordinal)
+            && !text.Contains("barnabas.schedule.target", StringComparison.Ordinal)
+        );
 
         // Under the Kafka controller, a Barnabas broker takes over the schedule topic and releases to Kafka.
         using (var broker = BrokerProcess.Join(kafka, 2))
@@ -56,8 +65,11 @@ public sealed class MixedScheduleTests
             Polling.Until(() => ReadTarget(kafka).Count >= 4);
             await admin.Replicas.ReassignAsync(new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new(Later, 0)] = [1] });
             Polling.Until(() => Kcat.List(kafka, "-t", Later).Text.Contains("leader 1, replicas: 1, isrs: 1", StringComparison.Ordinal));
-            Polling.Until(() => Command.Run(Checkout.Program, ["doctor", "-b", kafka.Bootstrap]).Text
-                .Contains("because their leader, broker 1, is Apache Kafka", StringComparison.Ordinal));
+            Polling.Until(() =>
+                Command
+                    .Run(Checkout.Program, ["doctor", "-b", kafka.Bootstrap])
+                    .Text.Contains("because their leader, broker 1, is Apache Kafka", StringComparison.Ordinal)
+            );
             Assert.Equal(0, broker.Terminate());
         }
 
@@ -75,8 +87,10 @@ public sealed class MixedScheduleTests
         Assert.Equal(4, appended.Count);
         Assert.All(appended, record => Assert.InRange(released[record.Key] - record.TimestampMs, DelayMs, long.MaxValue));
         using var http = new HttpClient();
-        Polling.Until(() => http.GetStringAsync($"http://{metricsAddress}/metrics").Result
-            .Contains($"\nbarnabas_schedule_parked{{topic=\"{Later}\",partition=\"0\"}} 1\n", StringComparison.Ordinal));
+        Polling.Until(() =>
+            http.GetStringAsync($"http://{metricsAddress}/metrics")
+                .Result.Contains($"\nbarnabas_schedule_parked{{topic=\"{Later}\",partition=\"0\"}} 1\n", StringComparison.Ordinal)
+        );
     }
 
     /// <summary>
@@ -89,13 +103,21 @@ public sealed class MixedScheduleTests
         var request = new CreateTopicsRequest { TimeoutMs = 300_000, Topics = [OnBroker(Later, 1), OnBroker(Target, 2)] };
         request.Topics[0].Configs = [new() { Name = "barnabas.schedule.target", Value = Target }];
         Assert.All(client.Call<CreateTopicsResponse>(request, 7).Topics, topic => Assert.Equal(ErrorCode.None, topic.ErrorCode));
-        Polling.Until(() => Kcat.List(barnabas).Text.Contains(Later, StringComparison.Ordinal)
-            && Kcat.List(kafka).Text.Contains(Later, StringComparison.Ordinal));
+        Polling.Until(() =>
+            Kcat.List(barnabas).Text.Contains(Later, StringComparison.Ordinal)
+            && Kcat.List(kafka).Text.Contains(Later, StringComparison.Ordinal)
+        );
         Produce(barnabas, "forwarded", "barnabas.delay.ms=1");
         Polling.Until(() => ReadTarget(kafka).ContainsKey("forwarded"));
 
         static CreateTopicsRequest.CreatableTopic OnBroker(string name, int broker) =>
-            new() { Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [broker] }] };
+            new()
+            {
+                Name = name,
+                NumPartitions = -1,
+                ReplicationFactor = -1,
+                Assignments = [new() { BrokerIds = [broker] }],
+            };
     }
 
     // kafka-topics.sh rejects keys that it does not know, but kafka-configs.sh passes them on.
@@ -112,21 +134,38 @@ public sealed class MixedScheduleTests
         Kcat.Produce(broker, Later, "value\n"u8.ToArray(), "-k", key, "-H", header, "-X", "enable.idempotence=true").Succeeded();
 
     private static IEnumerable<(string Key, long TimestampMs)> Read(BrokerProcess broker, string topic) =>
-        Kcat.Consume(broker, topic, "-f", "%T %k\\n").Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => line.Split(' ', 2)).Select(parts => (parts[1], long.Parse(parts[0])));
+        Kcat.Consume(broker, topic, "-f", "%T %k\\n")
+            .Succeeded()
+            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => line.Split(' ', 2))
+            .Select(parts => (parts[1], long.Parse(parts[0])));
 
     // Returns the release time of each key, and fails if a key was released twice.
     private static Dictionary<string, long> ReadTarget(BrokerProcess broker) => Read(broker, Target).ToDictionary();
 
-    private static string ReadLatestSnapshot(BrokerProcess broker) => Encoding.Latin1.GetString(LiveFolder.Read(() => File.ReadAllBytes(
-        Directory.GetFiles(Path.Join(broker.DataFolder, "__cluster_metadata-0"), "*.checkpoint").Max(StringComparer.Ordinal)!)));
+    private static string ReadLatestSnapshot(BrokerProcess broker) =>
+        Encoding.Latin1.GetString(
+            LiveFolder.Read(() =>
+                File.ReadAllBytes(
+                    Directory.GetFiles(Path.Join(broker.DataFolder, "__cluster_metadata-0"), "*.checkpoint").Max(StringComparer.Ordinal)!
+                )
+            )
+        );
 
     private static void ReplaceClusterDefaults(BrokerProcess broker)
     {
         using var client = new WireClient(broker.Port);
         var request = new AlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 4, ResourceName = "", Configs = [new() { Name = "min.insync.replicas", Value = "1" }] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = "min.insync.replicas", Value = "1" }],
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, client.Call<AlterConfigsResponse>(request, 2).Responses[0].ErrorCode);
     }
@@ -137,13 +176,30 @@ public sealed class MixedScheduleTests
         Assert.Equal(["barnabas.flush.on.ack=true"], Describe(2, Target));
         Assert.Equal(
             ["barnabas.schedule.target=orders", "barnabas.schedule.check.topic=checks", "barnabas.schedule.check.after.ms=86400000"],
-            Describe(2, Later));
+            Describe(2, Later)
+        );
         Assert.Empty(Describe(2, "gone"));
         Assert.Empty(Describe(4, ""));
 
-        IEnumerable<string> Describe(sbyte type, string name) => client.Call<DescribeConfigsResponse>(
-            new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = null }] }, 4)
-            .Results[0].Configs.Where(config => config.Name.StartsWith("barnabas.", StringComparison.Ordinal))
-            .Select(config => $"{config.Name}={config.Value}");
+        IEnumerable<string> Describe(sbyte type, string name) =>
+            client
+                .Call<DescribeConfigsResponse>(
+                    new DescribeConfigsRequest
+                    {
+                        Resources =
+                        [
+                            new()
+                            {
+                                ResourceType = type,
+                                ResourceName = name,
+                                ConfigurationKeys = null,
+                            },
+                        ],
+                    },
+                    4
+                )
+                .Results[0]
+                .Configs.Where(config => config.Name.StartsWith("barnabas.", StringComparison.Ordinal))
+                .Select(config => $"{config.Name}={config.Value}");
     }
 }

@@ -14,12 +14,25 @@ public sealed class MultiNodeStartTests
     public void Killing_each_node_under_load_loses_no_acknowledged_record()
     {
         using var folder = new TempFolder();
-        using var program = ChildProcess.Start(Checkout.Program, [
-            "start", "--nodes", "3", "--listen", "0", "--data", folder.At("data"),
-            "--config", "broker.session.timeout.ms=2000", "--config", "broker.heartbeat.interval.ms=500",
-
-            // Use enough partitions for every node to lead some.
-            "--config", "num.partitions=6"]);
+        using var program = ChildProcess.Start(
+            Checkout.Program,
+            [
+                "start",
+                "--nodes",
+                "3",
+                "--listen",
+                "0",
+                "--data",
+                folder.At("data"),
+                "--config",
+                "broker.session.timeout.ms=2000",
+                "--config",
+                "broker.heartbeat.interval.ms=500",
+                // Use enough partitions for every node to lead some.
+                "--config",
+                "num.partitions=6",
+            ]
+        );
         Polling.Until(() => program.HasExited || FindLogLine(program, "ready") is not null);
         var ready = JsonDocument.Parse(FindLogLine(program, "ready") ?? throw new InvalidOperationException(program.Errors)).RootElement;
         var clients = string.Join(',', ready.GetProperty("clients").EnumerateArray().Select(address => address.GetString()));
@@ -40,11 +53,12 @@ public sealed class MultiNodeStartTests
         Assert.Equal(0, program.WaitForExit());
 
         // Send in small steps, so that the load continues while nodes stop and restart.
-        void WriteUntil(Func<bool> condition) => Polling.Until(() =>
-        {
-            writer.Send(RecordsPerStep);
-            return condition();
-        });
+        void WriteUntil(Func<bool> condition) =>
+            Polling.Until(() =>
+            {
+                writer.Send(RecordsPerStep);
+                return condition();
+            });
     }
 
     private static string? FindLogLine(ChildProcess program, string message) =>
@@ -52,8 +66,9 @@ public sealed class MultiNodeStartTests
 
     private static void Kill(ChildProcess program, int node)
     {
-        var id = ProcessThreads.WaitForChildren(program.Id, count: 3).First(
-            child => File.ReadAllText($"/proc/{child}/cmdline").Contains($"node.id={node}\0", StringComparison.Ordinal));
+        var id = ProcessThreads
+            .WaitForChildren(program.Id, count: 3)
+            .First(child => File.ReadAllText($"/proc/{child}/cmdline").Contains($"node.id={node}\0", StringComparison.Ordinal));
         using var killed = Process.GetProcessById(id);
         killed.Kill();
     }

@@ -11,10 +11,15 @@ internal sealed class NumberWriter(string bootstrap, string topic) : IDisposable
 {
     public const int KeyCount = 100;
 
-    private readonly IProducer<string, string> _producer = new ProducerBuilder<string, string>(new ProducerConfig
-    {
-        BootstrapServers = bootstrap, EnableIdempotence = true, LingerMs = 1, QueueBufferingMaxMessages = int.MaxValue,
-    }).SetLogHandler((_, _) => { }).Build();
+    private readonly IProducer<string, string> _producer = new ProducerBuilder<string, string>(
+        new ProducerConfig
+        {
+            BootstrapServers = bootstrap,
+            EnableIdempotence = true,
+            LingerMs = 1,
+            QueueBufferingMaxMessages = int.MaxValue,
+        }
+    ).SetLogHandler((_, _) => { }).Build();
 
     /// <summary>The number of records sent.</summary>
     public int Count { get; private set; }

@@ -26,14 +26,20 @@ public sealed class ReassignmentTests : IDisposable
         var topics = Write("topics.json", """{"version": 1, "topics": [{"topic": "moved"}]}""");
         var proposed = Reassign("--topics-to-move-json-file", topics, "--broker-list", "1,3", "--generate");
         var plan = Write(
-            "plan.json", proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]);
+            "plan.json",
+            proposed[(proposed.IndexOf("Proposed partition reassignment configuration", StringComparison.Ordinal) + 46)..]
+        );
 
         using var writer = new NumberWriter(_nodes[2].Bootstrap, "moved");
         var writing = Task.Run(() => Enumerable.Range(0, 5).ToList().ForEach(_ => writer.Write(RecordsPerRound)));
-        Assert.Contains("Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3", Reassign(
-            "--reassignment-json-file", plan, "--execute"));
-        var verified =
-            Polling.Retry(() => Reassign("--reassignment-json-file", plan, "--verify"), text => text.Contains("still in progress"));
+        Assert.Contains(
+            "Successfully started partition reassignments for moved-0,moved-1,moved-2,moved-3",
+            Reassign("--reassignment-json-file", plan, "--execute")
+        );
+        var verified = Polling.Retry(
+            () => Reassign("--reassignment-json-file", plan, "--verify"),
+            text => text.Contains("still in progress")
+        );
         Assert.Equal(4, verified.Split("is completed").Length - 1);
         writing.Wait();
 
@@ -57,13 +63,17 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Matches(@"kept-0: replicas: 3,1\. adding: 3\. removing: 1\.", Reassign("--list"));
 
         var second = WritePlan("second.json", 1, 2);
-        Assert.Contains(File.ReadAllText(Checkout.At("tests/Barnabas.Conformance/Clusters/reassignment-in-progress.txt")).TrimEnd(),
-            ReassignExpectingFailure("--reassignment-json-file", second, "--execute"));
+        Assert.Contains(
+            File.ReadAllText(Checkout.At("tests/Barnabas.Conformance/Clusters/reassignment-in-progress.txt")).TrimEnd(),
+            ReassignExpectingFailure("--reassignment-json-file", second, "--execute")
+        );
         Reassign("--reassignment-json-file", second, "--execute", "--additional");
         Polling.Until(() => Describe("kept").Contains("Partition: 1\tLeader: 2\tReplicas: 2\tIsr: 2"));
 
-        Assert.Contains("Successfully cancelled partition reassignment for: kept-0", Reassign(
-            "--reassignment-json-file", stalledPlan, "--cancel", "--preserve-throttles"));
+        Assert.Contains(
+            "Successfully cancelled partition reassignment for: kept-0",
+            Reassign("--reassignment-json-file", stalledPlan, "--cancel", "--preserve-throttles")
+        );
         Assert.Contains("Partition: 0\tLeader: 1\tReplicas: 1\tIsr: 1", Describe("kept"));
         Assert.Equal("No partition reassignments found.", Reassign("--list").Trim());
     }
@@ -87,8 +97,8 @@ public sealed class ReassignmentTests : IDisposable
         Assert.Contains("Leader: 2", Describe("slow"));
     }
 
-    private void Create(string topic, string assignment) => _tools.Run(
-        "topics", "--bootstrap-server", _nodes[0].Bootstrap, "--create", "--topic", topic, "--replica-assignment", assignment);
+    private void Create(string topic, string assignment) =>
+        _tools.Run("topics", "--bootstrap-server", _nodes[0].Bootstrap, "--create", "--topic", topic, "--replica-assignment", assignment);
 
     private string Describe(string topic) =>
         _tools.Run("topics", "--bootstrap-server", _nodes[0].Bootstrap, "--describe", "--topic", topic);
@@ -103,8 +113,8 @@ public sealed class ReassignmentTests : IDisposable
         return result.Text + result.Errors;
     }
 
-    private string WritePlan(string name, int partition, int broker) => Write(
-        name, $$"""{"version": 1, "partitions": [{"topic": "kept", "partition": {{partition}}, "replicas": [{{broker}}]}]}""");
+    private string WritePlan(string name, int partition, int broker) =>
+        Write(name, $$"""{"version": 1, "partitions": [{"topic": "kept", "partition": {{partition}}, "replicas": [{{broker}}]}]}""");
 
     private string Write(string name, string text)
     {

@@ -18,7 +18,7 @@ public sealed class DocumentedProgramTests
     public async Task Broker_starts_with_one_line()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
-        var bootstrapServers = broker.BootstrapServers;          // 127.0.0.1:PORT
+        var bootstrapServers = broker.BootstrapServers; // 127.0.0.1:PORT
 
         Assert.Equal($"127.0.0.1:{broker.Port}", bootstrapServers);
         using var client = new WireClient(broker.Port);
@@ -40,7 +40,16 @@ public sealed class DocumentedProgramTests
             using var client = new WireClient(broker.Port);
             var request = new CreateTopicsRequest
             {
-                TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = -1, ReplicationFactor = -1 }],
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "t",
+                        NumPartitions = -1,
+                        ReplicationFactor = -1,
+                    },
+                ],
             };
             Assert.Equal(3, client.Call<CreateTopicsResponse>(request, 7).Topics[0].NumPartitions);
         }
@@ -70,8 +79,8 @@ public sealed class DocumentedProgramTests
     {
         await using var broker = await EmbeddedBroker.StartAsync();
         broker.Faults.Add(ApiKey.Produce, new RequestFault { Error = ErrorCode.NotLeaderOrFollower }, times: 2);
-        broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true });            // Processed, but never responded to.
-        broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true });         // Not processed.
+        broker.Faults.Add(ApiKey.Produce, new RequestFault { LosesResponse = true }); // Processed, but never responded to.
+        broker.Faults.Add(ApiKey.Metadata, new RequestFault { DropsConnection = true }); // Not processed.
         broker.Faults.Add(ApiKey.Fetch, new RequestFault { CutsResponseAfterBytes = 100 });
         broker.Faults.Add(ApiKey.Heartbeat, new RequestFault { Delay = TimeSpan.FromSeconds(10) });
 
@@ -98,11 +107,11 @@ public sealed class DocumentedProgramTests
     public async Task Cluster_nodes_can_be_killed_and_isolated()
     {
         await using var cluster = await EmbeddedCluster.StartAsync(3);
-        var bootstrapServers = cluster.BootstrapServers;         // 127.0.0.1:PORT,127.0.0.1:PORT,127.0.0.1:PORT
+        var bootstrapServers = cluster.BootstrapServers; // 127.0.0.1:PORT,127.0.0.1:PORT,127.0.0.1:PORT
 
-        await cluster.KillAsync(1);                              // Like kill -9. The other nodes take over within seconds.
+        await cluster.KillAsync(1); // Like kill -9. The other nodes take over within seconds.
         await cluster.RestartAsync(1);
-        cluster.Cut(2);                                          // Isolated from the other nodes, but not from clients.
+        cluster.Cut(2); // Isolated from the other nodes, but not from clients.
         cluster.Mend();
         cluster.FaultsOf(3).Add("Produce", RequestFault.WithError(ErrorCode.NotLeaderOrFollower));
 

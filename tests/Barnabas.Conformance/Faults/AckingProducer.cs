@@ -89,8 +89,11 @@ internal sealed class AckingProducer
         {
             var response = bytes.AsSpan(position, responseBytes);
             var error = BinaryPrimitives.ReadInt16BigEndian(response[^30..]);
-            if (error != 0 || BinaryPrimitives.ReadInt32BigEndian(response) != responseBytes - 4
-                || BinaryPrimitives.ReadInt32BigEndian(response[4..]) != (int)Acknowledged)
+            if (
+                error != 0
+                || BinaryPrimitives.ReadInt32BigEndian(response) != responseBytes - 4
+                || BinaryPrimitives.ReadInt32BigEndian(response[4..]) != (int)Acknowledged
+            )
             {
                 Failure = $"response {Acknowledged}: {Convert.ToHexString(response)}";
                 return 0;

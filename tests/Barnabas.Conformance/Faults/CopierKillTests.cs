@@ -12,8 +12,10 @@ namespace Barnabas.Conformance.Faults;
 public sealed class CopierKillTests
 {
     private const int RecordsPerSecond = 50_000; // exceeds the copier's throughput
-    private static readonly int Seconds =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40", CultureInfo.InvariantCulture);
+    private static readonly int Seconds = int.Parse(
+        Environment.GetEnvironmentVariable("BARNABAS_COPY_SECONDS") ?? "40",
+        CultureInfo.InvariantCulture
+    );
 
     [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Committed_output_is_a_prefix_of_the_source()
@@ -21,9 +23,27 @@ public sealed class CopierKillTests
         using var broker = BrokerProcess.Start();
         var source = string.Concat(Enumerable.Range(0, Seconds * RecordsPerSecond).Select(i => $"{i}\n"));
         Kcat.Produce(broker, "source", System.Text.Encoding.ASCII.GetBytes(source)).Succeeded();
-        using var copier = ChildProcess.Start(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", "copier",
-            "--broker-list", broker.Bootstrap, "--input-topic", "source", "--input-partition", "0", "--output-topic", "target",
-            "--consumer-group", "copiers", "--transaction-size", "50", "--enable-random-aborts"]);
+        using var copier = ChildProcess.Start(
+            ApacheKafka.Launcher,
+            [
+                "transactional-message-copier",
+                "--transactional-id",
+                "copier",
+                "--broker-list",
+                broker.Bootstrap,
+                "--input-topic",
+                "source",
+                "--input-partition",
+                "0",
+                "--output-topic",
+                "target",
+                "--consumer-group",
+                "copiers",
+                "--transaction-size",
+                "50",
+                "--enable-random-aborts",
+            ]
+        );
         var watch = System.Diagnostics.Stopwatch.StartNew();
         var kills = 0;
         while (watch.Elapsed < TimeSpan.FromSeconds(Seconds))

@@ -27,7 +27,9 @@ public sealed class KillLoopTests
             var random = new Randomness(seed);
             var load = new MixedLoad(random.Split());
             using var broker = BrokerProcess.Start(
-                new Dictionary<string, string>(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal }, folder);
+                new Dictionary<string, string>(MixedLoad.BrokerSettings) { ["barnabas.log.journal"] = journal },
+                folder
+            );
             load.CreateTopics(broker.Port);
 
             // On a slow host, the rounds may write too few records for compaction and retention to show. More rounds follow then.
@@ -37,7 +39,9 @@ public sealed class KillLoopTests
                 var minResponses = 200 + random.Next(4_000);
                 var (watch, minDurationMs) = (Stopwatch.StartNew(), random.Next(400)); // lets timer-driven work run too
                 SpinWait.SpinUntil(
-                    () => (load.ResponseCount >= minResponses && watch.ElapsedMilliseconds >= minDurationMs) || load.HasEnded, Limit);
+                    () => (load.ResponseCount >= minResponses && watch.ElapsedMilliseconds >= minDurationMs) || load.HasEnded,
+                    Limit
+                );
                 var isCleanShutdown = KillBroker(broker, random);
                 load.Stop();
                 DataLossException.ThrowUnless(load.ResponseCount >= minResponses, $"round {round}: only {load.ResponseCount} responses");

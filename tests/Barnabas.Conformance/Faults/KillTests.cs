@@ -31,11 +31,14 @@ public sealed class KillTests
             var threads = producers.Select(producer => new Thread(producer.Run)).ToArray();
             Array.ForEach(threads, thread => thread.Start());
             SpinWait.SpinUntil(
-                () => CountAcknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive), Polling.Limit);
+                () => CountAcknowledged(producers) >= AcknowledgementsBetweenKills || threads.Any(t => !t.IsAlive),
+                Polling.Limit
+            );
             CreateTopic(broker, $"made-{round}", 1);
             broker.Kill();
-            Array.ForEach(
-                threads, thread => Assert.True(thread.Join(Polling.Limit), "a producer did not stop after the broker was killed"));
+            Array.ForEach(threads, thread =>
+                Assert.True(thread.Join(Polling.Limit), "a producer did not stop after the broker was killed")
+            );
 
             Assert.All(producers, producer => Assert.Null(producer.Failure));
             Assert.True(CountAcknowledged(producers) >= AcknowledgementsBetweenKills, "too few acknowledgements before the kill");
@@ -61,22 +64,44 @@ public sealed class KillTests
     private static void AssertNoDataLoss(BrokerProcess broker, int partition, AckingProducer producer, int round)
     {
         Assert.True(producer.Offsets.Count > 0, $"kill {round}: partition {partition} acknowledged nothing");
-        var read = Command.Run("kcat", ["-b", broker.Bootstrap, "-C", "-t", Topic, "-p", $"{partition}", "-o", $"{producer.Offsets[0]}",
-            "-e", "-q", "-f", "%o %s\n"]).Succeeded();
+        var read = Command
+            .Run(
+                "kcat",
+                [
+                    "-b",
+                    broker.Bootstrap,
+                    "-C",
+                    "-t",
+                    Topic,
+                    "-p",
+                    $"{partition}",
+                    "-o",
+                    $"{producer.Offsets[0]}",
+                    "-e",
+                    "-q",
+                    "-f",
+                    "%o %s\n",
+                ]
+            )
+            .Succeeded();
         var numbersByOffset = new Dictionary<long, long>();
         foreach (var line in read.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries))
         {
             var space = line.IndexOf(' ');
-            numbersByOffset.Add(long.Parse(line.AsSpan(0, space), CultureInfo.InvariantCulture),
-                long.Parse(line.AsSpan(space + 1), CultureInfo.InvariantCulture));
+            numbersByOffset.Add(
+                long.Parse(line.AsSpan(0, space), CultureInfo.InvariantCulture),
+                long.Parse(line.AsSpan(space + 1), CultureInfo.InvariantCulture)
+            );
         }
 
         Assert.Equal(numbersByOffset.Count, numbersByOffset.Values.Distinct().Count());
         for (var i = 0; i < producer.Offsets.Count; i++)
         {
             var number = producer.FirstNumber + i;
-            Assert.True(numbersByOffset.TryGetValue(producer.Offsets[i], out var value) && value == number,
-                $"kill {round}: record {number} of partition {partition}, acknowledged at {producer.Offsets[i]}, is missing");
+            Assert.True(
+                numbersByOffset.TryGetValue(producer.Offsets[i], out var value) && value == number,
+                $"kill {round}: record {number} of partition {partition}, acknowledged at {producer.Offsets[i]}, is missing"
+            );
         }
     }
 
@@ -84,8 +109,45 @@ public sealed class KillTests
     private static void CreateTopic(BrokerProcess broker, string name, int partitions)
     {
         using var connection = new RawConnection(broker.Port);
-        byte[] request = [0, 19, 0, 2, 0, 0, 0, 1, 0xff, 0xff, 0, 0, 0, 1, 0, (byte)name.Length, .. Encoding.ASCII.GetBytes(name),
-            0, 0, 0, (byte)partitions, 0, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x75, 0x30, 0];
+        byte[] request =
+        [
+            0,
+            19,
+            0,
+            2,
+            0,
+            0,
+            0,
+            1,
+            0xff,
+            0xff,
+            0,
+            0,
+            0,
+            1,
+            0,
+            (byte)name.Length,
+            .. Encoding.ASCII.GetBytes(name),
+            0,
+            0,
+            0,
+            (byte)partitions,
+            0,
+            1,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0,
+            0x75,
+            0x30,
+            0,
+        ];
         connection.SendFrame(request);
         var response = connection.ReceiveFrame();
         Assert.Equal(0, BinaryPrimitives.ReadInt16BigEndian(response.AsSpan(4 + 4 + 4 + 2 + name.Length)));

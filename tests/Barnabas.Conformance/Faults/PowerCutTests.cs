@@ -21,12 +21,17 @@ public sealed class PowerCutTests
     [InlineData("barnabas.flush.on.ack", "true", "on")]
     [Trait("Category", "Slow")]
     public void Flush_before_acknowledgement_loses_no_acknowledged_record(string key, string value, string journal) =>
-        Run(new Dictionary<string, string>(GetSettings(journal)) { [key] = value }, 100, _ => true, (load, disk, broker) =>
-        {
-            CutPower(load, disk, broker);
-            broker.Start();
-            load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
-        });
+        Run(
+            new Dictionary<string, string>(GetSettings(journal)) { [key] = value },
+            100,
+            _ => true,
+            (load, disk, broker) =>
+            {
+                CutPower(load, disk, broker);
+                broker.Start();
+                load.Verify(broker.Port, DurabilityGuarantee.All, readAll: false);
+            }
+        );
 
     [PowerCutTheory, InlineData("off"), InlineData("on")]
     [Trait("Category", "Slow")]
@@ -35,16 +40,20 @@ public sealed class PowerCutTests
         using var writeback = new Writeback(centiseconds: 360_000);
         var lost = 0;
         var recoveryPoint = 0L;
-        Run(GetSettings(journal), 3000,
-            broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint, (load, disk, broker) =>
-        {
-            CutPower(load, disk, broker);
-            var promise = DurabilityGuarantee.FromCheckpoint(broker.DataFolder);
-            broker.Start();
-            load.Verify(broker.Port, promise, readAll: false);
-            lost = load.LostBatchCount;
-            recoveryPoint = Math.Max(recoveryPoint, GetMaxRecoveryPoint(promise));
-        });
+        Run(
+            GetSettings(journal),
+            3000,
+            broker => GetMaxRecoveryPoint(DurabilityGuarantee.FromCheckpoint(broker.DataFolder)) > recoveryPoint,
+            (load, disk, broker) =>
+            {
+                CutPower(load, disk, broker);
+                var promise = DurabilityGuarantee.FromCheckpoint(broker.DataFolder);
+                broker.Start();
+                load.Verify(broker.Port, promise, readAll: false);
+                lost = load.LostBatchCount;
+                recoveryPoint = Math.Max(recoveryPoint, GetMaxRecoveryPoint(promise));
+            }
+        );
         Assert.True(recoveryPoint > 0, "no recovery point was ever written");
         Assert.True(lost > 0, "no unflushed record was lost, so the simulated power loss had no effect");
     }
@@ -56,8 +65,11 @@ public sealed class PowerCutTests
 
     // Each power loss happens after a random number of responses, once the broker meets the precondition.
     private static void Run(
-        Dictionary<string, string> settings, int minResponses, Func<BrokerProcess, bool> isReady,
-        Action<MixedLoad, LoopFileSystem, BrokerProcess> round)
+        Dictionary<string, string> settings,
+        int minResponses,
+        Func<BrokerProcess, bool> isReady,
+        Action<MixedLoad, LoopFileSystem, BrokerProcess> round
+    )
     {
         var rounds = PowerCuts.Count;
         SeededTestFolder.Run("power", (folder, seed) =>
@@ -76,7 +88,8 @@ public sealed class PowerCutTests
                     SpinWait.SpinUntil(() => (load.ResponseCount >= responses && isReady(broker)) || load.HasEnded, Limit);
                     DataLossException.ThrowUnless(
                         load.ResponseCount >= responses && isReady(broker),
-                        $"round {i}: {load.ResponseCount} of {responses} responses, or nothing was flushed");
+                        $"round {i}: {load.ResponseCount} of {responses} responses, or nothing was flushed"
+                    );
                     round(load, disk, broker);
                 }
             }

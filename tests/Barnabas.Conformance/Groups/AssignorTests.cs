@@ -79,14 +79,18 @@ public sealed class AssignorTests
         var sourceFile = Checkout.At("tests/Barnabas.Conformance/clients/java/AssignorJudge.java");
         var libraries = ApacheKafka.ClassPath;
         var command = $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp '{libraries}' '{sourceFile}' < '{input}'";
-        var lines = Command.Run("/bin/sh", ["-c", command]).Succeeded().Text
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        var lines = Command.Run("/bin/sh", ["-c", command]).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(groups.Count, lines.Length);
         return lines;
     }
 
     private sealed record RandomMember(
-        string Id, string? Instance, string? Rack, List<int> Topics, List<(int Topic, int Partition)> PreviousPartitions);
+        string Id,
+        string? Instance,
+        string? Rack,
+        List<int> Topics,
+        List<(int Topic, int Partition)> PreviousPartitions
+    );
 
     /// <summary>Quality measures of an assignment.</summary>
     /// <param name="Loads">The partition counts of the members, in ascending order.</param>
@@ -106,8 +110,10 @@ public sealed class AssignorTests
             var racks = random.Chance(0.5) ? 1 + random.Next(3) : 0;
             for (var i = 1 + random.Next(4); i > 0; i--)
             {
-                var partitions = Enumerable.Range(0, 1 + random.Next(16))
-                    .Select(_ => racks == 0 ? [] : new[] { "r" + random.Next(racks) }).ToList();
+                var partitions = Enumerable
+                    .Range(0, 1 + random.Next(16))
+                    .Select(_ => racks == 0 ? [] : new[] { "r" + random.Next(racks) })
+                    .ToList();
                 _topics.Add((random.NextUuid(), partitions));
             }
 
@@ -119,9 +125,15 @@ public sealed class AssignorTests
                 var topics = isHomogeneous ? all : all.Where(_ => random.Chance(0.6)).ToList();
                 var previousPartitions = free.Where(partition => topics.Contains(partition.t) && random.Chance(0.3)).ToList();
                 free.RemoveAll(previousPartitions.Contains);
-                _members.Add(new RandomMember(
-                    $"m{random.Next(1000)}-{i}", random.Chance(0.2) ? $"i{i}" : null, racks == 0 ? null : "r" + random.Next(racks),
-                    topics, previousPartitions));
+                _members.Add(
+                    new RandomMember(
+                        $"m{random.Next(1000)}-{i}",
+                        random.Chance(0.2) ? $"i{i}" : null,
+                        racks == 0 ? null : "r" + random.Next(racks),
+                        topics,
+                        previousPartitions
+                    )
+                );
             }
 
             _members.Sort((a, b) => string.CompareOrdinal(a.Id, b.Id));
@@ -144,16 +156,39 @@ public sealed class AssignorTests
             return text.Append("E\n").ToString();
         }
 
-        public AssignmentInput CreateInput() => new(
-            [.. _members.Select(m => new AssignedMember(
-                m.Id, m.Instance, m.Rack, [.. m.Topics.Select(t => _topics[t].Id).Order()],
-                [.. m.PreviousPartitions.Select(partition => new TopicIdPartition(_topics[partition.Topic].Id, partition.Partition))
-                    .Order()]))],
-            id => _topics.Find(t => t.Id == id).Racks.Count,
-            (partition, rack) => _topics.Find(t => t.Id == partition.TopicId).Racks[partition.Partition].Contains(rack));
+        public AssignmentInput CreateInput() =>
+            new(
+                [
+                    .. _members.Select(m => new AssignedMember(
+                        m.Id,
+                        m.Instance,
+                        m.Rack,
+                        [.. m.Topics.Select(t => _topics[t].Id).Order()],
+                        [
+                            .. m
+                                .PreviousPartitions.Select(partition => new TopicIdPartition(
+                                    _topics[partition.Topic].Id,
+                                    partition.Partition
+                                ))
+                                .Order(),
+                        ]
+                    )),
+                ],
+                id => _topics.Find(t => t.Id == id).Racks.Count,
+                (partition, rack) => _topics.Find(t => t.Id == partition.TopicId).Racks[partition.Partition].Contains(rack)
+            );
 
-        public string FormatAssignment(ImmutableArray<TopicIdPartition>[] assigned) => string.Join(' ', assigned.Select(partitions => Join(
-            [.. partitions.Select(partition => (Topic: _topics.FindIndex(t => t.Id == partition.TopicId), partition.Partition)).Order()])));
+        public string FormatAssignment(ImmutableArray<TopicIdPartition>[] assigned) =>
+            string.Join(
+                ' ',
+                assigned.Select(partitions =>
+                    Join([
+                        .. partitions
+                            .Select(partition => (Topic: _topics.FindIndex(t => t.Id == partition.TopicId), partition.Partition))
+                            .Order(),
+                    ])
+                )
+            );
 
         public AssignmentQuality Evaluate(string assigned)
         {
@@ -161,12 +196,18 @@ public sealed class AssignorTests
             var loads = new List<int>();
             foreach (var (member, text) in _members.Zip(assigned.Split(' ')))
             {
-                var parts = text == "-" ? [] : text.Split(',').Select(partition => partition.Split(':'))
-                    .Select(partition => (int.Parse(partition[0]), int.Parse(partition[1]))).ToList();
+                var parts =
+                    text == "-"
+                        ? []
+                        : text.Split(',')
+                            .Select(partition => partition.Split(':'))
+                            .Select(partition => (int.Parse(partition[0]), int.Parse(partition[1])))
+                            .ToList();
                 loads.Add(parts.Count);
                 moved += parts.Count(partition => !member.PreviousPartitions.Contains(partition));
-                rackMatches += parts.Count(
-                    partition => member.Rack is { } rack && _topics[partition.Item1].Racks[partition.Item2].Contains(rack));
+                rackMatches += parts.Count(partition =>
+                    member.Rack is { } rack && _topics[partition.Item1].Racks[partition.Item2].Contains(rack)
+                );
             }
 
             loads.Sort();

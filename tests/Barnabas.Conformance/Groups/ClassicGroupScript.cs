@@ -8,7 +8,10 @@ namespace Barnabas.Conformance.Groups;
 /// </summary>
 internal sealed class ClassicGroupScript(int port, Transcript transcript)
 {
-    private const string Preparing = "PreparingRebalance", Completing = "CompletingRebalance", Stable = "Stable", Empty = "Empty";
+    private const string Preparing = "PreparingRebalance",
+        Completing = "CompletingRebalance",
+        Stable = "Stable",
+        Empty = "Empty";
     private const int ShortMs = 100;
 
     public void RunFirstPart()

@@ -15,15 +15,22 @@ public sealed class KafkaStreamsTests(ITestOutputHelper output) : IDisposable
     private const string Group = WorkloadProcess.Application;
 
     // Both subtopologies have one task for each input partition. Only the second has state, and therefore standby tasks.
-    private const int Tasks = 2 * WorkloadProcess.Partitions, StatefulTasks = WorkloadProcess.Partitions;
+    private const int Tasks = 2 * WorkloadProcess.Partitions,
+        StatefulTasks = WorkloadProcess.Partitions;
 
     private static readonly Dictionary<string, string> Settings = new Dictionary<string, string>
     {
-        ["offsets.topic.replication.factor"] = "3", ["transaction.state.log.replication.factor"] = "3",
-        ["min.insync.replicas"] = "2", ["transaction.state.log.min.isr"] = "2",
-        ["broker.session.timeout.ms"] = "2000", ["broker.heartbeat.interval.ms"] = "400",
-        ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "200", ["group.streams.initial.rebalance.delay.ms"] = "0",
-    }.Concat(GroupTimings.Create(heartbeatMs: 300, sessionMs: 300_000)).ToDictionary();
+        ["offsets.topic.replication.factor"] = "3",
+        ["transaction.state.log.replication.factor"] = "3",
+        ["min.insync.replicas"] = "2",
+        ["transaction.state.log.min.isr"] = "2",
+        ["broker.session.timeout.ms"] = "2000",
+        ["broker.heartbeat.interval.ms"] = "400",
+        ["transaction.abort.timed.out.transaction.cleanup.interval.ms"] = "200",
+        ["group.streams.initial.rebalance.delay.ms"] = "0",
+    }
+        .Concat(GroupTimings.Create(heartbeatMs: 300, sessionMs: 300_000))
+        .ToDictionary();
 
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private BrokerProcess[] _nodes = [];
@@ -102,12 +109,16 @@ public sealed class KafkaStreamsTests(ITestOutputHelper output) : IDisposable
             Polling.Until(() => admin.Topics.ListAsync().Result.SelectMany(topic => topic.Partitions).All(each => each.Isr.Count == 3));
         }
 
-        void WaitForTasks(int instances, int standbys) => Polling.Until(
-            () => admin.Groups.ListAsync().Result.Any(group => group.Id == Group)
-                && admin.Groups.DescribeAsync(Group).Result is { State: GroupState.Stable, Members: var members }
-                && members.Count == instances && members.All(member => member.Streams!.ActiveTasks.Count == Tasks / instances)
-                && members.Sum(member => member.Streams!.StandbyTasks.Count) == standbys,
-            $"{instances} instances with {standbys} standby tasks");
+        void WaitForTasks(int instances, int standbys) =>
+            Polling.Until(
+                () =>
+                    admin.Groups.ListAsync().Result.Any(group => group.Id == Group)
+                    && admin.Groups.DescribeAsync(Group).Result is { State: GroupState.Stable, Members: var members }
+                    && members.Count == instances
+                    && members.All(member => member.Streams!.ActiveTasks.Count == Tasks / instances)
+                    && members.Sum(member => member.Streams!.StandbyTasks.Count) == standbys,
+                $"{instances} instances with {standbys} standby tasks"
+            );
     }
 
     private static void CheckTools(string bootstrap)
@@ -119,8 +130,10 @@ public sealed class KafkaStreamsTests(ITestOutputHelper output) : IDisposable
         Expect(@"ACTIVE: 0:\[[\d,]+\]; 1:\[[\d,]+\]; STANDBY: 1:\[", $"streams-groups --describe --group {Group} --members");
         Expect($@"{Group}\s+{Group}-store-repartition\s+8\s+\d+", $"streams-groups --describe --group {Group} --offsets");
 
-        void Expect(string pattern, string command) => AssertEventually(
-            pattern, () => tools.Run(command.Split(' ')[0], ["--bootstrap-server", bootstrap, .. command.Split(' ').Skip(1)]));
+        void Expect(string pattern, string command) =>
+            AssertEventually(pattern, () =>
+                tools.Run(command.Split(' ')[0], ["--bootstrap-server", bootstrap, .. command.Split(' ').Skip(1)])
+            );
     }
 
     // On a stalled host, an instance may rejoin at any time.

@@ -111,16 +111,17 @@ public sealed class RebalanceTests
         AssertOffsetsNeverDecreased(watch, load.Sent);
     }
 
-    private static BrokerProcess StartBroker() => BrokerProcess.Start(new Dictionary<string, string>
-    {
-        ["num.partitions"] = $"{Partitions}",
-        ["group.min.session.timeout.ms"] = "1000",
-    });
+    private static BrokerProcess StartBroker() =>
+        BrokerProcess.Start(
+            new Dictionary<string, string> { ["num.partitions"] = $"{Partitions}", ["group.min.session.timeout.ms"] = "1000" }
+        );
 
     private static ChildProcess StartOffsetWatcher(BrokerProcess broker, string topic, string group)
     {
-        var watch = ChildProcess.Start("/usr/bin/python3",
-            [Checkout.At("tests/Barnabas.Conformance/clients/python/watch_offsets.py"), broker.Bootstrap, topic, group, $"{Partitions}"]);
+        var watch = ChildProcess.Start(
+            "/usr/bin/python3",
+            [Checkout.At("tests/Barnabas.Conformance/clients/python/watch_offsets.py"), broker.Bootstrap, topic, group, $"{Partitions}"]
+        );
         Until(() => watch.Output.Contains("watching", StringComparison.Ordinal) || watch.HasExited);
         return watch;
     }

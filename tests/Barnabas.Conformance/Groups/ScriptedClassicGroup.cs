@@ -21,13 +21,24 @@ internal sealed class ScriptedClassicGroup(string id, int port, Transcript trans
     /// Each letter of <paramref name="protocols"/> is a protocol.
     /// </summary>
     public Action StartJoin(
-        string name, string? instance = null, string protocols = "x", string data = "", short version = 9, string type = "test",
-        int rebalanceMs = LongMs, int sessionMs = LongMs)
+        string name,
+        string? instance = null,
+        string protocols = "x",
+        string data = "",
+        short version = 9,
+        string type = "test",
+        int rebalanceMs = LongMs,
+        int sessionMs = LongMs
+    )
     {
         var request = new JoinGroupRequest
         {
-            GroupId = id, MemberId = _ids.GetValueOrDefault(name, ""), GroupInstanceId = instance, ProtocolType = type,
-            SessionTimeoutMs = sessionMs, RebalanceTimeoutMs = rebalanceMs,
+            GroupId = id,
+            MemberId = _ids.GetValueOrDefault(name, ""),
+            GroupInstanceId = instance,
+            ProtocolType = type,
+            SessionTimeoutMs = sessionMs,
+            RebalanceTimeoutMs = rebalanceMs,
         };
         foreach (var protocol in protocols)
         {
@@ -52,7 +63,12 @@ internal sealed class ScriptedClassicGroup(string id, int port, Transcript trans
     /// <summary>Sends a SyncGroup request that assigns each of the owners its name. The returned action records the response.</summary>
     public Action StartSync(string name, params string[] owners)
     {
-        var request = new SyncGroupRequest { GroupId = id, MemberId = _ids[name], GenerationId = _generation };
+        var request = new SyncGroupRequest
+        {
+            GroupId = id,
+            MemberId = _ids[name],
+            GenerationId = _generation,
+        };
         foreach (var owner in owners)
         {
             request.Assignments.Add(new() { MemberId = _ids[owner], Assignment = Encoding.UTF8.GetBytes(owner) });
@@ -67,12 +83,20 @@ internal sealed class ScriptedClassicGroup(string id, int port, Transcript trans
 
     /// <summary>Gives the name the member ID that a static member currently has.</summary>
     public void Identify(string name, string instance) =>
-        _ids[name] = Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = [id] }, 5).Groups[0].Members
-            .Single(member => member.GroupInstanceId == instance).MemberId;
+        _ids[name] = Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = [id] }, 5)
+            .Groups[0]
+            .Members.Single(member => member.GroupInstanceId == instance)
+            .MemberId;
 
     public void Heartbeat(string name, string? instance = null)
     {
-        var request = new HeartbeatRequest { GroupId = id, MemberId = _ids[name], GroupInstanceId = instance, GenerationId = _generation };
+        var request = new HeartbeatRequest
+        {
+            GroupId = id,
+            MemberId = _ids[name],
+            GroupInstanceId = instance,
+            GenerationId = _generation,
+        };
         Record($"{name} sends a heartbeat", $"{Call<HeartbeatResponse>(request, 4).ErrorCode}");
     }
 
@@ -88,10 +112,12 @@ internal sealed class ScriptedClassicGroup(string id, int port, Transcript trans
         using var connection = new WireClient(port);
         var group = Polling.Retry(
             () => connection.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = [id] }, 5).Groups[0],
-            found => found.GroupState != state || found.Members.Count != members);
+            found => found.GroupState != state || found.Members.Count != members
+        );
         Assert.Equal((id, state, members), (id, group.GroupState, group.Members.Count));
         var described = group.Members.Select(member =>
-            $"{member.GroupInstanceId}/{Convert.ToHexString(member.MemberMetadata)}/{Convert.ToHexString(member.MemberAssignment)}");
+            $"{member.GroupInstanceId}/{Convert.ToHexString(member.MemberMetadata)}/{Convert.ToHexString(member.MemberAssignment)}"
+        );
         Record($"is {state}", $"{group.ProtocolType}/{group.ProtocolData} {string.Join(' ', described.Order())}");
     }
 

@@ -16,7 +16,8 @@ public sealed class UpgradeDuringRebalanceTests
 {
     private static readonly Dictionary<string, string> Settings = new()
     {
-        ["offsets.topic.num.partitions"] = "2", ["group.initial.rebalance.delay.ms"] = "0",
+        ["offsets.topic.num.partitions"] = "2",
+        ["group.initial.rebalance.delay.ms"] = "0",
     };
 
     [BrokerTheory(Need.Kafka)]
@@ -32,19 +33,35 @@ public sealed class UpgradeDuringRebalanceTests
         MovedGroup.CreateTopic(first);
         var joined = Join(first, "");
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
-        Assert.Equal(ErrorCode.None, first.Call<SyncGroupResponse>(
-            new SyncGroupRequest
-            {
-                GroupId = "moved-group",
-                GenerationId = joined.GenerationId,
-                MemberId = joined.MemberId,
-                Assignments = [new() { MemberId = joined.MemberId, Assignment = EncodeFullAssignment() }],
-            },
-            2).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            first
+                .Call<SyncGroupResponse>(
+                    new SyncGroupRequest
+                    {
+                        GroupId = "moved-group",
+                        GenerationId = joined.GenerationId,
+                        MemberId = joined.MemberId,
+                        Assignments = [new() { MemberId = joined.MemberId, Assignment = EncodeFullAssignment() }],
+                    },
+                    2
+                )
+                .ErrorCode
+        );
         var secondJoin = Task.Run(() => Join(second, ""));
-        Polling.Until(() => first.Call<HeartbeatResponse>(
-            new HeartbeatRequest { GroupId = "moved-group", GenerationId = joined.GenerationId, MemberId = joined.MemberId }, 2)
-            .ErrorCode == ErrorCode.RebalanceInProgress);
+        Polling.Until(() =>
+            first
+                .Call<HeartbeatResponse>(
+                    new HeartbeatRequest
+                    {
+                        GroupId = "moved-group",
+                        GenerationId = joined.GenerationId,
+                        MemberId = joined.MemberId,
+                    },
+                    2
+                )
+                .ErrorCode == ErrorCode.RebalanceInProgress
+        );
         if (hasJoinedAgain)
         {
             Assert.Equal(ErrorCode.None, Join(first, joined.MemberId).ErrorCode);
@@ -74,7 +91,8 @@ public sealed class UpgradeDuringRebalanceTests
                 ProtocolType = "consumer",
                 Protocols = [new() { Name = "range", Metadata = writer.Written.ToArray() }],
             },
-            3);
+            3
+        );
     }
 
     private static byte[] EncodeFullAssignment()

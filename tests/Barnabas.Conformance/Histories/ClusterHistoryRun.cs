@@ -8,7 +8,8 @@ namespace Barnabas.Conformance.Histories;
 /// <summary>Records a client history against three nodes while injecting a node fault every few seconds. Stateless.</summary>
 internal static class ClusterHistoryRun
 {
-    private const int Nodes = 3, DiskMegabytes = 400;
+    private const int Nodes = 3,
+        DiskMegabytes = 400;
 
     /// <summary>Writes a history to <paramref name="folder"/> and returns the file path and the number of injected faults.</summary>
     public static (string File, int Faults) Write(HistoryClients clients, string folder, ulong seed, int seconds)
@@ -17,9 +18,9 @@ internal static class ClusterHistoryRun
         var random = new Randomness(seed);
         using var machines = new VirtualHosts(Nodes);
         using var disk = LoopFileSystem.SkipReason is null ? new LoopFileSystem(DiskMegabytes) : null;
-        var nodes = BrokerProcess.StartQuorum(
-            Nodes, CreateSettings(seed), hosts: machines,
-            getDataFolder: id => id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}"));
+        var nodes = BrokerProcess.StartQuorum(Nodes, CreateSettings(seed), hosts: machines, getDataFolder: id =>
+            id == Nodes && disk is not null ? Path.Combine(disk.Path, "data") : Path.Combine(folder, $"data{id}")
+        );
         try
         {
             using var clientProcess = clients.Start(string.Join(',', nodes.Select(node => node.Bootstrap)), "all", file, seed);
@@ -41,7 +42,9 @@ internal static class ClusterHistoryRun
             for (var node = 0; node < nodes.Length; node++)
             {
                 File.WriteAllText(
-                    Path.Combine(folder, $"node-{node + 1}.txt"), $"{nodes[node].Process.Output}{nodes[node].Process.Errors}");
+                    Path.Combine(folder, $"node-{node + 1}.txt"),
+                    $"{nodes[node].Process.Output}{nodes[node].Process.Errors}"
+                );
                 nodes[node].Dispose();
             }
         }
@@ -86,15 +89,16 @@ internal static class ClusterHistoryRun
     }
 
     // Use short timeouts, so that unresponsive nodes are fenced within seconds.
-    private static Dictionary<string, string> CreateSettings(ulong seed) => new(HistoryRun.CreateSettings(seed, BrokerKind.Barnabas))
-    {
-        ["default.replication.factor"] = "3",
-        ["min.insync.replicas"] = "2",
-        ["offsets.topic.replication.factor"] = "3",
-        ["transaction.state.log.replication.factor"] = "3",
-        ["transaction.state.log.min.isr"] = "2",
-        ["broker.session.timeout.ms"] = "3000",
-        ["broker.heartbeat.interval.ms"] = "500",
-        ["replica.lag.time.max.ms"] = "3000",
-    };
+    private static Dictionary<string, string> CreateSettings(ulong seed) =>
+        new(HistoryRun.CreateSettings(seed, BrokerKind.Barnabas))
+        {
+            ["default.replication.factor"] = "3",
+            ["min.insync.replicas"] = "2",
+            ["offsets.topic.replication.factor"] = "3",
+            ["transaction.state.log.replication.factor"] = "3",
+            ["transaction.state.log.min.isr"] = "2",
+            ["broker.session.timeout.ms"] = "3000",
+            ["broker.heartbeat.interval.ms"] = "500",
+            ["replica.lag.time.max.ms"] = "3000",
+        };
 }

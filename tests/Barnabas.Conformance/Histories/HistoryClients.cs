@@ -13,9 +13,16 @@ public sealed class HistoryClients : IDisposable
     /// <param name="acks">The acks setting that prevents data loss for the non-idempotent producer.</param>
     /// <param name="file">The path of the history file.</param>
     /// <param name="seed">The seed that determines the clients' operations.</param>
-    internal ChildProcess Start(string bootstrap, string acks, string file, ulong seed) => _program.Value.Start(
-        // The clients can log the same error a thousand times per second indefinitely.
-        "-Dorg.apache.logging.log4j.level=FATAL", "HistoryClients", bootstrap, file, $"{seed}", acks);
+    internal ChildProcess Start(string bootstrap, string acks, string file, ulong seed) =>
+        _program.Value.Start(
+            // The clients can log the same error a thousand times per second indefinitely.
+            "-Dorg.apache.logging.log4j.level=FATAL",
+            "HistoryClients",
+            bootstrap,
+            file,
+            $"{seed}",
+            acks
+        );
 
     public void Dispose()
     {

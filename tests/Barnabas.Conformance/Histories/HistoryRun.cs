@@ -19,7 +19,7 @@ internal static class HistoryRun
         using var clientProcess = clients.Start(broker.Bootstrap, "1", file, seed);
         WaitUntilReady(clientProcess);
         var kills = 0;
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !clientProcess.HasExited;)
+        for (var watch = Stopwatch.StartNew(); watch.Elapsed < TimeSpan.FromSeconds(seconds) && !clientProcess.HasExited; )
         {
             // The delay between kills is a test input. It does not wait for a condition. Kafka takes longer to restart.
             Thread.Sleep((kind == BrokerKind.Kafka ? 7_000 : 2_000) + random.Next(4_000));
@@ -46,8 +46,10 @@ internal static class HistoryRun
 
     /// <summary>Waits until the clients are ready.</summary>
     public static void WaitUntilReady(ChildProcess clients) =>
-        Assert.True(SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), Polling.Limit),
-            "the clients did not become ready");
+        Assert.True(
+            SpinWait.SpinUntil(() => clients.HasExited || clients.Output.Contains("ready"), Polling.Limit),
+            "the clients did not become ready"
+        );
 
     /// <summary>Stops the clients and waits for them to finish their history.</summary>
     public static void StopClients(ChildProcess clients, string folder)
@@ -56,8 +58,10 @@ internal static class HistoryRun
         var code = clients.WaitForExit();
         File.WriteAllText(Path.Combine(folder, "clients.txt"), $"{clients.Output}\n{clients.Errors}");
         Assert.True(code == 0, $"the clients exited with code {code}\n{clients.Errors}");
-        Assert.True(clients.Errors.Length < MaxErrorChars,
-            $"the clients logged too many errors:\n{clients.Errors[..Math.Min(clients.Errors.Length, 2_000)]}");
+        Assert.True(
+            clients.Errors.Length < MaxErrorChars,
+            $"the clients logged too many errors:\n{clients.Errors[..Math.Min(clients.Errors.Length, 2_000)]}"
+        );
     }
 
     /// <summary>Returns settings with short timeouts. Histories with an odd seed also roll a segment every three seconds.</summary>

@@ -37,19 +37,22 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
     /// </summary>
     [VirtualHostsFact(Need.Kafka)]
     [Trait("Category", "Slow")]
-    public void Cluster_histories_contain_no_anomalies() => RunHistories(
-        GetEnvironmentInt("BARNABAS_CLUSTER_HISTORIES", 6),
-        (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
-        IsAllowedInClusters);
+    public void Cluster_histories_contain_no_anomalies() =>
+        RunHistories(
+            GetEnvironmentInt("BARNABAS_CLUSTER_HISTORIES", 6),
+            (folder, seed) => ClusterHistoryRun.Write(clients, folder, seed, Seconds),
+            IsAllowedInClusters
+        );
 
     // Frozen or partitioned nodes may act on stale state. See docs/internals/history.md.
-    internal static bool IsAllowedInClusters(Anomaly anomaly) => anomaly.Kind switch
-    {
-        nameof(OffsetRegressions) => anomaly.Text.StartsWith("the end of", StringComparison.Ordinal)
-            || anomaly.Text.StartsWith("the committed offset of copiers for", StringComparison.Ordinal),
-        nameof(TwoOwners) => anomaly.Text.Contains("was asked to revoke it only at", StringComparison.Ordinal),
-        _ => false,
-    };
+    internal static bool IsAllowedInClusters(Anomaly anomaly) =>
+        anomaly.Kind switch
+        {
+            nameof(OffsetRegressions) => anomaly.Text.StartsWith("the end of", StringComparison.Ordinal)
+                || anomaly.Text.StartsWith("the committed offset of copiers for", StringComparison.Ordinal),
+            nameof(TwoOwners) => anomaly.Text.Contains("was asked to revoke it only at", StringComparison.Ordinal),
+            _ => false,
+        };
 
     private void RunHistories(int count, Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool>? isAllowed = null)
     {
@@ -59,8 +62,14 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
             try
             {
                 SeededTestFolder.Run("history", (folder, seed) =>
-                    RecordAndCheck(write, isAllowed ?? (_ => false), folder,
-                        (seed % uint.MaxValue * VariantCount) + (ulong)(number % VariantCount), number));
+                    RecordAndCheck(
+                        write,
+                        isAllowed ?? (_ => false),
+                        folder,
+                        (seed % uint.MaxValue * VariantCount) + (ulong)(number % VariantCount),
+                        number
+                    )
+                );
             }
             catch (Exception error)
             {
@@ -75,7 +84,12 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         int.Parse(Environment.GetEnvironmentVariable(name) ?? $"{defaultValue}", CultureInfo.InvariantCulture);
 
     private void RecordAndCheck(
-        Func<string, ulong, (string File, int Faults)> write, Func<Anomaly, bool> isAllowed, string folder, ulong seed, int number)
+        Func<string, ulong, (string File, int Faults)> write,
+        Func<Anomaly, bool> isAllowed,
+        string folder,
+        ulong seed,
+        int number
+    )
     {
         var (file, faults) = write(folder, seed);
         var history = HistoryReader.Read(File.ReadLines(file));
@@ -99,7 +113,9 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         double seconds = Seconds * count;
         void AtLeast(double perSecond, string description, Func<(int Faults, Coverage Coverage), int> count) =>
             Assert.True(
-                totals.Sum(count) >= perSecond * seconds, $"insufficient coverage in {seconds} s: {totals.Sum(count)} {description}");
+                totals.Sum(count) >= perSecond * seconds,
+                $"insufficient coverage in {seconds} s: {totals.Sum(count)} {description}"
+            );
 
         AtLeast(0.01, "faults", total => total.Faults);
         AtLeast(1, "records acknowledged", total => total.Coverage.Acknowledged);

@@ -17,8 +17,10 @@ public sealed class MixedHistoryTests(ITestOutputHelper output)
 {
     private const int RoundSeconds = 120;
 
-    private static readonly int Seconds =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_MIXED_SECONDS") ?? $"{RoundSeconds}", CultureInfo.InvariantCulture);
+    private static readonly int Seconds = int.Parse(
+        Environment.GetEnvironmentVariable("BARNABAS_MIXED_SECONDS") ?? $"{RoundSeconds}",
+        CultureInfo.InvariantCulture
+    );
 
     [ProgramFact]
     [Trait("Category", "Slow")]

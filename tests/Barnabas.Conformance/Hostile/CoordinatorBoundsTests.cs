@@ -68,7 +68,9 @@ public sealed class CoordinatorBoundsTests : IDisposable
         {
             var joined = connection.Call<JoinGroupResponse>(CreateJoinRequest("silent", member), 3);
             member = joined.ErrorCode == ErrorCode.UnknownMemberId ? "" : joined.MemberId;
-            return joined.ErrorCode == ErrorCode.None && joined.Leader == member && joined.Members.Count == 1
+            return joined.ErrorCode == ErrorCode.None
+                && joined.Leader == member
+                && joined.Members.Count == 1
                 && Sync(connection, "silent", joined) == ErrorCode.None;
         });
     }
@@ -111,10 +113,20 @@ public sealed class CoordinatorBoundsTests : IDisposable
             new TransactionProducer(connection).Begin($"first-{i}"); // waits for the coordinators; the ids cover all of them
         }
 
-        SendPipelined<InitProducerIdResponse>(connection, producers, 4,
-            i => new InitProducerIdRequest { TransactionalId = $"id-{i}", TransactionTimeoutMs = 1000 }, response => response.ErrorCode);
-        SendPipelined<ProduceResponse>(connection, producers, 9, i => CreateProduceRequest(1_000_000 + i), response =>
-            response.Responses[0].PartitionResponses[0].ErrorCode);
+        SendPipelined<InitProducerIdResponse>(
+            connection,
+            producers,
+            4,
+            i => new InitProducerIdRequest { TransactionalId = $"id-{i}", TransactionTimeoutMs = 1000 },
+            response => response.ErrorCode
+        );
+        SendPipelined<ProduceResponse>(
+            connection,
+            producers,
+            9,
+            i => CreateProduceRequest(1_000_000 + i),
+            response => response.Responses[0].PartitionResponses[0].ErrorCode
+        );
         Until(() => connection.Call<ListTransactionsResponse>(new ListTransactionsRequest(), 1).TransactionStates.Count == 0);
         var request = new DescribeProducersRequest { Topics = [new() { Name = Topic, PartitionIndexes = [0] }] };
         Until(() => connection.Call<DescribeProducersResponse>(request, 0).Topics[0].Partitions[0].ActiveProducers.Count == 0);
@@ -131,7 +143,9 @@ public sealed class CoordinatorBoundsTests : IDisposable
         var begun = producer.Begin("wide");
         var request = new AddPartitionsToTxnRequest
         {
-            V3AndBelowTransactionalId = "wide", V3AndBelowProducerId = begun.ProducerId, V3AndBelowProducerEpoch = begun.ProducerEpoch,
+            V3AndBelowTransactionalId = "wide",
+            V3AndBelowProducerId = begun.ProducerId,
+            V3AndBelowProducerEpoch = begun.ProducerEpoch,
             V3AndBelowTopics = [new() { Name = "wide", Partitions = [.. Enumerable.Range(0, partitions)] }],
         };
         var added = connection.Call<AddPartitionsToTxnResponse>(request, 3).ResultsByTopicV3AndBelow[0].ResultsByPartition;
@@ -144,21 +158,24 @@ public sealed class CoordinatorBoundsTests : IDisposable
         Assert.Equal(ErrorCode.None, producer.End("next", next, commit: true).ErrorCode);
     }
 
-    private static JoinGroupRequest CreateJoinRequest(string group, string member = "") => new()
-    {
-        GroupId = group,
-        MemberId = member,
-        SessionTimeoutMs = 2000,
-        RebalanceTimeoutMs = 1000,
-        ProtocolType = "consumer",
-        Protocols = [new() { Name = "range", Metadata = [] }],
-    };
+    private static JoinGroupRequest CreateJoinRequest(string group, string member = "") =>
+        new()
+        {
+            GroupId = group,
+            MemberId = member,
+            SessionTimeoutMs = 2000,
+            RebalanceTimeoutMs = 1000,
+            ProtocolType = "consumer",
+            Protocols = [new() { Name = "range", Metadata = [] }],
+        };
 
     private static ErrorCode Sync(WireClient connection, string group, JoinGroupResponse joined)
     {
         var sync = new SyncGroupRequest
         {
-            GroupId = group, GenerationId = joined.GenerationId, MemberId = joined.MemberId,
+            GroupId = group,
+            GenerationId = joined.GenerationId,
+            MemberId = joined.MemberId,
             Assignments = [new() { MemberId = joined.MemberId, Assignment = [1] }],
         };
         var synced = connection.Call<SyncGroupResponse>(sync, 3);
@@ -169,7 +186,12 @@ public sealed class CoordinatorBoundsTests : IDisposable
     private WireClient Connect()
     {
         var connection = new WireClient(broker.Port, (int)Polling.Limit.TotalMilliseconds);
-        var topic = new CreateTopicsRequest.CreatableTopic { Name = Topic, NumPartitions = 1, ReplicationFactor = 1 };
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = Topic,
+            NumPartitions = 1,
+            ReplicationFactor = 1,
+        };
         connection.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
         var request = new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] };
         Until(() => connection.Call<FindCoordinatorResponse>(request, 4).Coordinators[0].ErrorCode == ErrorCode.None);
@@ -188,17 +210,27 @@ public sealed class CoordinatorBoundsTests : IDisposable
     // OffsetCommit v4 has a retention time. A value of -1 selects the broker's default.
     private static void Commit(WireClient connection, int count, Func<int, string> group, long retentionMs) =>
         SendPipelined<OffsetCommitResponse>(
-            connection, count, 4,
+            connection,
+            count,
+            4,
             i => new OffsetCommitRequest
             {
-                GroupId = group(i), GenerationIdOrMemberEpoch = -1, RetentionTimeMs = retentionMs,
+                GroupId = group(i),
+                GenerationIdOrMemberEpoch = -1,
+                RetentionTimeMs = retentionMs,
                 Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = i }] }],
             },
-            response => response.Topics[0].Partitions[0].ErrorCode);
+            response => response.Topics[0].Partitions[0].ErrorCode
+        );
 
     // Sends many pipelined requests and asserts that each succeeds.
     private static void SendPipelined<T>(
-        WireClient connection, int count, short version, Func<int, IMessage> createRequest, Func<T, ErrorCode> getError)
+        WireClient connection,
+        int count,
+        short version,
+        Func<int, IMessage> createRequest,
+        Func<T, ErrorCode> getError
+    )
         where T : IMessage<T>
     {
         const int inFlight = 500;
@@ -220,19 +252,30 @@ public sealed class CoordinatorBoundsTests : IDisposable
     {
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
-        batch.Begin(new BatchOptions { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0 });
+        batch.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            }
+        );
         batch.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, "v"u8);
         batch.End();
         return new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 30_000,
+            Acks = -1,
+            TimeoutMs = 30_000,
             TopicData = [new() { Name = Topic, PartitionData = [new() { Index = 0, Records = bytes.Written.ToArray() }] }],
         };
     }
 
     // A segment may be deleted during the enumeration.
-    private long GetOffsetsTopicBytes() => broker.PartitionFolders("__consumer_offsets")
-        .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log")).Sum(file => file.Exists ? file.Length : 0);
+    private long GetOffsetsTopicBytes() =>
+        broker
+            .PartitionFolders("__consumer_offsets")
+            .SelectMany(folder => new DirectoryInfo(folder).EnumerateFiles("*.log"))
+            .Sum(file => file.Exists ? file.Length : 0);
 
     private long GetResidentMiB()
     {

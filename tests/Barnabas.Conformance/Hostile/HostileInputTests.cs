@@ -8,22 +8,23 @@ namespace Barnabas.Conformance.Hostile;
 [Collection(ClientsCollection.Name)]
 public sealed class HostileInputTests(BrokerFixture fixture)
 {
-    public static TheoryData<string, byte[]> MalformedInputs => new()
-    {
-        { "a negative length", [0xff, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
-        { "a length of 2 GiB", [0x7f, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
-        { "a length over socket.request.max.bytes", [0x06, 0x40, 0x00, 0x01, 0, 18, 0, 0] },
-        { "an empty frame", [0, 0, 0, 0] },
-        { "a frame with an incomplete header", [0, 0, 0, 3, 0, 18, 0] },
-        { "an unknown API key", [0, 0, 0, 10, 0x7f, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff] },
-        { "a negative API key", [0, 0, 0, 10, 0xff, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff] },
-        { "a client id longer than its frame", [0, 0, 0, 10, 0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff] },
-        { "a metadata request with a billion topics", [0, 0, 0, 14, 0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0x3b, 0x9a, 0xca, 0] },
-        { "a truncated produce request", [0, 0, 0, 14, 0, 0, 0, 7, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff] },
-        { "a TLS ClientHello", [0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03, 0, 0, 0, 0, 0] },
-        { "an HTTP request", Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n") },
-        { "an SSH banner", Encoding.ASCII.GetBytes("SSH-2.0-OpenSSH_9.2\r\n") },
-    };
+    public static TheoryData<string, byte[]> MalformedInputs =>
+        new()
+        {
+            { "a negative length", [0xff, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
+            { "a length of 2 GiB", [0x7f, 0xff, 0xff, 0xff, 0, 18, 0, 0] },
+            { "a length over socket.request.max.bytes", [0x06, 0x40, 0x00, 0x01, 0, 18, 0, 0] },
+            { "an empty frame", [0, 0, 0, 0] },
+            { "a frame with an incomplete header", [0, 0, 0, 3, 0, 18, 0] },
+            { "an unknown API key", [0, 0, 0, 10, 0x7f, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff] },
+            { "a negative API key", [0, 0, 0, 10, 0xff, 0xff, 0, 0, 0, 0, 0, 1, 0xff, 0xff] },
+            { "a client id longer than its frame", [0, 0, 0, 10, 0, 3, 0, 1, 0, 0, 0, 1, 0x7f, 0xff] },
+            { "a metadata request with a billion topics", [0, 0, 0, 14, 0, 3, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0x3b, 0x9a, 0xca, 0] },
+            { "a truncated produce request", [0, 0, 0, 14, 0, 0, 0, 7, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff] },
+            { "a TLS ClientHello", [0x16, 0x03, 0x01, 0x02, 0x00, 0x01, 0x00, 0x01, 0xfc, 0x03, 0x03, 0, 0, 0, 0, 0] },
+            { "an HTTP request", Encoding.ASCII.GetBytes("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n") },
+            { "an SSH banner", Encoding.ASCII.GetBytes("SSH-2.0-OpenSSH_9.2\r\n") },
+        };
 
     [BrokerTheory]
     [MemberData(nameof(MalformedInputs))]

@@ -20,8 +20,11 @@ public sealed class KafkaScriptTests
     public void Output_matches_Kafkas_tools(string name)
     {
         var transcript = new Transcript(name);
-        transcript.AssertMatches(transcript.Play((tool, input, arguments) =>
-            Command.Run(Checkout.Program, [tool, .. arguments], System.Text.Encoding.UTF8.GetBytes(input))));
+        transcript.AssertMatches(
+            transcript.Play(
+                (tool, input, arguments) => Command.Run(Checkout.Program, [tool, .. arguments], System.Text.Encoding.UTF8.GetBytes(input))
+            )
+        );
     }
 }
 
@@ -46,10 +49,19 @@ public sealed class FormattedDirectoryTests
         var (key, controller) = option is null
             ? ("controller.quorum.voters", $"1@127.0.0.1:{port}")
             : ("controller.quorum.bootstrap.servers", $"127.0.0.1:{port}");
-        File.WriteAllLines(file, [
-            "process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER", $"log.dirs={folder.At("data")}",
-            $"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:{port}", $"{key}={controller}"]);
-        Command.Run(Checkout.Program, ["kafka-storage", "format", "-t", ClusterId, "-c", file, .. option is null ? [] : new[] { option }])
+        File.WriteAllLines(
+            file,
+            [
+                "process.roles=broker,controller",
+                "node.id=1",
+                "controller.listener.names=CONTROLLER",
+                $"log.dirs={folder.At("data")}",
+                $"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:{port}",
+                $"{key}={controller}",
+            ]
+        );
+        Command
+            .Run(Checkout.Program, ["kafka-storage", "format", "-t", ClusterId, "-c", file, .. option is null ? [] : new[] { option }])
             .Succeeded();
         using var broker = BrokerProcess.Start(kind, new Dictionary<string, string> { [key] = controller }, folder.At("data"), port);
         Assert.Equal(ClusterId, broker.ClusterId);
@@ -82,8 +94,10 @@ public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<Kafka
         // A producer in the shared JVM may be closed late, so each record must be written synchronously before the next call.
         string[] WithSync(string[] arguments) =>
             [.. arguments, "--sync", .. arguments.Contains("--timeout") ? Array.Empty<string>() : ["--timeout", "0"]];
-        var played = transcript.Play((tool, input, arguments) => tools.RunWithInput(
-            input, tool.Replace("kafka-", "").Replace(".sh", ""), input.Length > 0 ? WithSync(arguments) : arguments));
+        var played = transcript.Play(
+            (tool, input, arguments) =>
+                tools.RunWithInput(input, tool.Replace("kafka-", "").Replace(".sh", ""), input.Length > 0 ? WithSync(arguments) : arguments)
+        );
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {
             transcript.Write(played);

@@ -29,8 +29,11 @@ internal sealed partial class Transcript
     public string Play(Func<string, string, string[], CommandResult> run)
     {
         using var folder = new TempFolder();
-        var settings = lines.Where(line => line.StartsWith("% ", StringComparison.Ordinal)).SelectMany(line => Words(line[2..]))
-            .Select(setting => setting.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        var settings = lines
+            .Where(line => line.StartsWith("% ", StringComparison.Ordinal))
+            .SelectMany(line => Words(line[2..]))
+            .Select(setting => setting.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => parts[1]);
         using var broker = BrokerProcess.Start(settings);
         var members = new List<IDisposable>();
         var (text, input, key) = (new StringBuilder(), new StringBuilder(), "");
@@ -51,8 +54,10 @@ internal sealed partial class Transcript
                 {
                     members.Add(BrokerProcess.Join(broker, int.Parse(line[2..]), changes: settings));
                     Polling.Until(() =>
-                        Command.Run(Checkout.Program, ["cluster", "info", "-o", "jsonl", "--brokers", broker.Bootstrap]).Text
-                        .Contains($"\"node\":{line[2..]},\"roles\":\"broker\",\"state\":\"up\"", StringComparison.Ordinal));
+                        Command
+                            .Run(Checkout.Program, ["cluster", "info", "-o", "jsonl", "--brokers", broker.Bootstrap])
+                            .Text.Contains($"\"node\":{line[2..]},\"roles\":\"broker\",\"state\":\"up\"", StringComparison.Ordinal)
+                    );
                 }
                 else if (line.Split(' ', 3) is [":", var name, var content])
                 {
@@ -67,17 +72,26 @@ internal sealed partial class Transcript
                 {
                     var call = line.Replace(AnyOrder, "", StringComparison.Ordinal);
                     string[] words =
-                        [.. Words(call[2..]).Select(word => word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
-                        .Replace("localhost:9093", broker.BootstrapController, StringComparison.Ordinal)
-                        .Replace("CONFIG", broker.PropertiesFile, StringComparison.Ordinal)
-                        .Replace("DIR", folder.Path, StringComparison.Ordinal).Replace("HMAC", key, StringComparison.Ordinal))];
+                    [
+                        .. Words(call[2..])
+                            .Select(word =>
+                                word.Replace("localhost:9092", broker.Bootstrap, StringComparison.Ordinal)
+                                    .Replace("localhost:9093", broker.BootstrapController, StringComparison.Ordinal)
+                                    .Replace("CONFIG", broker.PropertiesFile, StringComparison.Ordinal)
+                                    .Replace("DIR", folder.Path, StringComparison.Ordinal)
+                                    .Replace("HMAC", key, StringComparison.Ordinal)
+                            ),
+                    ];
                     var result = run(words[0], $"{input}", words[1..]);
                     key = Hmacs().Match(result.Text) is { Success: true } match ? match.Value : key;
                     input.Clear();
-                    var output = Normalize(result.Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal)
-                        .Replace(broker.BootstrapController, "localhost:9093", StringComparison.Ordinal)
-                        .Replace(broker.DataFolder, "DATA", StringComparison.Ordinal)
-                        .Replace(folder.Path, "DIR", StringComparison.Ordinal));
+                    var output = Normalize(
+                        result
+                            .Text.Replace(broker.Bootstrap, "localhost:9092", StringComparison.Ordinal)
+                            .Replace(broker.BootstrapController, "localhost:9093", StringComparison.Ordinal)
+                            .Replace(broker.DataFolder, "DATA", StringComparison.Ordinal)
+                            .Replace(folder.Path, "DIR", StringComparison.Ordinal)
+                    );
                     foreach (var outputLine in call == line ? output : output.Order(StringComparer.Ordinal))
                     {
                         text.Append($"| {outputLine}".TrimEnd()).Append('\n');
@@ -104,9 +118,11 @@ internal sealed partial class Transcript
         var actual = played.TrimEnd('\n').Split('\n');
         var index = lines.Zip(actual).TakeWhile(pair => Mask(pair.First) == Mask(pair.Second)).Count();
         var call = Array.FindLastIndex(lines, Math.Min(index, lines.Length - 1), line => line.StartsWith("$ ", StringComparison.Ordinal));
-        Assert.True(index == lines.Length && index == actual.Length,
+        Assert.True(
+            index == lines.Length && index == actual.Length,
             $"{Path.GetFileName(path)}:{index + 1}, {lines[call]}\nexpected: {lines.ElementAtOrDefault(index)}\nactual: "
-                + $"  {actual.ElementAtOrDefault(index)}");
+                + $"  {actual.ElementAtOrDefault(index)}"
+        );
     }
 
     /// <summary>
@@ -125,8 +141,12 @@ internal sealed partial class Transcript
         text = Configs().Replace(text, configs => string.Join(',', configs.Value.Split(',').Order(StringComparer.Ordinal)));
 
         // Drop Kafka's deprecation notices, which it prints among the records, and the APIs that only its tools know.
-        return text.Length == 0 ? [] : (text.EndsWith('\n') ? text[..^1] : text).Split('\n').Select(line => line.TrimEnd())
-            .Where(line => !IgnoredLines().IsMatch(line));
+        return text.Length == 0
+            ? []
+            : (text.EndsWith('\n') ? text[..^1] : text)
+                .Split('\n')
+                .Select(line => line.TrimEnd())
+                .Where(line => !IgnoredLines().IsMatch(line));
     }
 
     private static string Mask(string line) => ErrorMessage().Replace(line, "$1MESSAGE");
@@ -135,12 +155,16 @@ internal sealed partial class Transcript
 
     private static ChildProcess Join(BrokerProcess broker, string[] arguments)
     {
-        var member =
-            ChildProcess.Start(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]);
+        var member = ChildProcess.Start(
+            Checkout.Program,
+            [.. arguments, "--brokers", broker.Bootstrap, "-X", "auto.commit.interval.ms=100"]
+        );
         var group = arguments[Array.IndexOf(arguments, "--group") + 1];
-        Polling.Until(
-            () => Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
-            && lag.Length > 0 && !lag.Contains(":null", StringComparison.Ordinal));
+        Polling.Until(() =>
+            Command.Run(Checkout.Program, ["group", "lag", group, "-o", "jsonl", "--brokers", broker.Bootstrap]).Text is var lag
+            && lag.Length > 0
+            && !lag.Contains(":null", StringComparison.Ordinal)
+        );
         return member;
     }
 
@@ -166,8 +190,10 @@ internal sealed partial class Transcript
     private static partial Regex Versions();
 
     // Ports, the offsets and times of the metadata log, and the highest metadata.version, whose name Kafka 4.3 does not know.
-    [GeneratedRegex(@"(?<=127\.0\.0\.1 |Epoch: |HighWatermark: )\d+|(?<=\t)\d+(?=( ms ago)?\t.*Leader\t)"
-        + @"|(?<=-IV\d SupportedMaxVersion: )(UNKNOWN )?\S+")]
+    [GeneratedRegex(
+        @"(?<=127\.0\.0\.1 |Epoch: |HighWatermark: )\d+|(?<=\t)\d+(?=( ms ago)?\t.*Leader\t)"
+            + @"|(?<=-IV\d SupportedMaxVersion: )(UNKNOWN )?\S+"
+    )]
     private static partial Regex Positions();
 
     // The usable version depends on the client, not on the broker.
@@ -178,8 +204,9 @@ internal sealed partial class Transcript
     private static partial Regex IgnoredLines();
 
     // Barnabas words error messages differently, except for those that scripts search for.
-    [GeneratedRegex(@"^(\| (?:Error while executing topic command :|(?:Can|Could) not \w+ \S+ to \d+\.) )"
-        + "(?!.*(?:already exists|does not exist)).+")]
+    [GeneratedRegex(
+        @"^(\| (?:Error while executing topic command :|(?:Can|Could) not \w+ \S+ to \d+\.) )" + "(?!.*(?:already exists|does not exist)).+"
+    )]
     private static partial Regex ErrorMessage();
 
     [GeneratedRegex(" +")]

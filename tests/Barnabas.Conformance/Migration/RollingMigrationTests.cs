@@ -19,13 +19,21 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
     // The sessions outlast any stall of the host, so only a fault of a coordinator can remove a member.
     private static readonly Dictionary<string, string> Settings = new Dictionary<string, string>
     {
-        ["offsets.topic.num.partitions"] = "3", ["offsets.topic.replication.factor"] = "3",
-        ["transaction.state.log.num.partitions"] = "3", ["transaction.state.log.replication.factor"] = "3",
-        ["share.coordinator.state.topic.num.partitions"] = "3", ["share.coordinator.state.topic.replication.factor"] = "3",
-        ["min.insync.replicas"] = "2", ["transaction.state.log.min.isr"] = "2", ["share.coordinator.state.topic.min.isr"] = "2",
-        ["group.streams.initial.rebalance.delay.ms"] = "0", ["broker.heartbeat.interval.ms"] = "500",
+        ["offsets.topic.num.partitions"] = "3",
+        ["offsets.topic.replication.factor"] = "3",
+        ["transaction.state.log.num.partitions"] = "3",
+        ["transaction.state.log.replication.factor"] = "3",
+        ["share.coordinator.state.topic.num.partitions"] = "3",
+        ["share.coordinator.state.topic.replication.factor"] = "3",
+        ["min.insync.replicas"] = "2",
+        ["transaction.state.log.min.isr"] = "2",
+        ["share.coordinator.state.topic.min.isr"] = "2",
+        ["group.streams.initial.rebalance.delay.ms"] = "0",
+        ["broker.heartbeat.interval.ms"] = "500",
         ["log.cleaner.dedupe.buffer.size"] = "4194304",
-    }.Concat(GroupTimings.Create(heartbeatMs: 500, sessionMs: 300_000)).ToDictionary();
+    }
+        .Concat(GroupTimings.Create(heartbeatMs: 500, sessionMs: 300_000))
+        .ToDictionary();
 
     private readonly Stopwatch _watch = Stopwatch.StartNew();
     private BrokerProcess[] _nodes = [];
@@ -46,7 +54,9 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
         foreach (var group in ShareGroups)
         {
             await admin.Configs.SetAsync(
-                ConfigResource.Group(group), new Dictionary<string, string?> { ["share.auto.offset.reset"] = "earliest" });
+                ConfigResource.Group(group),
+                new Dictionary<string, string?> { ["share.auto.offset.reset"] = "earliest" }
+            );
         }
 
         await WorkloadProcess.CreateTopicsAsync(admin);
@@ -70,9 +80,11 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
                 Replace(node, index + 1, kind);
                 await UseSharesWithEveryPlacementAsync(admin, clients, tryNewGroups: index == 0);
                 var current = await DescribeMembersAsync(admin);
-                Assert.True(members.SequenceEqual(current),
+                Assert.True(
+                    members.SequenceEqual(current),
                     $"node {index + 1} became {kind}, and {string.Join(", ", members.Except(current))} "
-                    + $"became {string.Join(", ", current.Except(members))}");
+                        + $"became {string.Join(", ", current.Except(members))}"
+                );
                 Assert.Equal(features, await DescribeFeaturesAsync(admin));
                 Report($"the clients run on {string.Join(", ", _nodes.Select(each => each.Kind))}");
             }
@@ -85,9 +97,18 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
         }
 
         // Both programs have led and followed each partition. With acks=all and a full ISR, every replica has every record.
-        Assert.All(Enumerable.Range(0, WorkloadProcess.Partitions), partition => Polling.Until(() => _nodes
-            .Select(node => File.ReadAllBytes(Path.Join(node.DataFolder, $"{WorkloadProcess.Topic}-{partition}", $"{0:D20}.log")))
-            .DistinctBy(Convert.ToBase64String).Count() == 1, "byte-identical replicas"));
+        Assert.All(Enumerable.Range(0, WorkloadProcess.Partitions), partition =>
+            Polling.Until(
+                () =>
+                    _nodes
+                        .Select(node =>
+                            File.ReadAllBytes(Path.Join(node.DataFolder, $"{WorkloadProcess.Topic}-{partition}", $"{0:D20}.log"))
+                        )
+                        .DistinctBy(Convert.ToBase64String)
+                        .Count() == 1,
+                "byte-identical replicas"
+            )
+        );
     }
 
     // Kafka computes assignments in the background, so a member can have all partitions while its group is already in a later epoch.
@@ -98,7 +119,8 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
             GroupInfo? group = null;
             await Polling.Until(
                 () => group is { Members: [var member] } && group.Epoch == group.AssignmentEpoch && member.Epoch == group.Epoch,
-                async () => group = await admin.Groups.DescribeAsync(id));
+                async () => group = await admin.Groups.DescribeAsync(id)
+            );
         }
     }
 
@@ -139,13 +161,18 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
 
         // The state of the host's disks is not a result of the migration.
         var problems = Polling.Retry(
-            () => Run("barnabas doctor -o jsonl", node) is var result && result.Text.Length == 0 && result.ExitCode != 0 ? [result.Errors]
-                : result.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(IsProblem).ToList(),
-            found => found.Count > 0);
+            () =>
+                Run("barnabas doctor -o jsonl", node) is var result && result.Text.Length == 0 && result.ExitCode != 0
+                    ? [result.Errors]
+                    : result.Text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(IsProblem).ToList(),
+            found => found.Count > 0
+        );
         Assert.Empty(problems);
 
-        static bool IsProblem(string line) => JsonDocument.Parse(line).RootElement is var finding
-            && finding.GetProperty("severity").GetString() == "problem" && finding.GetProperty("about").GetString() != "disks";
+        static bool IsProblem(string line) =>
+            JsonDocument.Parse(line).RootElement is var finding
+            && finding.GetProperty("severity").GetString() == "problem"
+            && finding.GetProperty("about").GetString() != "disks";
     }
 
     /// <summary>
@@ -167,7 +194,8 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
                     Run(Snippets.With("docs/deploy/migrate-from-kafka.md", "cluster elect"), _nodes[0]);
                     return Locate();
                 },
-                found => !IsComplete(found));
+                found => !IsComplete(found)
+            );
             Assert.True(IsComplete(placement), string.Join('\n', placement));
             clients.Send("sync");
             clients.Run(string.Join(' ', ["try-shares", .. added]));
@@ -188,20 +216,30 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
 
         List<SharePlacement> Locate() => SharePlacement.Find(_nodes[0].Port, [.. ShareGroups, .. added], topicId);
 
-        bool IsComplete(List<SharePlacement> placement) => placement.TrueForAll(each => each.IsKnown) && placement
-            .GroupBy(each => added.Contains(each.Group))
-            .All(groups => groups.DistinctBy(each => (GetKind(each.GroupCoordinator), GetKind(each.Leader), GetKind(each.ShareCoordinator)))
-                .Count() == combinations);
+        bool IsComplete(List<SharePlacement> placement) =>
+            placement.TrueForAll(each => each.IsKnown)
+            && placement
+                .GroupBy(each => added.Contains(each.Group))
+                .All(groups =>
+                    groups
+                        .DistinctBy(each => (GetKind(each.GroupCoordinator), GetKind(each.Leader), GetKind(each.ShareCoordinator)))
+                        .Count() == combinations
+                );
 
         BrokerKind GetKind(int id) => _nodes[id - 1].Kind;
     }
 
     /// <summary>Runs shell commands in the folder of a node's server.properties.</summary>
-    private CommandResult Run(string commands, BrokerProcess node) => Command.Run("env",
-    [
-        $"KAFKA_BOOTSTRAP_SERVERS={Bootstrap}", "sh", "-c",
-        $"barnabas() {{ '{Checkout.Program}' \"$@\"; }}; cd '{Path.GetDirectoryName(node.PropertiesFile)}'\n{commands}",
-    ]);
+    private CommandResult Run(string commands, BrokerProcess node) =>
+        Command.Run(
+            "env",
+            [
+                $"KAFKA_BOOTSTRAP_SERVERS={Bootstrap}",
+                "sh",
+                "-c",
+                $"barnabas() {{ '{Checkout.Program}' \"$@\"; }}; cd '{Path.GetDirectoryName(node.PropertiesFile)}'\n{commands}",
+            ]
+        );
 
     private void Report(string step) => output.WriteLine($"{_watch.Elapsed.TotalSeconds:F1} s: {step}");
 }

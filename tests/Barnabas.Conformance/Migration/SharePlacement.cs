@@ -8,7 +8,8 @@ namespace Barnabas.Conformance.Migration;
 /// <summary>The IDs of the three brokers that serve a partition to a share group; -1 where there is none. Immutable.</summary>
 internal sealed record SharePlacement(string Group, int Partition, int GroupCoordinator, int Leader, int ShareCoordinator)
 {
-    private const sbyte GroupKey = 0, ShareKey = 2;
+    private const sbyte GroupKey = 0,
+        ShareKey = 2;
 
     public bool IsKnown => GroupCoordinator >= 0 && Leader >= 0 && ShareCoordinator >= 0;
 
@@ -21,13 +22,21 @@ internal sealed record SharePlacement(string Group, int Partition, int GroupCoor
         return
         [
             .. from name in groups
-               let coordinator = FindCoordinator(GroupKey, name)
-               from partition in partitions
-               select new SharePlacement(name, partition.PartitionIndex, coordinator, partition.LeaderId,
-                   FindCoordinator(ShareKey, $"{name}:{topicId}:{partition.PartitionIndex}")),
+            let coordinator = FindCoordinator(GroupKey, name)
+            from partition in partitions
+            select new SharePlacement(
+                name,
+                partition.PartitionIndex,
+                coordinator,
+                partition.LeaderId,
+                FindCoordinator(ShareKey, $"{name}:{topicId}:{partition.PartitionIndex}")
+            ),
         ];
 
-        int FindCoordinator(sbyte type, string key) => connection.Call<FindCoordinatorResponse>(
-            new FindCoordinatorRequest { KeyType = type, CoordinatorKeys = [key] }, 6).Coordinators[0].NodeId;
+        int FindCoordinator(sbyte type, string key) =>
+            connection
+                .Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = type, CoordinatorKeys = [key] }, 6)
+                .Coordinators[0]
+                .NodeId;
     }
 }

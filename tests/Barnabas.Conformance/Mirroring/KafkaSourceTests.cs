@@ -17,9 +17,11 @@ namespace Barnabas.Conformance.Mirroring;
 [Trait("Category", "Slow")]
 public sealed class KafkaSourceTests : IDisposable
 {
-    private const int Orders = 500, ReadBeforeMove = 230;
+    private const int Orders = 500,
+        ReadBeforeMove = 230;
 
-    private static readonly string[] Topics = ["first", "ledger", "orders"], JavaProtocols = ["classic", "consumer"];
+    private static readonly string[] Topics = ["first", "ledger", "orders"],
+        JavaProtocols = ["classic", "consumer"];
 
     private readonly TempFolder _folder = new();
     private readonly KafkaTools _tools = new();
@@ -39,8 +41,10 @@ public sealed class KafkaSourceTests : IDisposable
         using (var source = StartSource())
         {
             Fill(source);
-            var readBefore = JavaProtocols.Select(protocol => ReadWithJava(source, protocol, ReadBeforeMove))
-                .Append(ReadWithLibrdkafka(source, "librdkafka", "orders", ReadBeforeMove)).ToList();
+            var readBefore = JavaProtocols
+                .Select(protocol => ReadWithJava(source, protocol, ReadBeforeMove))
+                .Append(ReadWithLibrdkafka(source, "librdkafka", "orders", ReadBeforeMove))
+                .ToList();
             CreateMirror(source, target);
             Run(target, "mirror", "promote", "dr", "--idle-seconds", "0", "--execute").Succeeded();
 
@@ -48,13 +52,15 @@ public sealed class KafkaSourceTests : IDisposable
             source.Kill();
 
             // The groups committed the source's leader epoch, which the target has not reached.
-            var readAfter = JavaProtocols.Select(protocol => ReadWithJava(target, protocol, Orders - ReadBeforeMove))
+            var readAfter = JavaProtocols
+                .Select(protocol => ReadWithJava(target, protocol, Orders - ReadBeforeMove))
                 .Append(ReadWithLibrdkafka(target, "librdkafka", "orders", Orders - ReadBeforeMove));
             Assert.All(readBefore.Zip(readAfter, Enumerable.Concat), read => Assert.Equal(Numbers(0, Orders), read));
         }
 
         // Each cluster's first producer has ID 0 and starts with sequence number 0.
-        _tools.RunWithInput("from the target\n", "console-producer", "--bootstrap-server", target.Bootstrap, "--topic", "first")
+        _tools
+            .RunWithInput("from the target\n", "console-producer", "--bootstrap-server", target.Bootstrap, "--topic", "first")
             .Succeeded();
         WriteTransaction(target, commits: true, "after");
         AssertContents(target, "on-barnabas");
@@ -93,8 +99,9 @@ public sealed class KafkaSourceTests : IDisposable
         WriteTransaction(source, commits: false, "a4", "b4");
 
         // One roll causes one pass of the cleaner, after which the log no longer changes.
-        Polling.Until(
-            () => Run(source, "topic", "describe", "ledger", "-o", "jsonl").Text.Contains("\"end\":11", StringComparison.Ordinal));
+        Polling.Until(() =>
+            Run(source, "topic", "describe", "ledger", "-o", "jsonl").Text.Contains("\"end\":11", StringComparison.Ordinal)
+        );
         Run(source, "config", "set", "topic", "ledger", "segment.ms=1").Succeeded();
         Polling.Until(() => Run(source, "config", "get", "topic", "ledger").Text.Contains("segment.ms", StringComparison.Ordinal));
         Write(source, "ledger", CompressionType.None, ["rolls"]);
@@ -104,7 +111,12 @@ public sealed class KafkaSourceTests : IDisposable
 
     private static void Write(BrokerProcess broker, string topic, CompressionType codec, IEnumerable<string> values)
     {
-        var config = new ProducerConfig { BootstrapServers = broker.Bootstrap, EnableIdempotence = true, CompressionType = codec };
+        var config = new ProducerConfig
+        {
+            BootstrapServers = broker.Bootstrap,
+            EnableIdempotence = true,
+            CompressionType = codec,
+        };
         using var producer = new ProducerBuilder<string, string>(config).Build();
         Task.WaitAll([.. values.Select(value => producer.ProduceAsync(topic, new() { Key = new string('k', 100), Value = value }))]);
     }
@@ -112,7 +124,8 @@ public sealed class KafkaSourceTests : IDisposable
     private static void WriteTransaction(BrokerProcess broker, bool commits, params string[] values)
     {
         using var producer = new ProducerBuilder<string, string>(
-            new ProducerConfig { BootstrapServers = broker.Bootstrap, TransactionalId = "till" }).Build();
+            new ProducerConfig { BootstrapServers = broker.Bootstrap, TransactionalId = "till" }
+        ).Build();
         producer.InitTransactions(Polling.Limit);
         producer.BeginTransaction();
         Task.WaitAll([.. values.Select(value => producer.ProduceAsync("ledger", new() { Key = value[..^1], Value = value }))]);
@@ -121,10 +134,15 @@ public sealed class KafkaSourceTests : IDisposable
 
     private static string[] ReadWithLibrdkafka(BrokerProcess broker, string group, string topic, int count)
     {
-        using var consumer = new ConsumerBuilder<string, string>(new ConsumerConfig
-        {
-            BootstrapServers = broker.Bootstrap, GroupId = group, AutoOffsetReset = AutoOffsetReset.Earliest, FetchWaitMaxMs = 10,
-        }).Build();
+        using var consumer = new ConsumerBuilder<string, string>(
+            new ConsumerConfig
+            {
+                BootstrapServers = broker.Bootstrap,
+                GroupId = group,
+                AutoOffsetReset = AutoOffsetReset.Earliest,
+                FetchWaitMaxMs = 10,
+            }
+        ).Build();
         consumer.Subscribe(topic);
         string[] values = [.. Enumerable.Range(0, count).Select(_ => consumer.Consume(Polling.Limit).Message.Value)];
         consumer.Close();
@@ -134,10 +152,11 @@ public sealed class KafkaSourceTests : IDisposable
     // Returns each batch of partition 0 in hexadecimal, without its leader epoch.
     private static List<string> ReadBatches(BrokerProcess broker, string topic)
     {
-        const int epochPosition = 12, maxBytes = 1 << 20;
+        const int epochPosition = 12,
+            maxBytes = 1 << 20;
         using var client = new WireClient(broker.Port);
         var batches = new List<string>();
-        for (var offset = 0L; ;)
+        for (var offset = 0L; ; )
         {
             var request = new FetchRequest
             {
@@ -151,7 +170,7 @@ public sealed class KafkaSourceTests : IDisposable
                 return batches;
             }
 
-            for (Span<byte> rest = partition.Records; RecordBatchHeader.TryRead(rest, out var header);)
+            for (Span<byte> rest = partition.Records; RecordBatchHeader.TryRead(rest, out var header); )
             {
                 rest.Slice(epochPosition, sizeof(int)).Clear();
                 batches.Add(Convert.ToHexString(rest[..(int)header.SizeBytes]));
@@ -161,10 +180,23 @@ public sealed class KafkaSourceTests : IDisposable
         }
     }
 
-    private string[] ReadWithJava(BrokerProcess broker, string protocol, int count) => _tools.Run(
-        "console-consumer", "--bootstrap-server", broker.Bootstrap, "--topic", "orders", "--group", protocol, "--from-beginning",
-        "--max-messages", $"{count}", "--command-property", $"group.protocol={protocol}")
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private string[] ReadWithJava(BrokerProcess broker, string protocol, int count) =>
+        _tools
+            .Run(
+                "console-consumer",
+                "--bootstrap-server",
+                broker.Bootstrap,
+                "--topic",
+                "orders",
+                "--group",
+                protocol,
+                "--from-beginning",
+                "--max-messages",
+                $"{count}",
+                "--command-property",
+                $"group.protocol={protocol}"
+            )
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     // Barnabas creates the topics, because its restart raises their leader epochs faster than a restart of Kafka would.
     private BrokerProcess StartSource()
@@ -177,43 +209,70 @@ public sealed class KafkaSourceTests : IDisposable
         founder.Start();
         founder.Terminate();
         File.WriteAllText(_folder.At("node.pem"), _authority.IssueKeystore());
-        return BrokerProcess.Start(BrokerKind.Kafka, new Dictionary<string, string>
-        {
-            ["listeners"] = $"SECURE://127.0.0.1:{_securePort}",
-            ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
-            ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = _folder.At("node.pem"),
-            ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
-            ["listener.name.secure.scram-sha-512.sasl.jaas.config"] = "org.apache.kafka.common.security.scram.ScramLoginModule required;",
-            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["super.users"] = "User:ANONYMOUS",
-            ["log.cleaner.backoff.ms"] = "50",
-        }, founder.DataFolder, founder.ControllerPort);
+        return BrokerProcess.Start(
+            BrokerKind.Kafka,
+            new Dictionary<string, string>
+            {
+                ["listeners"] = $"SECURE://127.0.0.1:{_securePort}",
+                ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
+                ["ssl.keystore.type"] = "PEM",
+                ["ssl.keystore.location"] = _folder.At("node.pem"),
+                ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                ["listener.name.secure.scram-sha-512.sasl.jaas.config"] =
+                    "org.apache.kafka.common.security.scram.ScramLoginModule required;",
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["super.users"] = "User:ANONYMOUS",
+                ["log.cleaner.backoff.ms"] = "50",
+            },
+            founder.DataFolder,
+            founder.ControllerPort
+        );
     }
 
     private void CreateMirror(BrokerProcess source, BrokerProcess target)
     {
         File.WriteAllText(_folder.At("ca.pem"), _authority.Pem);
         var config = SaslSettings.Write(
-            _folder, "source.properties",
+            _folder,
+            "source.properties",
             [
-                .. SaslSettings.Client("SCRAM-SHA-512"), "security.protocol=SASL_SSL", "ssl.truststore.type=PEM",
+                .. SaslSettings.Client("SCRAM-SHA-512"),
+                "security.protocol=SASL_SSL",
+                "ssl.truststore.type=PEM",
                 $"ssl.truststore.location={_folder.At("ca.pem")}",
-            ]);
+            ]
+        );
         string[] create = ["mirror", "create", "dr", "--from", $"127.0.0.1:{_securePort}", "--from-config", config, "--topics", ".*"];
-        void Expect(string text) => Assert.Contains(text, Polling.Retry(
-            () => Run(target, create), result => result.ExitCode != 0 && !result.Errors.Contains(text, StringComparison.Ordinal)).Errors);
+        void Expect(string text) =>
+            Assert.Contains(
+                text,
+                Polling
+                    .Retry(
+                        () => Run(target, create),
+                        result => result.ExitCode != 0 && !result.Errors.Contains(text, StringComparison.Ordinal)
+                    )
+                    .Errors
+            );
 
         Expect("Authentication failed");
-        Command.Run(
-            Checkout.Program, ["user", "add", SaslSettings.User, "--brokers", source.Bootstrap],
-            Encoding.UTF8.GetBytes(SaslSettings.Password)).Succeeded();
+        Command
+            .Run(
+                Checkout.Program,
+                ["user", "add", SaslSettings.User, "--brokers", source.Bootstrap],
+                Encoding.UTF8.GetBytes(SaslSettings.Password)
+            )
+            .Succeeded();
         Run(source, "acl", "add", SaslSettings.User, "describe", "group:*").Succeeded();
         Run(source, "acl", "add", SaslSettings.User, "describe-configs,describe", "topic:*").Succeeded();
         Expect("lacks Read on the topics first, ledger, orders");
         Run(source, "acl", "add", SaslSettings.User, "read", "topic:*").Succeeded();
         Expect("created mirror dr");
 
-        var shown = Run(target, "config", "get", "broker", "all").Text + Run(target, "mirror", "list", "-o", "json").Text
-            + target.Process.Output + target.Process.Errors;
+        var shown =
+            Run(target, "config", "get", "broker", "all").Text
+            + Run(target, "mirror", "list", "-o", "json").Text
+            + target.Process.Output
+            + target.Process.Errors;
         Assert.Contains($"127.0.0.1:{_securePort}", shown);
         Assert.DoesNotContain("password=", shown);
     }

@@ -43,13 +43,15 @@ public sealed class ConsumerGroupExchangeTests
         }
 
         writer.Terminate();
-        var file = Directory.EnumerateFiles(writer.DataFolder, "*.log", SearchOption.AllDirectories)
+        var file = Directory
+            .EnumerateFiles(writer.DataFolder, "*.log", SearchOption.AllDirectories)
             .First(name => name.Contains("__consumer_offsets-", StringComparison.Ordinal) && new FileInfo(name).Length > 0);
         using (var tools = new KafkaTools())
         {
             Assert.Matches(
                 "\"type\":\"?8\"?,\"data\":.*\"groupId\":\"moved-group\"",
-                tools.Run("dump-log", "--offsets-decoder", "--files", file));
+                tools.Run("dump-log", "--offsets-decoder", "--files", file)
+            );
         }
 
         using var reader = BrokerProcess.Start(Enum.Parse<BrokerKind>(second), Settings, writer.DataFolder, writer.ControllerPort);

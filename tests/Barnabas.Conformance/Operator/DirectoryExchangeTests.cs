@@ -15,8 +15,18 @@ public sealed class DirectoryExchangeTests
     {
         using var writer = BrokerProcess.Start(Enum.Parse<BrokerKind>(first), new Dictionary<string, string> { ["num.partitions"] = "2" });
         using var tools = new KafkaTools();
-        tools.Run("topics", "--bootstrap-server", writer.Bootstrap, "--create", "--topic", "moved", "--partitions", "1",
-            "--config", "retention.ms=123456789");
+        tools.Run(
+            "topics",
+            "--bootstrap-server",
+            writer.Bootstrap,
+            "--create",
+            "--topic",
+            "moved",
+            "--partitions",
+            "1",
+            "--config",
+            "retention.ms=123456789"
+        );
         foreach (var codec in Kcat.Codecs)
         {
             Kcat.Produce(writer, "moved", Lines(codec), "-z", codec, "-X", "enable.idempotence=true").Succeeded();
@@ -31,8 +41,16 @@ public sealed class DirectoryExchangeTests
         Assert.Equal(expected, Kcat.Consume(reader, "moved").Succeeded().Output);
         Kcat.Produce(reader, "moved", "one more\n"u8.ToArray()).Succeeded();
         Assert.Equal("one more\n", Command.Run("kcat", ["-b", reader.Bootstrap, "-G", "movers", .. group]).Succeeded().Text);
-        var configs = tools.Run("configs", "--bootstrap-server", reader.Bootstrap, "--describe", "--entity-type", "topics",
-            "--entity-name", "moved");
+        var configs = tools.Run(
+            "configs",
+            "--bootstrap-server",
+            reader.Bootstrap,
+            "--describe",
+            "--entity-type",
+            "topics",
+            "--entity-name",
+            "moved"
+        );
         Assert.Contains("retention.ms=123456789", configs);
         reader.Terminate();
     }

@@ -17,8 +17,14 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
     public int Port => _broker!.Port;
 
     /// <summary>The first warnings and errors that the broker logged.</summary>
-    public string Warnings => string.Join('\n', $"{_broker?.Process.Output}\n{_broker?.Process.Errors}".Split('\n')
-        .Where(line => line.Contains(" WARN ", StringComparison.Ordinal) || line.Contains(" ERROR ", StringComparison.Ordinal)).Take(20));
+    public string Warnings =>
+        string.Join(
+            '\n',
+            $"{_broker?.Process.Output}\n{_broker?.Process.Errors}"
+                .Split('\n')
+                .Where(line => line.Contains(" WARN ", StringComparison.Ordinal) || line.Contains(" ERROR ", StringComparison.Ordinal))
+                .Take(20)
+        );
 
     public void Start(BrokerKind kind, IReadOnlyDictionary<string, string> settings)
     {
@@ -66,7 +72,9 @@ internal sealed class ExchangedDirectory(string path, int controllerPort) : IDis
     }
 
     /// <summary>Parses a number from a captured line, such as 5 from "start=5".</summary>
-    public static long Number(string line, string name) => long.Parse(
-        line.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..],
-        CultureInfo.InvariantCulture);
+    public static long Number(string line, string name) =>
+        long.Parse(
+            line.Split(' ').First(part => part.StartsWith(name + "=", StringComparison.Ordinal))[(name.Length + 1)..],
+            CultureInfo.InvariantCulture
+        );
 }

@@ -14,7 +14,17 @@ public sealed class HistoryExchangeTests(BrokerFixture fixture)
 {
     private const int Steps = 90;
     private static readonly string[] Problems =
-        ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
+    [
+        "isvalid: false",
+        "Mismatches in",
+        "Found",
+        "non-consecutive",
+        "Could not",
+        "Exception",
+        "Error",
+        "is corrupted",
+        "out of range",
+    ];
 
     private static readonly int Seed = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_EXCHANGE_SEED") ?? "1");
     private static readonly int Swaps = int.Parse(Environment.GetEnvironmentVariable("BARNABAS_SWAPS") ?? "2");

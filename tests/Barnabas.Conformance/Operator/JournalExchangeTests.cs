@@ -15,9 +15,17 @@ public sealed class JournalExchangeTests
         Exchange((folder, port) => BrokerProcess.Start(BrokerKind.Kafka, HistorySettings.BrokerSettings, folder, port));
 
     [BrokerFact(Need.ReleaseHistory, Need.LongRun)]
-    public void Earlier_release_refuses_a_journal_and_serves_the_replayed_directory() => Exchange(
-        (folder, port) => BrokerProcess.Start(
-            BrokerKind.Barnabas, HistorySettings.BrokerSettings, folder, port, program: ReleasedProgram.PathBeforeJournal));
+    public void Earlier_release_refuses_a_journal_and_serves_the_replayed_directory() =>
+        Exchange(
+            (folder, port) =>
+                BrokerProcess.Start(
+                    BrokerKind.Barnabas,
+                    HistorySettings.BrokerSettings,
+                    folder,
+                    port,
+                    program: ReleasedProgram.PathBeforeJournal
+                )
+        );
 
     [BrokerFact]
     [ConfigKey("barnabas.log.journal"), ConfigKey("barnabas.log.journal.checkpoint.ms")]
@@ -39,7 +47,9 @@ public sealed class JournalExchangeTests
     {
         using var broker = StartWithJournal(out _);
         broker.Kill();
-        var segment = Directory.GetFiles(broker.DataFolder, "*.log", SearchOption.AllDirectories).Order(StringComparer.Ordinal)
+        var segment = Directory
+            .GetFiles(broker.DataFolder, "*.log", SearchOption.AllDirectories)
+            .Order(StringComparer.Ordinal)
             .ToDictionary(path => path, path => new FileInfo(path).Length);
         string[] paths = [broker.DataFolder, .. segment.Keys.Select(path => Path.GetDirectoryName(path)!).Distinct(), .. segment.Keys];
         var fingerprint = FolderFingerprint.Compute(broker.DataFolder);
@@ -67,8 +77,10 @@ public sealed class JournalExchangeTests
     {
         using var broker = StartWithJournal(out var picture);
         broker.Kill();
-        Assert.Contains("barnabas-journal",
-            Assert.Throws<InvalidOperationException>(() => startOther(broker.DataFolder, broker.ControllerPort)).Message);
+        Assert.Contains(
+            "barnabas-journal",
+            Assert.Throws<InvalidOperationException>(() => startOther(broker.DataFolder, broker.ControllerPort)).Message
+        );
         Assert.Contains("barnabas log replay", Command.Run(Checkout.Program, ["log", "verify", broker.DataFolder]).Text);
         Assert.Matches("replayed [1-9]", Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]).Succeeded().Text);
         Assert.False(HasJournal(broker));
@@ -78,11 +90,14 @@ public sealed class JournalExchangeTests
 
     private static BrokerProcess StartWithJournal(out List<string> picture)
     {
-        var broker = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>(HistorySettings.BrokerSettings)
-        {
-            ["barnabas.log.journal"] = "on",
-            ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
-        });
+        var broker = BrokerProcess.Start(
+            BrokerKind.Barnabas,
+            new Dictionary<string, string>(HistorySettings.BrokerSettings)
+            {
+                ["barnabas.log.journal"] = "on",
+                ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
+            }
+        );
         try
         {
             var start = DateTimeOffset.UtcNow.AddMinutes(-30).ToUnixTimeMilliseconds();

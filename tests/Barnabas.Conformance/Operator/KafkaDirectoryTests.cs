@@ -58,7 +58,7 @@ public sealed class KafkaDirectoryTests
     {
         var watch = System.Diagnostics.Stopwatch.StartNew();
         var before = directory.Capture();
-        for (var unchanged = 0; unchanged < 3;)
+        for (var unchanged = 0; unchanged < 3; )
         {
             Assert.True(watch.Elapsed < Polling.Limit, "the directory keeps changing, or nothing is compacted");
             Thread.Sleep(500); // At least two rounds of the cleaner.
@@ -85,8 +85,10 @@ public sealed class KafkaDirectoryTests
     // Compacted batches keep their offset range but lose records.
     private static bool IsCompacted(List<string> picture)
     {
-        var offsets = picture.Where(line => line.StartsWith("batch compacted", StringComparison.Ordinal))
-            .Select(line => line.Split(' ')[2].Split('-')).Sum(ends => long.Parse(ends[1]) - long.Parse(ends[0]) + 1);
+        var offsets = picture
+            .Where(line => line.StartsWith("batch compacted", StringComparison.Ordinal))
+            .Select(line => line.Split(' ')[2].Split('-'))
+            .Sum(ends => long.Parse(ends[1]) - long.Parse(ends[0]) + 1);
         return picture.Count(line => line.StartsWith("record compacted", StringComparison.Ordinal)) < offsets;
     }
 }

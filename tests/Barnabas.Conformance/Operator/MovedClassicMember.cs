@@ -34,10 +34,10 @@ internal sealed class MovedClassicMember
                     ProtocolType = "consumer",
                     Protocols = [new() { Name = "range", Metadata = Subscription() }],
                 },
-                9);
+                9
+            );
             _id = joined.MemberId;
-        }
-        while (joined.ErrorCode == ErrorCode.MemberIdRequired);
+        } while (joined.ErrorCode == ErrorCode.MemberIdRequired);
 
         Assert.Equal(ErrorCode.None, joined.ErrorCode);
         (_generation, IsLeader) = (joined.GenerationId, joined.Leader == _id);
@@ -49,9 +49,14 @@ internal sealed class MovedClassicMember
         var synced = connection.Call<SyncGroupResponse>(
             new SyncGroupRequest
             {
-                GroupId = "moved-group", GenerationId = _generation, MemberId = _id, ProtocolType = "consumer", ProtocolName = "range",
+                GroupId = "moved-group",
+                GenerationId = _generation,
+                MemberId = _id,
+                ProtocolType = "consumer",
+                ProtocolName = "range",
             },
-            5);
+            5
+        );
         if (synced.ErrorCode == ErrorCode.None)
         {
             Partitions = Assigned(synced.Assignment);
@@ -67,8 +72,18 @@ internal sealed class MovedClassicMember
         }
     }
 
-    public ErrorCode Heartbeat(WireClient connection) => connection.Call<HeartbeatResponse>(
-        new HeartbeatRequest { GroupId = "moved-group", GenerationId = _generation, MemberId = _id }, 4).ErrorCode;
+    public ErrorCode Heartbeat(WireClient connection) =>
+        connection
+            .Call<HeartbeatResponse>(
+                new HeartbeatRequest
+                {
+                    GroupId = "moved-group",
+                    GenerationId = _generation,
+                    MemberId = _id,
+                },
+                4
+            )
+            .ErrorCode;
 
     private byte[] Subscription()
     {

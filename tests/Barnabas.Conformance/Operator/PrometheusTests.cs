@@ -14,18 +14,33 @@ public sealed class PrometheusTests
     /// <summary>The queries of Strimzi's dashboard, except those for Kubernetes and JVM metrics.</summary>
     private static readonly string[] KafkaDashboard =
     [
-        "count(kafka_server_replicamanager_leadercount)", "sum(kafka_controller_kafkacontroller_activecontrollercount)",
-        "sum(irate(kafka_controller_controllerstats_uncleanleaderelections_total[1m]))", "sum(kafka_server_replicamanager_partitioncount)",
-        "sum(kafka_server_replicamanager_underreplicatedpartitions)", "sum(kafka_cluster_partition_atminisr)",
-        "sum(kafka_cluster_partition_underminisr)", "sum(kafka_controller_kafkacontroller_offlinepartitionscount)", "process_open_fds",
-        .. from name in (string[])["bytesin", "bytesout", "messagesin", "totalproducerequests", "failedproducerequests",
-               "totalfetchrequests", "failedfetchrequests"]
-           select $"sum(irate(kafka_server_brokertopicmetrics_{name}_total{{topic=~\".+\",topic!=\"\"}}[1m]))",
+        "count(kafka_server_replicamanager_leadercount)",
+        "sum(kafka_controller_kafkacontroller_activecontrollercount)",
+        "sum(irate(kafka_controller_controllerstats_uncleanleaderelections_total[1m]))",
+        "sum(kafka_server_replicamanager_partitioncount)",
+        "sum(kafka_server_replicamanager_underreplicatedpartitions)",
+        "sum(kafka_cluster_partition_atminisr)",
+        "sum(kafka_cluster_partition_underminisr)",
+        "sum(kafka_controller_kafkacontroller_offlinepartitionscount)",
+        "process_open_fds",
+        .. from name in (string[])
+            [
+                "bytesin",
+                "bytesout",
+                "messagesin",
+                "totalproducerequests",
+                "failedproducerequests",
+                "totalfetchrequests",
+                "failedfetchrequests",
+            ]
+        select $"sum(irate(kafka_server_brokertopicmetrics_{name}_total{{topic=~\".+\",topic!=\"\"}}[1m]))",
         "kafka_network_socketserver_networkprocessoravgidle_percent*100",
         "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent*100",
-        "irate(kafka_server_kafkaserver_linux_disk_write_bytes[1m])", "irate(kafka_server_kafkaserver_linux_disk_read_bytes[1m])",
+        "irate(kafka_server_kafkaserver_linux_disk_write_bytes[1m])",
+        "irate(kafka_server_kafkaserver_linux_disk_read_bytes[1m])",
         "sum(kafka_server_socket_server_metrics_connection_count) by (listener)",
-        "kafka_log_log_size{topic=~\".+\",partition=~\".*\"}", "kafka_cluster_partition_replicascount",
+        "kafka_log_log_size{topic=~\".+\",partition=~\".*\"}",
+        "kafka_cluster_partition_replicascount",
     ];
 
     /// <summary>The queries of kafka_exporter's dashboard.</summary>
@@ -45,21 +60,33 @@ public sealed class PrometheusTests
     {
         var (httpPort, prometheusPort) = (Ports.Take(), Ports.Take());
         using var broker = BrokerProcess.Start(
-            BrokerKind.Barnabas, new Dictionary<string, string> { ["barnabas.http.listen"] = $"127.0.0.1:{httpPort}" });
+            BrokerKind.Barnabas,
+            new Dictionary<string, string> { ["barnabas.http.listen"] = $"127.0.0.1:{httpPort}" }
+        );
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 100).Select(number => $"{number}\n")));
         Kcat.Produce(broker, "t", lines).Succeeded();
         Command.Run("kcat", ["-b", broker.Bootstrap, "-G", "g", "-X", "auto.offset.reset=earliest", "-c", "40", "-q", "t"]).Succeeded();
         Check(Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).GetAwaiter().GetResult());
 
         using var folder = new TempFolder();
-        File.WriteAllText(folder.At("prometheus.yml"), $"""
+        File.WriteAllText(
+            folder.At("prometheus.yml"),
+            $"""
             global:
               scrape_interval: 500ms
               scrape_timeout: 500ms
             {Snippets.With("docs/operate/monitoring.md", "scrape_configs").Replace(":9080", $":{httpPort}")}
-            """);
-        using var prometheus = ChildProcess.Start("prometheus", [$"--config.file={folder.At("prometheus.yml")}",
-            $"--storage.tsdb.path={folder.At("tsdb")}", $"--web.listen-address=127.0.0.1:{prometheusPort}"], folder.Path);
+            """
+        );
+        using var prometheus = ChildProcess.Start(
+            "prometheus",
+            [
+                $"--config.file={folder.At("prometheus.yml")}",
+                $"--storage.tsdb.path={folder.At("tsdb")}",
+                $"--web.listen-address=127.0.0.1:{prometheusPort}",
+            ],
+            folder.Path
+        );
         foreach (var query in KafkaDashboard.Concat(ExporterDashboard))
         {
             var hasValue = SpinWait.SpinUntil(() => prometheus.HasExited || Query(prometheusPort, query).Count > 0, Polling.Limit);
@@ -68,9 +95,12 @@ public sealed class PrometheusTests
 
         Assert.Equal([60], Query(prometheusPort, "sum(kafka_consumergroup_lag) by (consumergroup, topic)"));
         Kcat.Produce(broker, "t", lines).Succeeded();
-        Assert.True(SpinWait.SpinUntil(
-            () => Query(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0],
-            Polling.Limit));
+        Assert.True(
+            SpinWait.SpinUntil(
+                () => Query(prometheusPort, "sum(increase(kafka_server_brokertopicmetrics_messagesin_total{topic=\"t\"}[1m]))") is [> 0],
+                Polling.Limit
+            )
+        );
         prometheus.Signal(ChildProcess.SigTerm);
         prometheus.WaitForExit();
     }
@@ -91,8 +121,14 @@ public sealed class PrometheusTests
         {
             var response = Http.GetStringAsync(new Uri($"http://127.0.0.1:{port}/api/v1/query?query={Uri.EscapeDataString(query)}"));
             using var json = JsonDocument.Parse(response.GetAwaiter().GetResult());
-            return [.. json.RootElement.GetProperty("data").GetProperty("result").EnumerateArray().Select(series =>
-                double.Parse(series.GetProperty("value")[1].GetString()!, CultureInfo.InvariantCulture))];
+            return
+            [
+                .. json
+                    .RootElement.GetProperty("data")
+                    .GetProperty("result")
+                    .EnumerateArray()
+                    .Select(series => double.Parse(series.GetProperty("value")[1].GetString()!, CultureInfo.InvariantCulture)),
+            ];
         }
         catch (HttpRequestException)
         {

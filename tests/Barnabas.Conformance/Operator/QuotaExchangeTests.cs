@@ -11,7 +11,8 @@ namespace Barnabas.Conformance.Operator;
 [Trait("Category", "Slow")]
 public sealed class QuotaExchangeTests
 {
-    private const int ValueBytes = 200_000, PerSecond = 10_000;
+    private const int ValueBytes = 200_000,
+        PerSecond = 10_000;
 
     [BrokerTheory(Need.Kafka)]
     [InlineData(nameof(BrokerKind.Kafka), nameof(BrokerKind.Barnabas))]
@@ -24,19 +25,36 @@ public sealed class QuotaExchangeTests
         using (var client = new WireClient(directory.Port))
         {
             var created = client.Call<CreateTopicsResponse>(
-                new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] },
-                7);
+                new CreateTopicsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = "t",
+                            NumPartitions = 1,
+                            ReplicationFactor = 1,
+                        },
+                    ],
+                },
+                7
+            );
             Assert.Equal(ErrorCode.None, created.Topics[0].ErrorCode);
             var set = client.Call<AlterClientQuotasResponse>(
                 new AlterClientQuotasRequest
                 {
-                    Entries = [new()
-                    {
-                        Entity = [new() { EntityType = "client-id", EntityName = "tests" }],
-                        Ops = [new() { Key = "producer_byte_rate", Value = PerSecond }],
-                    }],
+                    Entries =
+                    [
+                        new()
+                        {
+                            Entity = [new() { EntityType = "client-id", EntityName = "tests" }],
+                            Ops = [new() { Key = "producer_byte_rate", Value = PerSecond }],
+                        },
+                    ],
                 },
-                1);
+                1
+            );
             Assert.Equal(ErrorCode.None, set.Entries[0].ErrorCode);
         }
 
@@ -44,8 +62,14 @@ public sealed class QuotaExchangeTests
         directory.Start(Enum.Parse<BrokerKind>(second), new Dictionary<string, string>());
         using var reopened = new WireClient(directory.Port);
         var produced = reopened.Call<ProduceResponse>(
-            new ProduceRequest { Acks = 1, TimeoutMs = 30_000,
-                TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }] }, 9);
+            new ProduceRequest
+            {
+                Acks = 1,
+                TimeoutMs = 30_000,
+                TopicData = [new() { Name = "t", PartitionData = [new() { Records = Records() }] }],
+            },
+            9
+        );
 
         // These bytes take 20 s at the quota's rate, of which 10 s are burst allowance.
         Assert.InRange(produced.ThrottleTimeMs, 8_000, 12_000);

@@ -16,8 +16,9 @@ public sealed class RunTests
         var code = broker.Terminate();
         Assert.Equal(Target.Kind == BrokerKind.Kafka ? 143 : 0, code);
         Assert.True(File.Exists(Path.Combine(broker.DataFolder, ".kafka_cleanshutdown")));
-        Assert.All(Directory.EnumerateFiles(broker.PartitionFolders("kept").Single(), "*.index"),
-            index => Assert.True(new FileInfo(index).Length < 1 << 20, $"{index} is still preallocated"));
+        Assert.All(Directory.EnumerateFiles(broker.PartitionFolders("kept").Single(), "*.index"), index =>
+            Assert.True(new FileInfo(index).Length < 1 << 20, $"{index} is still preallocated")
+        );
 
         broker.Start();
         Assert.False(File.Exists(Path.Combine(broker.DataFolder, ".kafka_cleanshutdown")));
@@ -29,8 +30,19 @@ public sealed class RunTests
     {
         using var folder = new TempFolder();
         var port = Ports.Take();
-        using var child = ChildProcess.Start(Checkout.Program, ["start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}",
-            "--config", $"controller.quorum.bootstrap.servers=127.0.0.1:{Ports.Take()}"], folder.Path);
+        using var child = ChildProcess.Start(
+            Checkout.Program,
+            [
+                "start",
+                "--data",
+                folder.At("data"),
+                "--listen",
+                $"127.0.0.1:{port}",
+                "--config",
+                $"controller.quorum.bootstrap.servers=127.0.0.1:{Ports.Take()}",
+            ],
+            folder.Path
+        );
         SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains($"127.0.0.1:{port}"), Polling.Limit);
         RawConnection.ApiVersions(port);
         Assert.Contains(folder.At("data"), child.Output + child.Errors);
@@ -43,8 +55,11 @@ public sealed class RunTests
     {
         using var folder = new TempFolder();
         var port = Ports.Take();
-        using var child = ChildProcess.Start("qemu-x86_64", ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"),
-            "--listen", $"127.0.0.1:{port}"], folder.Path);
+        using var child = ChildProcess.Start(
+            "qemu-x86_64",
+            ["-cpu", "Nehalem", Checkout.Program, "start", "--data", folder.At("data"), "--listen", $"127.0.0.1:{port}"],
+            folder.Path
+        );
         SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("\"ready\""), Polling.Limit);
         Assert.False(child.HasExited, child.Output + child.Errors);
         var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 20_000).Select(number => $"{number}\n")));
@@ -60,7 +75,9 @@ public sealed class RunTests
     {
         using var folder = new TempFolder();
         var (port, controllerPort) = (Ports.Take(), Ports.Take());
-        File.WriteAllText(folder.At("server.properties"), $"""
+        File.WriteAllText(
+            folder.At("server.properties"),
+            $"""
             process.roles=broker,controller
             node.id=1
             controller.quorum.bootstrap.servers=localhost:{controllerPort}
@@ -85,7 +102,8 @@ public sealed class RunTests
             log.retention.hours=168
             log.segment.bytes=1073741824
             log.retention.check.interval.ms=300000
-            """);
+            """
+        );
         using var child = ChildProcess.Start(Checkout.Program, ["start", folder.At("server.properties")], folder.Path);
         SpinWait.SpinUntil(() => child.HasExited || child.Output.Contains("ready"), Polling.Limit);
         RawConnection.ApiVersions(controllerPort);

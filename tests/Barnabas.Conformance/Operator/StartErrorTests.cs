@@ -75,12 +75,15 @@ public sealed class StartErrorTests : IDisposable
         broker.Terminate();
         var second = folder.At("second");
         Directory.CreateDirectory(second);
-        var lines = File.ReadLines(Path.Combine(broker.DataFolder, "meta.properties")).Select(line => line.Split('=') switch
-        {
-            ["cluster.id", _] => "cluster.id=AQIDBAUGBwgJCgsMDQ4PEA",
-            ["directory.id", _] => "directory.id=AQIDBAUGBwgJCgsMDQ4PEA",
-            _ => line,
-        });
+        var lines = File.ReadLines(Path.Combine(broker.DataFolder, "meta.properties"))
+            .Select(line =>
+                line.Split('=') switch
+                {
+                    ["cluster.id", _] => "cluster.id=AQIDBAUGBwgJCgsMDQ4PEA",
+                    ["directory.id", _] => "directory.id=AQIDBAUGBwgJCgsMDQ4PEA",
+                    _ => line,
+                }
+            );
         File.WriteAllLines(Path.Combine(second, "meta.properties"), lines);
         AssertStartFails(["--config", $"log.dirs={broker.DataFolder},{second}", .. Listen()]);
     }

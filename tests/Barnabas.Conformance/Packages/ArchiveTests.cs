@@ -23,8 +23,9 @@ public sealed class ArchiveTests : IDisposable
         PageRunner.WaitUntilReady(broker);
         runner.AssertRoundTrip();
         PageRunner.Stop(broker);
-        Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"),
-            unpacked => Directory.Exists(Path.Join(unpacked, "data", "greetings-0")));
+        Assert.Single(Directory.GetDirectories(runner.At("."), "barnabas-*"), unpacked =>
+            Directory.Exists(Path.Join(unpacked, "data", "greetings-0"))
+        );
     }
 
     [BrokerFact(Need.Linux, Need.NativeProgram)]
@@ -47,9 +48,9 @@ public sealed class ArchiveTests : IDisposable
         var unpacked = Archives.Unpack("linux-x64", _folder.Path);
         Assert.Contains("Apache Kafka", File.ReadAllText(Path.Join(unpacked, "NOTICE")));
         var notices = File.ReadAllText(Path.Join(unpacked, "THIRD-PARTY-NOTICES.txt"));
-        Assert.All(
-            ["Zstandard, of which", "LZ4, of which", ".NET Runtime uses third-party", "notices of microsoft.aspnetcore"],
-            text => Assert.Contains(text, notices));
+        Assert.All(["Zstandard, of which", "LZ4, of which", ".NET Runtime uses third-party", "notices of microsoft.aspnetcore"], text =>
+            Assert.Contains(text, notices)
+        );
     }
 
     [BrokerFact(Need.Linux, Need.Kcat, Need.Arm64)]

@@ -6,8 +6,9 @@ namespace Barnabas.Conformance.Packages;
 /// <summary>Provides the archives of <c>./package</c>. The first test that needs the linux-x64 archive builds it. Stateless.</summary>
 internal static class Archives
 {
-    private static readonly Lazy<CommandResult> BuildResult = new(
-        () => Command.Run(Checkout.At("package"), ["linux-x64"], limit: TimeSpan.FromMinutes(20)));
+    private static readonly Lazy<CommandResult> BuildResult = new(() =>
+        Command.Run(Checkout.At("package"), ["linux-x64"], limit: TimeSpan.FromMinutes(20))
+    );
 
     /// <summary>
     /// Builds the archive once, and waits for that build. Tests cannot download the native compiler, so a caller must declare

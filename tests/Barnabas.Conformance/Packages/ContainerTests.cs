@@ -23,8 +23,10 @@ public sealed class ContainerTests
         AssertRoundTrip(container, "localhost:9092");
         AssertRoundTrip(container, "broker:9093");
         Assert.True(Directory.Exists(container.At("var/lib/kafka/data/greetings-0")));
-        Assert.Contains("greetings\n",
-            container.Run(default, "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").Succeeded().Text);
+        Assert.Contains(
+            "greetings\n",
+            container.Run(default, "/opt/kafka/bin/kafka-topics.sh", "--bootstrap-server", "localhost:9092", "--list").Succeeded().Text
+        );
         Assert.Equal(0, container.Stop());
     }
 
@@ -48,7 +50,8 @@ public sealed class ContainerTests
                 "KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR=1",
                 "KAFKA_LOG_DIRS=/tmp/kraft-combined-logs",
             ],
-            EntryPoint);
+            EntryPoint
+        );
         container.WaitFor(RunningMessage);
         AssertRoundTrip(container, "localhost:9092");
         AssertRoundTrip(container, "broker:19092");
@@ -74,7 +77,8 @@ public sealed class ContainerTests
                 "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
                 "CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk",
             ],
-            "/etc/confluent/docker/run");
+            "/etc/confluent/docker/run"
+        );
         container.WaitFor(RunningMessage);
         AssertRoundTrip(container, "localhost:9092");
         AssertRoundTrip(container, "broker:29092");
@@ -93,7 +97,8 @@ public sealed class ContainerTests
                 "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:29092,PLAINTEXT_HOST://localhost:9092,PLAINTEXT_INTERNAL://broker:9093",
                 "KAFKA_LOG_DIRS=/var/lib/kafka/data",
             ],
-            EntryPoint);
+            EntryPoint
+        );
         container.WaitFor(RunningMessage);
         AssertRoundTrip(container, "localhost:9092");
         AssertRoundTrip(container, "broker:9093");
@@ -104,8 +109,10 @@ public sealed class ContainerTests
     public void Mounted_configuration_file_is_used()
     {
         using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {EntryPoint}");
-        File.WriteAllText(container.At("mnt/shared/config/server.properties"), "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
-            + "advertised.listeners=PLAINTEXT://localhost:9092\nlog.dirs=/tmp/logs\n");
+        File.WriteAllText(
+            container.At("mnt/shared/config/server.properties"),
+            "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n" + "advertised.listeners=PLAINTEXT://localhost:9092\nlog.dirs=/tmp/logs\n"
+        );
         File.WriteAllText(container.At("tmp/go"), "");
         container.WaitFor(RunningMessage);
         AssertRoundTrip(container, "localhost:9092");
@@ -116,8 +123,10 @@ public sealed class ContainerTests
     [BrokerTheory(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     [InlineData("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")]
     [InlineData(
-        "KAFKA_CFG_LISTENERS=CLIENT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093", "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT",
-        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")]
+        "KAFKA_CFG_LISTENERS=CLIENT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093",
+        "KAFKA_CFG_INTER_BROKER_LISTENER_NAME=CLIENT",
+        "KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=CLIENT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"
+    )]
     public void Defaults_do_not_replace_a_SASL_listener(params string[] environment)
     {
         using var container = new Container([.. environment, "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512"], EntryPoint);
@@ -130,37 +139,55 @@ public sealed class ContainerTests
     /// Testcontainers starts the container with a command that waits for a script, and writes that script once it knows the mapped port.
     /// </summary>
     [BrokerTheory(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
-    [InlineData("Java", RunningMessage, "tmp/testcontainers_start.sh", """
-        #!/bin/bash
-        export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
-        /etc/kafka/docker/run
-        """)]
-    [InlineData(".NET", StartedMessage, "testcontainers.sh", """
-        #!/bin/bash
-        echo 'clientPort=2181' > zookeeper.properties
-        zookeeper-server-start zookeeper.properties &
-        export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://127.0.0.1:9093,
-        echo '' > /etc/confluent/docker/ensure
-        exec /etc/confluent/docker/run
-        """)]
-    [InlineData("Python", "Kafka Server started", "tc-start.sh", """
-        #!/bin/bash
-        sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure
-        echo 'kafka-storage format --ignore-formatted -t abc -c /etc/kafka/kafka.properties' >> /etc/confluent/docker/configure
-        export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
-        . /etc/confluent/docker/bash-config
-        /etc/confluent/docker/configure
-        /etc/confluent/docker/launch
-        """)]
+    [InlineData(
+        "Java",
+        RunningMessage,
+        "tmp/testcontainers_start.sh",
+        """
+            #!/bin/bash
+            export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
+            /etc/kafka/docker/run
+            """
+    )]
+    [InlineData(
+        ".NET",
+        StartedMessage,
+        "testcontainers.sh",
+        """
+            #!/bin/bash
+            echo 'clientPort=2181' > zookeeper.properties
+            zookeeper-server-start zookeeper.properties &
+            export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://127.0.0.1:9093,
+            echo '' > /etc/confluent/docker/ensure
+            exec /etc/confluent/docker/run
+            """
+    )]
+    [InlineData(
+        "Python",
+        "Kafka Server started",
+        "tc-start.sh",
+        """
+            #!/bin/bash
+            sed -i '/KAFKA_ZOOKEEPER_CONNECT/d' /etc/confluent/docker/configure
+            echo 'kafka-storage format --ignore-formatted -t abc -c /etc/kafka/kafka.properties' >> /etc/confluent/docker/configure
+            export KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092,BROKER://broker:9093
+            . /etc/confluent/docker/bash-config
+            /etc/confluent/docker/configure
+            /etc/confluent/docker/launch
+            """
+    )]
     public void Starts_with_the_script_that_Testcontainers_writes(string language, string ready, string path, string script)
     {
-        string[] listeners = language == ".NET"
-            ? ["KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093", "KAFKA_ZOOKEEPER_CONNECT=localhost:2181"]
-            :
-            [
-                "KAFKA_LISTENERS=PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094", "KAFKA_PROCESS_ROLES=broker,controller",
-                "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER", "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094",
-            ];
+        string[] listeners =
+            language == ".NET"
+                ? ["KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093", "KAFKA_ZOOKEEPER_CONNECT=localhost:2181"]
+                :
+                [
+                    "KAFKA_LISTENERS=PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094",
+                    "KAFKA_PROCESS_ROLES=broker,controller",
+                    "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
+                    "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094",
+                ];
         using var container = new Container(
             [
                 .. listeners,
@@ -172,7 +199,10 @@ public sealed class ContainerTests
                 "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES=9223372036854775807",
                 "KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS=0",
             ],
-            "sh", "-c", $"while [ ! -f /{path} ]; do sleep 0.1; done; /{path}");
+            "sh",
+            "-c",
+            $"while [ ! -f /{path} ]; do sleep 0.1; done; /{path}"
+        );
         File.WriteAllText(container.At("written"), script + "\n");
         Command.Run("chmod", ["777", container.At("written")]).Succeeded();
         File.Move(container.At("written"), container.At(path));

@@ -31,7 +31,9 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         var folder = packages.CreateFolder("orders");
         File.WriteAllText(Path.Join(folder, "OrderTests.cs"), PackedPackages.ReadExample("packaging/Barnabas.Embedded/README.md", "using"));
         string[] dependencies = ["Confluent.Kafka", "Microsoft.NET.Test.Sdk", "xunit.v3.mtp-off", "xunit.runner.visualstudio"];
-        File.WriteAllText(Path.Join(folder, "Orders.csproj"), $"""
+        File.WriteAllText(
+            Path.Join(folder, "Orders.csproj"),
+            $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
@@ -45,7 +47,8 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
                                select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
               </ItemGroup>
             </Project>
-            """);
+            """
+        );
         Assert.Contains("Passed:     1", packages.RunDotnet(folder, "test"));
     }
 
@@ -83,16 +86,18 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     {
         const string Options = "--listen 127.0.0.1:0 --data data";
         var folder = packages.CreateFolder($"tool-{commandIndex}");
-        var command = $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[commandIndex]} --source "
+        var command =
+            $"{Snippets.Commands(Snippets.With("docs/get-started/install.md", "dnx barnabas"))[commandIndex]} --source "
             + $"{Checkout.At("artifacts/packages")}";
 
         // Not every SDK installation puts dnx on the PATH. It is a shortcut for dotnet dnx.
-        var script = commandIndex == 0
-            ? $"exec dotnet {command} --yes {Options}"
-            : $"{command} && exec .dotnet/tools/barnabas start {Options}";
+        var script =
+            commandIndex == 0 ? $"exec dotnet {command} --yes {Options}" : $"{command} && exec .dotnet/tools/barnabas start {Options}";
         var environment = new Dictionary<string, string>
         {
-            ["DOTNET_CLI_HOME"] = folder, ["NUGET_PACKAGES"] = Path.Join(folder, "packages"), ["DOTNET_NOLOGO"] = "1",
+            ["DOTNET_CLI_HOME"] = folder,
+            ["NUGET_PACKAGES"] = Path.Join(folder, "packages"),
+            ["DOTNET_NOLOGO"] = "1",
         };
         using var tool = ChildProcess.Start("sh", ["-c", script], folder, environment);
         PageRunner.WaitUntilReady(tool);
@@ -113,7 +118,9 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     {
         var folder = packages.CreateFolder(name);
         File.WriteAllText(Path.Join(folder, "Program.cs"), PackedPackages.ReadExample($"packaging/{package}/README.md", "using"));
-        File.WriteAllText(Path.Join(folder, "Program.csproj"), $"""
+        File.WriteAllText(
+            Path.Join(folder, "Program.csproj"),
+            $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
@@ -123,14 +130,22 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
               </PropertyGroup>
               <ItemGroup>
                 <PackageReference Include="{package}" Version="0.2.0" />
-                {string.Concat(from id in otherPackages select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />")}
+                {string.Concat(
+                from id in otherPackages
+                select $"<PackageReference Include=\"{id}\" Version=\"{GetPackageVersion(id)}\" />"
+            )}
               </ItemGroup>
             </Project>
-            """);
+            """
+        );
         return folder;
     }
 
     private static string GetPackageVersion(string package) =>
-        XDocument.Load(Checkout.At("Directory.Packages.props")).Descendants("PackageVersion")
-            .Single(version => (string?)version.Attribute("Include") == package).Attribute("Version")!.Value;
+        XDocument
+            .Load(Checkout.At("Directory.Packages.props"))
+            .Descendants("PackageVersion")
+            .Single(version => (string?)version.Attribute("Include") == package)
+            .Attribute("Version")!
+            .Value;
 }

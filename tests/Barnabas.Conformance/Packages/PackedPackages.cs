@@ -24,7 +24,9 @@ public sealed class PackedPackages : IDisposable
         Archives.Build();
         Command.Run(Checkout.At("package"), ["nuget"], limit: TimeSpan.FromMinutes(20)).Succeeded();
         var cache = Command.Run("dotnet", ["nuget", "locals", "global-packages", "--list"]).Succeeded().Text.Split(':', 2)[1].Trim();
-        File.WriteAllText(_folder.At("nuget.config"), $"""
+        File.WriteAllText(
+            _folder.At("nuget.config"),
+            $"""
             <configuration>
               <packageSources>
                 <clear />
@@ -37,7 +39,8 @@ public sealed class PackedPackages : IDisposable
                 <packageSource key="packed"><package pattern="Barnabas*" /></packageSource>
               </packageSourceMapping>
             </configuration>
-            """);
+            """
+        );
     }
 
     public void Dispose() => _folder.Dispose();

@@ -10,7 +10,9 @@ namespace Barnabas.Conformance.Packages;
 internal static partial class SystemCallFilter
 {
     private const string Seccomp = "libseccomp.so.2";
-    private const uint Allow = 0x7FFF0000, KillProcess = 0x80000000, ReturnEperm = 0x00050001;
+    private const uint Allow = 0x7FFF0000,
+        KillProcess = 0x80000000,
+        ReturnEperm = 0x00050001;
 
     /// <summary>
     /// Runs <paramref name="start"/> on a thread that has the unit's filter. The processes that it starts inherit the filter.
@@ -18,7 +20,11 @@ internal static partial class SystemCallFilter
     public static void Run(string unitFile, Action start)
     {
         var unit = File.ReadLines(unitFile).Select(line => line.Split('=', 2)).ToLookup(line => line[0], line => line[^1]);
-        var allowed = unit["SystemCallFilter"].SelectMany(line => line.Split(' ')).Append("@default").SelectMany(Expand).Distinct()
+        var allowed = unit["SystemCallFilter"]
+            .SelectMany(line => line.Split(' '))
+            .Append("@default")
+            .SelectMany(Expand)
+            .Distinct()
             .ToList();
         var defaultAction = unit["SystemCallErrorNumber"].SingleOrDefault() switch
         {
@@ -29,18 +35,29 @@ internal static partial class SystemCallFilter
 
         // A seccomp filter cannot be removed, so use a dedicated thread instead of the thread pool.
         Task.Factory.StartNew(
-            () =>
-            {
-                Load(allowed, defaultAction);
-                start();
-            },
-            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).GetAwaiter().GetResult();
+                () =>
+                {
+                    Load(allowed, defaultAction);
+                    start();
+                },
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default
+            )
+            .GetAwaiter()
+            .GetResult();
     }
 
-    private static IEnumerable<string> Expand(string name) => !name.StartsWith('@') ? [name]
-        : Command.Run("systemd-analyze", ["syscall-filter", name]).Succeeded().Text
-            .Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Skip(1).Where(line => line[0] != '#')
-            .SelectMany(Expand);
+    private static IEnumerable<string> Expand(string name) =>
+        !name.StartsWith('@')
+            ? [name]
+            : Command
+                .Run("systemd-analyze", ["syscall-filter", name])
+                .Succeeded()
+                .Text.Split('\n', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .Skip(1)
+                .Where(line => line[0] != '#')
+                .SelectMany(Expand);
 
     private static void Load(List<string> allowed, uint defaultAction)
     {

@@ -10,12 +10,17 @@ public sealed class SystemCallFilterTests
     [BrokerFact(Need.Linux, Need.SystemCallFilter)]
     public async Task Broker_serves_warm_and_cold_reads_under_the_systemd_unit_filter()
     {
-        var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 40_000).Select(i => $"{i,999}\n")));
+        var lines = Encoding.ASCII.GetBytes(string.Concat(Enumerable.Range(0, 40_000).Select(i => $"{i, 999}\n")));
         var httpPort = Ports.Take();
-        using var broker = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>
-        {
-            ["log.segment.bytes"] = "4194304", ["log.segment.delete.delay.ms"] = "0", ["barnabas.http.listen"] = $"{httpPort}",
-        });
+        using var broker = BrokerProcess.Start(
+            BrokerKind.Barnabas,
+            new Dictionary<string, string>
+            {
+                ["log.segment.bytes"] = "4194304",
+                ["log.segment.delete.delay.ms"] = "0",
+                ["barnabas.http.listen"] = $"{httpPort}",
+            }
+        );
         CommandResult Run(byte[]? input, params string[] arguments) =>
             Command.Run(Checkout.Program, [.. arguments, "--brokers", broker.Bootstrap], input).Succeeded();
         void StartFiltered()

@@ -21,18 +21,23 @@ public sealed class CaptureMySqlPageTests : IDisposable
     private void FollowPage(MySqlFlavor flavor)
     {
         var isMySql = flavor == MySqlFlavor.MySql;
-        var options = Snippets.With("docs/capture/mysql.md", "log_bin=")
-            + (isMySql ? Snippets.With("docs/capture/mysql.md", "gtid_mode=") : "");
+        var options =
+            Snippets.With("docs/capture/mysql.md", "log_bin=") + (isMySql ? Snippets.With("docs/capture/mysql.md", "gtid_mode=") : "");
         using var server = new MySqlServer(flavor, [.. Snippets.Commands(options).Select(option => $"--{option}")]);
         server.Query(
-            Snippets.With("docs/capture/mysql.md", "CREATE USER") + (isMySql ? Snippets.With("docs/capture/mysql.md", "FLUSH_TABLES") : "")
-            + "CREATE DATABASE shop;" + Snippets.With("docs/capture/overview.md", "CREATE TABLE"));
+            Snippets.With("docs/capture/mysql.md", "CREATE USER")
+                + (isMySql ? Snippets.With("docs/capture/mysql.md", "FLUSH_TABLES") : "")
+                + "CREATE DATABASE shop;"
+                + Snippets.With("docs/capture/overview.md", "CREATE TABLE")
+        );
         _runner.Start("barnabas start --listen 9092");
         var settings = Snippets.With("docs/capture/overview.md", "name=shop").Replace(":3306", $":{server.Port}");
         File.Copy(server.CaFile, _runner.At("ca.pem"));
         _runner.Write(
-            "shop.properties", isMySql ? settings.Replace("mariadb://", "mysql://") : settings,
-            Snippets.With("docs/capture/mysql.md", "source.tls="));
+            "shop.properties",
+            isMySql ? settings.Replace("mariadb://", "mysql://") : settings,
+            Snippets.With("docs/capture/mysql.md", "source.tls=")
+        );
 
         _runner.Variables["DB_PASSWORD"] = "change-me";
         var check = _runner.TryRun("barnabas capture check shop.properties 2>&1").Succeeded().Text;
@@ -46,8 +51,10 @@ public sealed class CaptureMySqlPageTests : IDisposable
         var records = _runner.Run("barnabas consume shop.shop.orders --from start -n 2").Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(
             ["""r  {"id":42,"status":"new"}""", """u {"id":42,"status":"new"} {"id":42,"status":"paid"}"""],
-            records.Select(text => JsonElement.Parse(text))
-                .Select(record => $"{record.GetProperty("op")} {record.GetProperty("before")} {record.GetProperty("after")}"));
+            records
+                .Select(text => JsonElement.Parse(text))
+                .Select(record => $"{record.GetProperty("op")} {record.GetProperty("before")} {record.GetProperty("after")}")
+        );
         PageRunner.Stop(capture);
     }
 }

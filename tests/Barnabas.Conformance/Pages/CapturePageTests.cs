@@ -16,8 +16,10 @@ public sealed partial class CapturePageTests : IDisposable
     public void Commands_print_what_the_pages_show()
     {
         using var server = new MySqlServer(MySqlFlavor.MariaDb);
-        server.Query("CREATE DATABASE shop; CREATE USER capture IDENTIFIED BY 'sesame'; GRANT SELECT ON shop.* TO capture;"
-            + "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO capture");
+        server.Query(
+            "CREATE DATABASE shop; CREATE USER capture IDENTIFIED BY 'sesame'; GRANT SELECT ON shop.* TO capture;"
+                + "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO capture"
+        );
         _runner.Variables["DB_PASSWORD"] = "sesame";
         _runner.Start("barnabas start --listen 9092");
         server.Query(Snippets.With("docs/capture/overview.md", "CREATE TABLE"));

@@ -21,7 +21,8 @@ public sealed class CapturePostgreSqlPageTests : IDisposable
         server.CreateDatabase("shop");
         server.Query(
             Snippets.With("docs/capture/postgresql.md", "CREATE TABLE") + Snippets.With("docs/capture/postgresql.md", "ROLE capture"),
-            "shop");
+            "shop"
+        );
         _runner.Start("barnabas start --listen 9092");
         var settings = Snippets.With("docs/capture/postgresql.md", "name=shop");
 
@@ -30,13 +31,16 @@ public sealed class CapturePostgreSqlPageTests : IDisposable
 
         server.Query(
             Snippets.With("docs/capture/postgresql.md", "ROLE reader") + Snippets.With("docs/capture/postgresql.md", "IDENTITY FULL"),
-            "shop");
-        settings = string.Join('\n', settings.Split('\n').Where(line => !line.StartsWith("source=", StringComparison.Ordinal)))
+            "shop"
+        );
+        settings =
+            string.Join('\n', settings.Split('\n').Where(line => !line.StartsWith("source=", StringComparison.Ordinal)))
             + Snippets.With("docs/capture/postgresql.md", "source.publication=");
 
         Assert.Equal(
             ["""r  {"id":42,"status":"paid"}""", """u {"id":42,"status":"paid"} {"id":42,"status":"paid"}"""],
-            Capture(server, settings, records: 4)[2..]);
+            Capture(server, settings, records: 4)[2..]
+        );
         Assert.Equal(["shop_changes"], server.Query("SELECT pubname FROM pg_publication", "shop"));
     }
 
@@ -51,7 +55,8 @@ public sealed class CapturePostgreSqlPageTests : IDisposable
         Assert.False(capture.HasExited, capture.Errors);
 
         server.Query(Snippets.With("docs/capture/overview.md", "UPDATE").Replace("shop.orders", "public.orders"), "shop");
-        var lines = _runner.Run($"barnabas consume shop.public.orders --from-beginning -n {records}")
+        var lines = _runner
+            .Run($"barnabas consume shop.public.orders --from-beginning -n {records}")
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         PageRunner.Stop(capture);
         Polling.Until(() => server.Query("SELECT slot_name, active FROM pg_replication_slots") is ["barnabas_shop|f"]);
@@ -59,7 +64,8 @@ public sealed class CapturePostgreSqlPageTests : IDisposable
         Assert.Empty(server.Query("SELECT slot_name FROM pg_replication_slots"));
         return
         [
-            .. lines.Select(text => JsonElement.Parse(text))
+            .. lines
+                .Select(text => JsonElement.Parse(text))
                 .Select(record => $"{record.GetProperty("op")} {record.GetProperty("before")} {record.GetProperty("after")}"),
         ];
     }

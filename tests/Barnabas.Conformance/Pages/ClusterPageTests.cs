@@ -36,11 +36,17 @@ public sealed partial class ClusterPageTests : IDisposable
         var nodes = StartCluster(isStatic: false);
         CreateTopic("orders", "1,1,1");
         string Adapt(string command) => $"{MapHosts(command.Split('#')[0])} {AsAdmin} 2>&1";
-        string Run(string block) => string.Concat(Snippets.Commands(block)
-            .Select(command => Polling.Retry(() => _runner.TryRun(Adapt(command)), result => result.ExitCode != 0).Succeeded().Text));
+        string Run(string block) =>
+            string.Concat(
+                Snippets
+                    .Commands(block)
+                    .Select(command => Polling.Retry(() => _runner.TryRun(Adapt(command)), result => result.ExitCode != 0).Succeeded().Text)
+            );
         void WaitForVoters(string count) =>
-            Polling.Until(() => Run(Snippets.Under("docs/operate/controller-quorum.md", "Show the quorum")[0])
-            .Contains($"{count} voters available", StringComparison.Ordinal));
+            Polling.Until(() =>
+                Run(Snippets.Under("docs/operate/controller-quorum.md", "Show the quorum")[0])
+                    .Contains($"{count} voters available", StringComparison.Ordinal)
+            );
 
         WaitForVoters("3 of 3");
         Assert.Contains("broker,controller", Run(Snippets.With("docs/operate/brokers.md", "cluster info")));
@@ -48,7 +54,9 @@ public sealed partial class ClusterPageTests : IDisposable
         _runner.Write("plan.json", Snippets.In("docs/operate/reassign.md", "json"));
         Assert.Contains("3 -> 1", Run(string.Concat(Snippets.In("docs/operate/reassign.md", ""))));
         Assert.Equal(
-            [1, 2, 3], Enumerable.Range(1, 3).Where(node => Directory.GetDirectories(_runner.At($"data-{node}"), "orders-?").Length > 0));
+            [1, 2, 3],
+            Enumerable.Range(1, 3).Where(node => Directory.GetDirectories(_runner.At($"data-{node}"), "orders-?").Length > 0)
+        );
 
         // A controller that added itself during the bootstrap must not do so again.
         Run(Snippets.With("docs/operate/controller-quorum.md", "quorum remove"));
@@ -87,11 +95,13 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal("hello\n", _runner.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
     }
 
-    private static string MapHosts(string text) => ExampleHost().Replace(text, host =>
-    {
-        var node = int.Parse(host.Groups["node"].Value);
-        return host.Groups["port"] is { Success: true } port ? $"127.0.0.{node}:9{node - 1}9{port}" : $"127.0.0.{node}";
-    });
+    private static string MapHosts(string text) =>
+        ExampleHost()
+            .Replace(text, host =>
+            {
+                var node = int.Parse(host.Groups["node"].Value);
+                return host.Groups["port"] is { Success: true } port ? $"127.0.0.{node}:9{node - 1}9{port}" : $"127.0.0.{node}";
+            });
 
     [GeneratedRegex(@"kafka(?<node>\d)\.example\.com(:909(?<port>\d))?")]
     private static partial Regex ExampleHost();
@@ -101,8 +111,10 @@ public sealed partial class ClusterPageTests : IDisposable
 
     private void CreateTopic(string topic, string assignment)
     {
-        _runner.Run($"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} "
-            + $"--replica-assignment {assignment}");
+        _runner.Run(
+            $"barnabas kafka-topics --bootstrap-server 127.0.0.1:9092 {AsAdmin} --create --topic {topic} "
+                + $"--replica-assignment {assignment}"
+        );
         _runner.AssertRoundTrip(AsAdmin, topic);
     }
 
@@ -124,7 +136,8 @@ public sealed partial class ClusterPageTests : IDisposable
             _runner.Write(
                 path,
                 MapHosts(sections[0].Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}")),
-                MapHosts(sections[1].Replace("0.0.0.0:90", $"0.0.0.0:9{node - 1}").Replace("/var/lib/barnabas/data", $"data-{node}")));
+                MapHosts(sections[1].Replace("0.0.0.0:90", $"0.0.0.0:9{node - 1}").Replace("/var/lib/barnabas/data", $"data-{node}"))
+            );
             nodes[node - 1] = _runner.Launch($"barnabas start {path} --strict");
         }
 

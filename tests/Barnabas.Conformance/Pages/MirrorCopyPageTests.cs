@@ -26,7 +26,8 @@ public sealed partial class MirrorCopyPageTests : IDisposable
         _runner.Run("barnabas consume orders -g billing --from start -n 2");
 
         // The file is saved as on Windows.
-        var file = _runner.Adapt(Snippets.With("docs/operate/mirror-copy.md", "name=dr"))
+        var file =
+            _runner.Adapt(Snippets.With("docs/operate/mirror-copy.md", "name=dr"))
             + $"{Authenticate("source", sourcePort)}{Authenticate("target", targetPort)}http.listen={httpPort}\n"
             + "target.session.timeout.ms=120000\n";
         await File.WriteAllTextAsync(_runner.At("dr.properties"), file.ReplaceLineEndings("\r\n"), Encoding.UTF8);
@@ -41,7 +42,8 @@ public sealed partial class MirrorCopyPageTests : IDisposable
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://127.0.0.1:{httpPort}") };
         Assert.Equal(
             FindMetrics(await File.ReadAllTextAsync(Checkout.At("docs/reference/metrics.md"))),
-            FindMetrics(await http.GetStringAsync("/metrics")));
+            FindMetrics(await http.GetStringAsync("/metrics"))
+        );
 
         PageRunner.Stop(mirror);
         WaitForStatus("orders +stopped");
@@ -58,14 +60,15 @@ public sealed partial class MirrorCopyPageTests : IDisposable
         Polling.Until(() => _runner.Run($"barnabas mirror list -o jsonl {Target}").Length == 0);
     }
 
-    private static string Authenticate(string side, int port) => $"""
-        {side}.bootstrap.servers=127.0.0.1:{port}
-        {side}.security.protocol=SASL_PLAINTEXT
-        {side}.sasl.mechanism=SCRAM-SHA-512
-        {side}.sasl.username=mirror
-        {side}.sasl.password={PageRunner.Password}
+    private static string Authenticate(string side, int port) =>
+        $"""
+            {side}.bootstrap.servers=127.0.0.1:{port}
+            {side}.security.protocol=SASL_PLAINTEXT
+            {side}.sasl.mechanism=SCRAM-SHA-512
+            {side}.sasl.username=mirror
+            {side}.sasl.password={PageRunner.Password}
 
-        """;
+            """;
 
     private static string[] FindMetrics(string text) => [.. Metric().Matches(text).Select(match => match.Value).Distinct().Order()];
 
@@ -81,13 +84,19 @@ public sealed partial class MirrorCopyPageTests : IDisposable
     private ChildProcess Launch(string name, int port, int saslPort)
     {
         _runner.Write(
-            $"{name}.properties", "process.roles=broker,controller", "node.id=1", $"log.dirs={name}",
+            $"{name}.properties",
+            "process.roles=broker,controller",
+            "node.id=1",
+            $"log.dirs={name}",
             "controller.listener.names=CONTROLLER",
             $"listeners=PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{port + 1},SASL_PLAINTEXT://127.0.0.1:{saslPort}",
-            $"controller.quorum.bootstrap.servers=127.0.0.1:{port + 1}", "sasl.enabled.mechanisms=SCRAM-SHA-512",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{port + 1}",
+            "sasl.enabled.mechanisms=SCRAM-SHA-512",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT",
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
-            "group.initial.rebalance.delay.ms=0");
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:ANONYMOUS",
+            "group.initial.rebalance.delay.ms=0"
+        );
         return _runner.Launch($"barnabas start {name}.properties");
     }
 

@@ -42,13 +42,19 @@ public sealed partial class MirrorPageTests : IDisposable
         _runner.Write("authority.pem", authority.Pem);
         File.WriteAllText(_runner.At("node.pem"), authority.IssueKeystore());
         _runner.Write("source.properties", Snippets.With("docs/operate/mirror.md", "sasl.username"));
-        using var source = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>
-        {
-            ["listeners"] = $"SECURE://127.0.0.1:{port}", ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
-            ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
-            ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = _runner.At("node.pem"),
-            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["super.users"] = "User:ANONYMOUS",
-        });
+        using var source = BrokerProcess.Start(
+            BrokerKind.Barnabas,
+            new Dictionary<string, string>
+            {
+                ["listeners"] = $"SECURE://127.0.0.1:{port}",
+                ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
+                ["ssl.keystore.type"] = "PEM",
+                ["ssl.keystore.location"] = _runner.At("node.pem"),
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["super.users"] = "User:ANONYMOUS",
+            }
+        );
         _runner.Brokers = source.Bootstrap;
         _runner.Start(StartTarget);
         _runner.Run($"echo … | barnabas user add mirror\n{Snippets.With("docs/operate/mirror.md", "acl add mirror")}");
@@ -69,8 +75,9 @@ public sealed partial class MirrorPageTests : IDisposable
         Assert.Equal("1\n2\n", _runner.Run($"{Consume} -n 2"));
         Follow(Snippets.Under("docs/operate/disaster-recovery.md", "Prepare the standby"));
         _runner.Run("barnabas config set broker all barnabas.mirror.dr.sync.interval.ms=100 -b $STANDBY");
-        Polling.Until(
-            () => _runner.TryRun("barnabas group lag billing -o jsonl -b $STANDBY").Text.Contains("\"lag\":1", StringComparison.Ordinal));
+        Polling.Until(() =>
+            _runner.TryRun("barnabas group lag billing -o jsonl -b $STANDBY").Text.Contains("\"lag\":1", StringComparison.Ordinal)
+        );
 
         // The last two records never reach the standby.
         _runner.Run("barnabas mirror pause dr -b $STANDBY; seq 4 5 | barnabas produce orders");
@@ -116,6 +123,7 @@ public sealed partial class MirrorPageTests : IDisposable
         Assert.Equal(Normalize(_runner.Adapt(output)), Normalize(_runner.Run($"{{ {command}; }} 2>&1 | sed '/^Waiting: /d; /^Note: /d'")));
 
     private void WaitForStatus(string options, string text) =>
-        Polling.Until(
-            () => _runner.Run($"barnabas mirror status dr {options} -o jsonl -b $STANDBY").Contains(text, StringComparison.Ordinal));
+        Polling.Until(() =>
+            _runner.Run($"barnabas mirror status dr {options} -o jsonl -b $STANDBY").Contains(text, StringComparison.Ordinal)
+        );
 }

@@ -12,10 +12,12 @@ public sealed class OtherClientsPageTests : IDisposable
     public void Dispose() => _runner.Dispose();
 
     [BrokerFact(Need.Kafka)]
-    public void Java_example_prints_its_record() => AssertPrintsRecord(
-        $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 {ApacheKafka.LogOption} -cp '{ApacheKafka.ClassPath}'",
-        "Greetings.java",
-        Snippets.With("docs/develop/other-clients.md", "class Greetings"));
+    public void Java_example_prints_its_record() =>
+        AssertPrintsRecord(
+            $"java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 {ApacheKafka.LogOption} -cp '{ApacheKafka.ClassPath}'",
+            "Greetings.java",
+            Snippets.With("docs/develop/other-clients.md", "class Greetings")
+        );
 
     [BrokerFact(Need.ConfluentPython)]
     public void Python_example_prints_its_record() =>

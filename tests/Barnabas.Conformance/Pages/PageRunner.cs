@@ -69,11 +69,12 @@ internal sealed partial class PageRunner : IDisposable
     /// <summary>Replaces the ports, host names, system directories and secrets in a page's text.</summary>
     public string Adapt(string text)
     {
-        text = Port().Replace(text, match =>
-        {
-            var port = int.Parse(match.Value);
-            return $"{(_ports.TryGetValue(port, out var mapped) ? mapped : _ports[port] = Ports.Take())}";
-        });
+        text = Port()
+            .Replace(text, match =>
+            {
+                var port = int.Parse(match.Value);
+                return $"{(_ports.TryGetValue(port, out var mapped) ? mapped : _ports[port] = Ports.Take())}";
+            });
         return SystemFolder().Replace(Host().Replace(text, "localhost"), match => _folder.Path + match.Value).Replace("…", Password);
     }
 
@@ -100,12 +101,18 @@ internal sealed partial class PageRunner : IDisposable
     }
 
     /// <summary>Runs shell commands, stopping at the first failure.</summary>
-    public CommandResult TryRun(string commands) => Command.Run(
-        "env",
-        [
-            .. Variables.Select(variable => $"{variable.Key}={variable.Value}"), $"KAFKA_BOOTSTRAP_SERVERS={Brokers}",
-            "sh", "-e", "-c", $"cd '{_folder.Path}'\n{Adapt(commands)}",
-        ]);
+    public CommandResult TryRun(string commands) =>
+        Command.Run(
+            "env",
+            [
+                .. Variables.Select(variable => $"{variable.Key}={variable.Value}"),
+                $"KAFKA_BOOTSTRAP_SERVERS={Brokers}",
+                "sh",
+                "-e",
+                "-c",
+                $"cd '{_folder.Path}'\n{Adapt(commands)}",
+            ]
+        );
 
     /// <summary>Runs shell commands that must succeed, and returns their standard output.</summary>
     public string Run(string commands) => TryRun(commands).Succeeded().Text;
@@ -113,7 +120,9 @@ internal sealed partial class PageRunner : IDisposable
     /// <summary>Produces and consumes one record with the given client options.</summary>
     public void AssertRoundTrip(string options = "", string topic = "greetings") =>
         Assert.Equal(
-            "hello\n", Run($"echo hello | barnabas produce {topic} {options}\nbarnabas consume {topic} --from start -n 1 {options}"));
+            "hello\n",
+            Run($"echo hello | barnabas produce {topic} {options}\nbarnabas consume {topic} --from start -n 1 {options}")
+        );
 
     public void Dispose()
     {

@@ -18,7 +18,10 @@ public sealed partial class SchedulePageTests : IDisposable
     {
         _runner.Start("barnabas start --listen 9092");
         string[] blocks =
-            [.. Snippets.In("docs/develop/delayed-messages.md", "console"), .. Snippets.In("docs/concepts/ordering.md", "console")];
+        [
+            .. Snippets.In("docs/develop/delayed-messages.md", "console"),
+            .. Snippets.In("docs/concepts/ordering.md", "console"),
+        ];
         foreach (var (command, output) in blocks.SelectMany(Transcript.Parse))
         {
             Assert.Equal(Normalize(output), Normalize(_runner.Run($"{{ {command}; }} 2>&1")));

@@ -39,8 +39,11 @@ public sealed class SecurityPageTests : IDisposable
     {
         const string Tls = "--brokers localhost:9093 -X security.protocol=SSL -X ssl.ca.location=authority.pem";
         _reader.Run(Certificates);
-        Start(Snippets.With("docs/secure/tls.md", "ssl.client.auth=required"),
-            Snippets.With("docs/secure/tls.md", "ssl.principal.mapping.rules="), Authorizer);
+        Start(
+            Snippets.With("docs/secure/tls.md", "ssl.client.auth=required"),
+            Snippets.With("docs/secure/tls.md", "ssl.principal.mapping.rules="),
+            Authorizer
+        );
         _reader.Run("barnabas acl add alice all topic:greetings");
         _reader.AssertRoundTrip($"{Tls} -X ssl.keystore.location=Alice.pem");
         Assert.NotEqual(0, _reader.TryRun($"barnabas topic list {Tls}").ExitCode);
@@ -58,26 +61,36 @@ public sealed class SecurityPageTests : IDisposable
         _reader.AssertRoundTrip("--command-config admin.properties");
         Assert.Equal("hello\n", _reader.Run("kcat -F admin.properties -b localhost:9092 -C -t greetings -e"));
         using var tools = new KafkaTools();
-        Assert.Equal("greetings\n",
-            tools.Run("topics", "--bootstrap-server", _reader.Brokers, "--command-config", _reader.At("java.properties"), "--list"));
+        Assert.Equal(
+            "greetings\n",
+            tools.Run("topics", "--bootstrap-server", _reader.Brokers, "--command-config", _reader.At("java.properties"), "--list")
+        );
     }
 
     [ProgramFact]
     public void Nodes_log_in_at_each_other_with_passwords()
     {
-        ChildProcess[] nodes = [.. Enumerable.Range(0, 2).Select(i =>
-        {
-            _reader.Write(
-                $"{i}.properties", Snippets.With("docs/secure/authentication.md", "sasl.mechanism.controller.protocol=PLAIN"), $"""
-                node.id={i + 1}
-                log.dirs=data-{i + 1}
-                listeners=PLAINTEXT://127.0.0.1:9{i}92,CONTROLLER://127.0.0.1:9{i}93,INSIDE://127.0.0.1:9{i}94
-                listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,INSIDE:SASL_PLAINTEXT
-                inter.broker.listener.name=INSIDE
-                controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193
-                """);
-            return _reader.Launch($"barnabas start {i}.properties --strict");
-        })];
+        ChildProcess[] nodes =
+        [
+            .. Enumerable
+                .Range(0, 2)
+                .Select(i =>
+                {
+                    _reader.Write(
+                        $"{i}.properties",
+                        Snippets.With("docs/secure/authentication.md", "sasl.mechanism.controller.protocol=PLAIN"),
+                        $"""
+                        node.id={i + 1}
+                        log.dirs=data-{i + 1}
+                        listeners=PLAINTEXT://127.0.0.1:9{i}92,CONTROLLER://127.0.0.1:9{i}93,INSIDE://127.0.0.1:9{i}94
+                        listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT,INSIDE:SASL_PLAINTEXT
+                        inter.broker.listener.name=INSIDE
+                        controller.quorum.voters=1@127.0.0.1:9093,2@127.0.0.1:9193
+                        """
+                    );
+                    return _reader.Launch($"barnabas start {i}.properties --strict");
+                }),
+        ];
         PageRunner.WaitUntilReady(nodes);
         _reader.Run("echo … | barnabas user add node\nbarnabas topic create greetings --replicas 2 --config min.insync.replicas=2");
         _reader.AssertRoundTrip();
@@ -96,8 +109,10 @@ public sealed class SecurityPageTests : IDisposable
         var shown = JsonDocument.Parse(Snippets.With("docs/secure/audit-log.md", "\"outcome\"")).RootElement;
         _reader.Run("barnabas topic create orders");
         DenyBobsRecord();
-        var written = Polling.Retry(() => File.ReadAllLines(_reader.At("audit.jsonl"))
-            .FirstOrDefault(line => line.EndsWith('}') && line.Contains("\"Produce\"")), line => line is null);
+        var written = Polling.Retry(
+            () => File.ReadAllLines(_reader.At("audit.jsonl")).FirstOrDefault(line => line.EndsWith('}') && line.Contains("\"Produce\"")),
+            line => line is null
+        );
         Assert.Equal(Fields(shown), Fields(JsonDocument.Parse(written!).RootElement));
 
         static IEnumerable<string> Fields(JsonElement line) =>

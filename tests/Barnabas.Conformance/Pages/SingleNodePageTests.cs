@@ -20,8 +20,10 @@ public sealed partial class SingleNodePageTests : IDisposable
         _runner.AssertRoundTrip();
         using var http = new HttpClient { BaseAddress = new Uri(_runner.Adapt("http://127.0.0.1:9080")), Timeout = Polling.Limit };
         (await http.GetAsync(new Uri("/health/ready", UriKind.Relative))).EnsureSuccessStatusCode();
-        Assert.Contains("kafka_server_brokertopicmetrics_messagesin_total{topic=\"greetings\"} 1",
-            await http.GetStringAsync(new Uri("/metrics", UriKind.Relative)));
+        Assert.Contains(
+            "kafka_server_brokertopicmetrics_messagesin_total{topic=\"greetings\"} 1",
+            await http.GetStringAsync(new Uri("/metrics", UriKind.Relative))
+        );
     }
 
     [ProgramFact]
@@ -87,7 +89,8 @@ public sealed partial class SingleNodePageTests : IDisposable
     public async Task Librdkafka_accepts_the_workaround_for_hanging_transactions()
     {
         _runner.Start($"barnabas start {ListenOnDefaultPort}");
-        var settings = Snippets.Commands(Snippets.With("docs/operate/troubleshooting.md", "metadata.recovery.strategy"))
+        var settings = Snippets
+            .Commands(Snippets.With("docs/operate/troubleshooting.md", "metadata.recovery.strategy"))
             .Select(line => line.Split('='))
             .ToDictionary(line => line[0], line => line[1]);
         using var producer = new ProducerBuilder<Null, string>(new ProducerConfig(settings) { BootstrapServers = _runner.Brokers }).Build();
@@ -99,8 +102,10 @@ public sealed partial class SingleNodePageTests : IDisposable
     {
         using var runner = new PageRunner(linkExecutable: false);
         Directory.CreateSymbolicLink(runner.At("barnabas"), Checkout.Root);
-        runner.Write("orders/orders.csproj",
-            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>""");
+        runner.Write(
+            "orders/orders.csproj",
+            """<Project Sdk="Microsoft.NET.Sdk"><PropertyGroup><TargetFramework>net10.0</TargetFramework></PropertyGroup></Project>"""
+        );
         runner.Run(string.Join('\n', Snippets.Commands(Snippets.With("docs/develop/embedded-broker.md", "git clone URL")).Skip(1)));
         Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(runner.At("orders/orders.csproj")));
     }
@@ -141,8 +146,8 @@ public sealed partial class SingleNodePageTests : IDisposable
     }
 
     private void AssertAdvertised(params int[] ports) => Assert.All(ports, port =>
-    {
-        Assert.Contains(_runner.Adapt($"broker 1 at localhost:{port}"), _runner.Run($"kcat -b 127.0.0.1:{port} -L"));
-        _runner.AssertRoundTrip($"--brokers 127.0.0.1:{port}");
-    });
+        {
+            Assert.Contains(_runner.Adapt($"broker 1 at localhost:{port}"), _runner.Run($"kcat -b 127.0.0.1:{port} -L"));
+            _runner.AssertRoundTrip($"--brokers 127.0.0.1:{port}");
+        });
 }

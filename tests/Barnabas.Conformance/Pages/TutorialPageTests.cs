@@ -46,8 +46,13 @@ public sealed partial class TutorialPageTests : IDisposable
     /// <summary>Removes what varies between runs: the order of lines, the leader of a partition, and the order of its replicas.</summary>
     private static string Normalize(string output)
     {
-        var lines = output.TrimEnd().Split('\n').Select(line => PartitionRow().Replace(
-            line, row => $"{row.Groups["partition"]} {Sort(row.Groups["replicas"].Value)} {Sort(row.Groups["isr"].Value)}"));
+        var lines = output
+            .TrimEnd()
+            .Split('\n')
+            .Select(line =>
+                PartitionRow()
+                    .Replace(line, row => $"{row.Groups["partition"]} {Sort(row.Groups["replicas"].Value)} {Sort(row.Groups["isr"].Value)}")
+            );
         return string.Join('\n', lines.Order(StringComparer.Ordinal));
 
         static string Sort(string brokers) => string.Join(',', brokers.Split(',').Order(StringComparer.Ordinal));
@@ -62,11 +67,13 @@ public sealed partial class TutorialPageTests : IDisposable
         foreach (var (command, output) in blocks.SelectMany(Transcript.Parse))
         {
             // A person types more slowly than the cluster converges, so read-only commands are repeated.
-            var isReadOnly = command.Contains("describe", StringComparison.Ordinal)
-                || command.Contains("can-stop", StringComparison.Ordinal);
+            var isReadOnly =
+                command.Contains("describe", StringComparison.Ordinal) || command.Contains("can-stop", StringComparison.Ordinal);
             var expected = Normalize(output);
-            Assert.Equal(expected,
-                Polling.Retry(() => Normalize(_runner.TryRun($"{command} 2>&1").Text), actual => isReadOnly && actual != expected));
+            Assert.Equal(
+                expected,
+                Polling.Retry(() => Normalize(_runner.TryRun($"{command} 2>&1").Text), actual => isReadOnly && actual != expected)
+            );
         }
     }
 }

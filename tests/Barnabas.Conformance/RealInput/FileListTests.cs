@@ -16,10 +16,9 @@ public sealed class FileListTests
         var lines = FileLists();
         var sent = new ConcurrentDictionary<(uint Crc, int Attributes), bool>();
         using var proxy = new Proxy { OnRequest = frame => Record(frame, sent) };
-        using var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["advertised.listeners"] = $"PLAINTEXT://127.0.0.1:{proxy.Port}",
-        });
+        using var broker = BrokerProcess.Start(
+            new Dictionary<string, string> { ["advertised.listeners"] = $"PLAINTEXT://127.0.0.1:{proxy.Port}" }
+        );
         proxy.Start(broker.Port);
 
         foreach (var codec in Kcat.Codecs)
@@ -86,7 +85,9 @@ public sealed class FileListTests
     private static void AssertSame(byte[] expected, string label, byte[] actual)
     {
         var at = expected.AsSpan().CommonPrefixLength(actual);
-        Assert.True(at == expected.Length && at == actual.Length,
-            $"{label}: {actual.Length} of {expected.Length} bytes were consumed, and they match up to byte {at}");
+        Assert.True(
+            at == expected.Length && at == actual.Length,
+            $"{label}: {actual.Length} of {expected.Length} bytes were consumed, and they match up to byte {at}"
+        );
     }
 }

@@ -24,8 +24,10 @@ internal sealed class ReleasedClusters : IDisposable
 
     /// <summary>Runs a command that must succeed, and returns the lines of its output. No argument may contain a space.</summary>
     public string[] Run(BrokerProcess broker, string command, string input = "") =>
-        Command.Run(_program, [.. command.Split(' '), "--brokers", broker.Bootstrap], Encoding.UTF8.GetBytes(input))
-            .Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Command
+            .Run(_program, [.. command.Split(' '), "--brokers", broker.Bootstrap], Encoding.UTF8.GetBytes(input))
+            .Succeeded()
+            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Returns the committed values of a topic in the target.</summary>
     public string[] Read(string topic) => Run(Target, $"consume {topic} --from start --exit -X isolation.level=read_committed -o %v");
@@ -44,7 +46,8 @@ internal sealed class ReleasedClusters : IDisposable
         var file = _files.At("copy.properties");
         File.WriteAllLines(
             file,
-            ["name=copy", $"source.bootstrap.servers={Source.Bootstrap}", $"target.bootstrap.servers={Target.Bootstrap}", "topics=copied"]);
+            ["name=copy", $"source.bootstrap.servers={Source.Bootstrap}", $"target.bootstrap.servers={Target.Bootstrap}", "topics=copied"]
+        );
         using var mirror = ChildProcess.Start(_program, ["mirror", "run", file]);
         AwaitValues("copied", expected);
         mirror.Signal(ChildProcess.SigTerm);
@@ -59,17 +62,21 @@ internal sealed class ReleasedClusters : IDisposable
     }
 
     // Nothing expires, because the archives are opened with the real clock.
-    private BrokerProcess Start(string data, string clusterId) => BrokerProcess.StartQuorum(
-        1,
-        new Dictionary<string, string>
-        {
-            ["barnabas.log.journal"] = "on",
-            ["barnabas.log.journal.checkpoint.ms"] = "600000",
-            ["log.retention.ms"] = "-1",
-            ["offsets.retention.minutes"] = $"{int.MaxValue}",
-            ["offsets.topic.num.partitions"] = "1",
-            ["transaction.state.log.num.partitions"] = "1",
-            ["share.coordinator.state.topic.num.partitions"] = "1",
-        },
-        _program, getDataFolder: _ => data, clusterId: clusterId)[0];
+    private BrokerProcess Start(string data, string clusterId) =>
+        BrokerProcess.StartQuorum(
+            1,
+            new Dictionary<string, string>
+            {
+                ["barnabas.log.journal"] = "on",
+                ["barnabas.log.journal.checkpoint.ms"] = "600000",
+                ["log.retention.ms"] = "-1",
+                ["offsets.retention.minutes"] = $"{int.MaxValue}",
+                ["offsets.topic.num.partitions"] = "1",
+                ["transaction.state.log.num.partitions"] = "1",
+                ["share.coordinator.state.topic.num.partitions"] = "1",
+            },
+            _program,
+            getDataFolder: _ => data,
+            clusterId: clusterId
+        )[0];
 }

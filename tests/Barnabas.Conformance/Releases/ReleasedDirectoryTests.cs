@@ -13,16 +13,21 @@ namespace Barnabas.Conformance.Releases;
 [Trait("Category", "Slow")]
 public sealed class ReleasedDirectoryTests
 {
-    private const string ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ", Password = "alice-secret";
+    private const string ClusterId = "Y29ycHVzLWNsdXN0ZXItMQ",
+        Password = "alice-secret";
 
     public static TheoryData<string, int, bool> Archives
     {
         get
         {
             var archives = new TheoryData<string, int, bool>();
-            foreach (var release in Corpus.ClusterNames.Select(
-                name => name[..name.IndexOf(Corpus.ClusterNameMarker, StringComparison.Ordinal)])
-                .Append(Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS")).OfType<string>().Distinct())
+            foreach (
+                var release in Corpus
+                    .ClusterNames.Select(name => name[..name.IndexOf(Corpus.ClusterNameMarker, StringComparison.Ordinal)])
+                    .Append(Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS"))
+                    .OfType<string>()
+                    .Distinct()
+            )
             {
                 foreach (var (nodeCount, isKilled) in ((int, bool)[])[(1, false), (1, true), (3, false), (3, true)])
                 {
@@ -53,15 +58,23 @@ public sealed class ReleasedDirectoryTests
             var ready = nodes[0].Process;
             Polling.Until(() => ready.Output.Contains("\"ready\"", StringComparison.Ordinal));
             var line = ready.Output.Split('\n').Single(line => line.Contains("\"ready\"", StringComparison.Ordinal));
-            await using var alice = new Admin(new AdminOptions
-            {
-                BootstrapServers = JsonDocument.Parse(line).RootElement.GetProperty("clients")[1].GetString()!,
-                Security = { Sasl = SaslMechanism.ScramSha512, Username = "alice", Password = Password },
-            });
+            await using var alice = new Admin(
+                new AdminOptions
+                {
+                    BootstrapServers = JsonDocument.Parse(line).RootElement.GetProperty("clients")[1].GetString()!,
+                    Security =
+                    {
+                        Sasl = SaslMechanism.ScramSha512,
+                        Username = "alice",
+                        Password = Password,
+                    },
+                }
+            );
             Assert.Equal(["orders"], (await alice.Topics.ListAsync()).Select(topic => topic.Name));
 
-            await using var producer =
-                new Producer<string, string>(new ProducerOptions { BootstrapServers = nodes[0].Bootstrap, TransactionalId = "writer" });
+            await using var producer = new Producer<string, string>(
+                new ProducerOptions { BootstrapServers = nodes[0].Bootstrap, TransactionalId = "writer" }
+            );
             await WriteTransactionAsync(producer, "after the upgrade", commits: true);
         }
         finally
@@ -72,20 +85,26 @@ public sealed class ReleasedDirectoryTests
 
     // Nothing expires, because the archives are opened with the real clock.
     private static BrokerProcess[] Start(int nodeCount, string data, string program) =>
-        BrokerProcess.StartQuorum(nodeCount, new Dictionary<string, string>
-    {
-        ["listeners"] = "USERS://127.0.0.1:0",
-        ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
-        ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
-        ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-        ["super.users"] = "User:ANONYMOUS",
-        ["default.replication.factor"] = $"{nodeCount}",
-        ["offsets.topic.replication.factor"] = $"{nodeCount}",
-        ["transaction.state.log.replication.factor"] = $"{nodeCount}",
-        ["log.retention.ms"] = "-1",
-        ["log.cleaner.backoff.ms"] = $"{int.MaxValue}",
-        ["offsets.retention.minutes"] = $"{int.MaxValue}",
-    }, program, getDataFolder: id => Path.Combine(data, $"node-{id}"), clusterId: ClusterId);
+        BrokerProcess.StartQuorum(
+            nodeCount,
+            new Dictionary<string, string>
+            {
+                ["listeners"] = "USERS://127.0.0.1:0",
+                ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,USERS:SASL_PLAINTEXT",
+                ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["super.users"] = "User:ANONYMOUS",
+                ["default.replication.factor"] = $"{nodeCount}",
+                ["offsets.topic.replication.factor"] = $"{nodeCount}",
+                ["transaction.state.log.replication.factor"] = $"{nodeCount}",
+                ["log.retention.ms"] = "-1",
+                ["log.cleaner.backoff.ms"] = $"{int.MaxValue}",
+                ["offsets.retention.minutes"] = $"{int.MaxValue}",
+            },
+            program,
+            getDataFolder: id => Path.Combine(data, $"node-{id}"),
+            clusterId: ClusterId
+        );
 
     private static async Task CreateArchiveAsync(string name, int nodeCount, bool isKilled)
     {
@@ -116,40 +135,45 @@ public sealed class ReleasedDirectoryTests
     private static async Task FillAsync(string bootstrap)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap });
-        await admin.Topics.CreateAsync(
-        [
+        await admin.Topics.CreateAsync([
             new NewTopic("orders", 3) { Configs = new Dictionary<string, string> { ["max.message.bytes"] = "200000" } },
-            new NewTopic("orders-private", 1), new NewTopic("deleted", 2),
+            new NewTopic("orders-private", 1),
+            new NewTopic("deleted", 2),
         ]);
         await admin.Users.SetPasswordAsync("alice", Password);
         await admin.Users.SetPasswordAsync("bob", "bob-secret");
-        await admin.Acls.AddAsync(
-        [
+        await admin.Acls.AddAsync([
             new Acl(AclResource.Topic, "orders", "User:alice", AclOperation.Read) { IsPrefix = true },
             new Acl(AclResource.Topic, "orders-private", "User:alice", AclOperation.All) { IsDenial = true },
             new Acl(AclResource.Group, "readers", "User:bob", AclOperation.Read) { Host = "127.0.0.1" },
         ]);
         await admin.Quotas.SetAsync(new QuotaEntity("alice"), new Dictionary<string, double?> { ["consumer_byte_rate"] = 5_000_000 });
         await admin.Quotas.SetAsync(
-            new QuotaEntity("bob", "batch"), new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 });
+            new QuotaEntity("bob", "batch"),
+            new Dictionary<string, double?> { ["producer_byte_rate"] = 1_000_000 }
+        );
         await admin.Topics.DeleteAsync("deleted");
 
-        await using var producer =
-            new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, TransactionalId = "writer" });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = bootstrap, TransactionalId = "writer" }
+        );
         for (var round = 0; round < 7; round++)
         {
             await WriteTransactionAsync(producer, $"round {round}", commits: round % 3 != 1);
         }
 
         await admin.Groups.SetOffsetsAsync(
-            "readers", new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(3, "note"), [new("orders", 2)] = new(1) });
+            "readers",
+            new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(3, "note"), [new("orders", 2)] = new(1) }
+        );
     }
 
     private static async Task WriteTransactionAsync(Producer<string, string> producer, string value, bool commits)
     {
         await using var transaction = await producer.BeginTransactionAsync();
         await Task.WhenAll(
-            Enumerable.Range(0, 20).Select(key => producer.SendAsync(key < 17 ? "orders" : "orders-private", $"{key}", value).AsTask()));
+            Enumerable.Range(0, 20).Select(key => producer.SendAsync(key < 17 ? "orders" : "orders-private", $"{key}", value).AsTask())
+        );
         await (commits ? transaction.CommitAsync() : transaction.AbortAsync());
     }
 
@@ -159,19 +183,33 @@ public sealed class ReleasedDirectoryTests
         var lines = new List<string>();
         foreach (var topic in await admin.Topics.ListAsync())
         {
-            lines.Add($"topic {topic.Name} {topic.Id} "
-                + $"{string.Join(' ', topic.Partitions.Select(partition => string.Join(',', partition.Replicas)))}");
-            lines.AddRange((await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name)))
-                .Where(entry => entry.Source == ConfigSource.Topic).Select(entry => $"config {topic.Name} {entry.Name}={entry.Value}"));
+            lines.Add(
+                $"topic {topic.Name} {topic.Id} "
+                    + $"{string.Join(' ', topic.Partitions.Select(partition => string.Join(',', partition.Replicas)))}"
+            );
+            lines.AddRange(
+                (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name)))
+                    .Where(entry => entry.Source == ConfigSource.Topic)
+                    .Select(entry => $"config {topic.Name} {entry.Name}={entry.Value}")
+            );
         }
 
         lines.AddRange((await admin.Users.ListAsync()).Select(user => $"user {user.Name} {string.Join(',', user.Mechanisms)}"));
-        lines.AddRange((await admin.Acls.ListAsync()).Select(acl =>
-            $"acl {acl.Principal} {acl.Host} {acl.Operation} {acl.Resource} {acl.Name} prefix={acl.IsPrefix} deny={acl.IsDenial}"));
-        lines.AddRange((await admin.Quotas.ListAsync()).SelectMany(quota =>
-            quota.Values.Select(value => $"quota {quota.Entity.User} {quota.Entity.ClientId} {value.Key}={value.Value}")));
-        lines.AddRange((await admin.Groups.GetOffsetsAsync("readers")).Select(offset =>
-            $"offset {offset.Key.Topic} {offset.Key.Partition} {offset.Value.Offset} {offset.Value.Metadata}"));
+        lines.AddRange(
+            (await admin.Acls.ListAsync()).Select(acl =>
+                $"acl {acl.Principal} {acl.Host} {acl.Operation} {acl.Resource} {acl.Name} prefix={acl.IsPrefix} deny={acl.IsDenial}"
+            )
+        );
+        lines.AddRange(
+            (await admin.Quotas.ListAsync()).SelectMany(quota =>
+                quota.Values.Select(value => $"quota {quota.Entity.User} {quota.Entity.ClientId} {value.Key}={value.Value}")
+            )
+        );
+        lines.AddRange(
+            (await admin.Groups.GetOffsetsAsync("readers")).Select(offset =>
+                $"offset {offset.Key.Topic} {offset.Key.Partition} {offset.Value.Offset} {offset.Value.Metadata}"
+            )
+        );
 
         // Five committed transactions of twenty records.
         var options = new ConsumerOptions { BootstrapServers = bootstrap, OffsetReset = OffsetReset.Earliest };

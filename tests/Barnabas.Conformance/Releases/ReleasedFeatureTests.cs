@@ -14,10 +14,14 @@ public sealed class ReleasedFeatureTests
 {
     private const long CenturyMs = 100 * 365 * 86_400_000L;
 
-    public static TheoryData<string> Archives => [.. Corpus.FeatureNames.Union(
-        Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") is { } release
-            ? [$"{release}{Corpus.FeatureNameMarker}-clean", $"{release}{Corpus.FeatureNameMarker}-killed"]
-            : [])];
+    public static TheoryData<string> Archives =>
+        [
+            .. Corpus.FeatureNames.Union(
+                Environment.GetEnvironmentVariable("BARNABAS_MAKE_CORPUS") is { } release
+                    ? [$"{release}{Corpus.FeatureNameMarker}-clean", $"{release}{Corpus.FeatureNameMarker}-killed"]
+                    : []
+            ),
+        ];
 
     [ProgramTheory, MemberData(nameof(Archives))]
     [Trait("Category", "Basic")]
@@ -124,8 +128,11 @@ public sealed class ReleasedFeatureTests
         clusters.Run(target, "consume jobs --share --group workers --from start --count 1");
 
         clusters.Run(target, "schedule create later --target due --check-topic checks");
-        clusters.Run(target, $"config set topic later barnabas.schedule.delay.max.ms={CenturyMs} barnabas.schedule.delay.ms={CenturyMs} "
-            + $"barnabas.schedule.check.after.ms={CenturyMs}");
+        clusters.Run(
+            target,
+            $"config set topic later barnabas.schedule.delay.max.ms={CenturyMs} barnabas.schedule.delay.ms={CenturyMs} "
+                + $"barnabas.schedule.check.after.ms={CenturyMs}"
+        );
         clusters.Run(target, "produce later -k now -H barnabas.delay.ms=0", "released\n");
         clusters.Run(target, "produce later -k kept", "waiting\n");
         clusters.Run(target, "produce later -k half -H barnabas.action=hold", "held\n");
@@ -137,15 +144,18 @@ public sealed class ReleasedFeatureTests
 
     private static List<string> Describe(ReleasedClusters clusters)
     {
-        IEnumerable<string> Select(string command, params string[] fields) => clusters.Run(clusters.Target, $"{command} -o jsonl")
-            .Select(line => $"{command}: {string.Join(' ', fields.Select(field => JsonNode.Parse(line)![field]!.ToString()))}");
+        IEnumerable<string> Select(string command, params string[] fields) =>
+            clusters
+                .Run(clusters.Target, $"{command} -o jsonl")
+                .Select(line => $"{command}: {string.Join(' ', fields.Select(field => JsonNode.Parse(line)![field]!.ToString()))}");
 
         return
         [
             .. Select("schedule list later", "offset", "due", "state", "name", "value"),
             .. Select("capture status shop", "position", "sequence"),
-            .. ((string[])["due", "jobs", "mirrored", "copied", "shop.shop.orders"])
-                .SelectMany(topic => clusters.Read(topic).Select(value => $"{topic}: {value}")),
+            .. ((string[])["due", "jobs", "mirrored", "copied", "shop.shop.orders"]).SelectMany(topic =>
+                clusters.Read(topic).Select(value => $"{topic}: {value}")
+            ),
         ];
     }
 }

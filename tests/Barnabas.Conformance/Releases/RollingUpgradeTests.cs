@@ -58,15 +58,32 @@ public sealed class RollingUpgradeTests
 
                     // The group continues at the offsets that it committed under the previous mix of versions.
                     string[] consume =
-                        ["consume", "kept", "--brokers", bootstrap, "--group", "readers", "--from", "start", "-n", $"{RecordsPerRestart}"];
-                    read.AddRange(Command.Run(Checkout.Program, consume).Succeeded().Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
-                        .Select(int.Parse));
+                    [
+                        "consume",
+                        "kept",
+                        "--brokers",
+                        bootstrap,
+                        "--group",
+                        "readers",
+                        "--from",
+                        "start",
+                        "-n",
+                        $"{RecordsPerRestart}",
+                    ];
+                    read.AddRange(
+                        Command
+                            .Run(Checkout.Program, consume)
+                            .Succeeded()
+                            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                            .Select(int.Parse)
+                    );
                 }
             }
 
             Assert.Equal(Enumerable.Range(0, writer.Count), read.Order());
-            Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount),
-                numbers => Assert.Equal(numbers.Order(), numbers.AsEnumerable()));
+            Assert.All(read.GroupBy(number => number % NumberWriter.KeyCount), numbers =>
+                Assert.Equal(numbers.Order(), numbers.AsEnumerable())
+            );
             Assert.Equal(0, (await admin.Groups.GetLagAsync("readers")).Sum(partition => partition.Lag));
         }
         finally
@@ -78,7 +95,9 @@ public sealed class RollingUpgradeTests
     private static bool HasFullIsrs(BrokerProcess node)
     {
         using var client = new WireClient(node.Port);
-        return client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9).Topics
-            .SelectMany(topic => topic.Partitions).All(partition => partition.IsrNodes.Count == 3);
+        return client
+            .Call<MetadataResponse>(new MetadataRequest { Topics = null }, 9)
+            .Topics.SelectMany(topic => topic.Partitions)
+            .All(partition => partition.IsrNodes.Count == 3);
     }
 }

@@ -13,8 +13,14 @@ namespace Barnabas.Conformance.Schedules;
 /// </summary>
 public sealed class ScheduleProcessTests(ITestOutputHelper output)
 {
-    private const string Later = "orders.later", Orders = "orders", Checks = "orders.checks", Last = "last", NotBefore = "not.before";
-    private const int Nodes = 3, Partitions = 6, MaxDelayMs = 2_000;
+    private const string Later = "orders.later",
+        Orders = "orders",
+        Checks = "orders.checks",
+        Last = "last",
+        NotBefore = "not.before";
+    private const int Nodes = 3,
+        Partitions = 6,
+        MaxDelayMs = 2_000;
 
     private static readonly string[] Libraries = [TextProducer.Java, TextProducer.Rdkafka, TextProducer.Dotnet];
 
@@ -39,8 +45,9 @@ public sealed class ScheduleProcessTests(ITestOutputHelper output)
     public async Task No_record_is_early_lost_or_repeated_while_brokers_are_killed()
     {
         Needs.Require(Need.Kafka);
-        var duration = TimeSpan.FromSeconds(int.Parse(
-            Environment.GetEnvironmentVariable("BARNABAS_SCHEDULE_SECONDS") ?? "15", CultureInfo.InvariantCulture));
+        var duration = TimeSpan.FromSeconds(
+            int.Parse(Environment.GetEnvironmentVariable("BARNABAS_SCHEDULE_SECONDS") ?? "15", CultureInfo.InvariantCulture)
+        );
         var nodes = BrokerProcess.StartQuorum(Nodes, ClusterSettings);
         using var stopping = new CancellationTokenSource();
         try
@@ -49,8 +56,11 @@ public sealed class ScheduleProcessTests(ITestOutputHelper output)
             await CreateTopics(bootstrap, Nodes, Partitions);
             var reading = Task.Run(() => ReadTarget(bootstrap, Partitions, duration));
             using var started = new CountdownEvent(Libraries.Length);
-            var writing = Libraries.Select(library => Task.Factory.StartNew(
-                () => Write(library, bootstrap, started, stopping.Token), TaskCreationOptions.LongRunning)).ToList();
+            var writing = Libraries
+                .Select(library =>
+                    Task.Factory.StartNew(() => Write(library, bootstrap, started, stopping.Token), TaskCreationOptions.LongRunning)
+                )
+                .ToList();
             Polling.Until(() => started.IsSet || writing.Any(task => task.IsCompleted));
             var kills = await KillNodes(nodes, duration);
             await stopping.CancelAsync();
@@ -110,33 +120,36 @@ public sealed class ScheduleProcessTests(ITestOutputHelper output)
 
         static bool IsInvalid(string value) => value.StartsWith("invalid", StringComparison.Ordinal);
 
-        void Send(string value) => producer.Send(
-            "key", value, $"barnabas.delay.ms={(IsInvalid(value) ? "soon" : "0")}", $"padding={new string('p', 1000)}");
+        void Send(string value) =>
+            producer.Send("key", value, $"barnabas.delay.ms={(IsInvalid(value) ? "soon" : "0")}", $"padding={new string('p', 1000)}");
     }
 
     // Even partitions release to the same broker, and odd partitions to another one.
     private static async Task CreateTopics(string bootstrap, int nodes, int partitions)
     {
         await using var admin = new Admin(new AdminOptions { BootstrapServers = bootstrap, CallTimeout = Polling.Limit });
-        await Polling.Until(
-            () => admin.Cluster.DescribeAsync().GetAwaiter().GetResult().Brokers.Count == nodes, () => Task.Delay(20));
+        await Polling.Until(() => admin.Cluster.DescribeAsync().GetAwaiter().GetResult().Brokers.Count == nodes, () => Task.Delay(20));
         await admin.Topics.CreateAsync(new NewTopic(Orders) { ReplicaAssignment = Assign(partition => partition + (partition % 2)) });
         await admin.Topics.CreateAsync(new NewTopic(Checks, 1, nodes));
-        await admin.Topics.CreateAsync(new NewTopic(Later)
-        {
-            ReplicaAssignment = Assign(partition => partition),
-            Configs = new Dictionary<string, string>
+        await admin.Topics.CreateAsync(
+            new NewTopic(Later)
             {
-                ["barnabas.schedule.target"] = Orders, ["barnabas.schedule.check.topic"] = Checks,
-                ["barnabas.schedule.check.after.ms"] = "10",
-            },
-        });
+                ReplicaAssignment = Assign(partition => partition),
+                Configs = new Dictionary<string, string>
+                {
+                    ["barnabas.schedule.target"] = Orders,
+                    ["barnabas.schedule.check.topic"] = Checks,
+                    ["barnabas.schedule.check.after.ms"] = "10",
+                },
+            }
+        );
 
         int[][] Assign(Func<int, int> getFirst) =>
-        [
-            .. Enumerable.Range(0, partitions)
-                .Select(partition => Enumerable.Range(getFirst(partition), nodes).Select(node => 1 + (node % nodes)).ToArray()),
-        ];
+            [
+                .. Enumerable
+                    .Range(0, partitions)
+                    .Select(partition => Enumerable.Range(getFirst(partition), nodes).Select(node => 1 + (node % nodes)).ToArray()),
+            ];
     }
 
     // The pauses are inputs of the test. They do not wait for a condition.
@@ -201,31 +214,42 @@ public sealed class ScheduleProcessTests(ITestOutputHelper output)
     // No earlier record has a longer delay, so each partition releases this record last.
     private static async Task SendLastRecords(string bootstrap, int partitions, int delayMs = MaxDelayMs)
     {
-        await using var producer =
-            new Producer<string, string>(new ProducerOptions { BootstrapServers = bootstrap, DeliveryTimeout = Polling.Limit });
+        await using var producer = new Producer<string, string>(
+            new ProducerOptions { BootstrapServers = bootstrap, DeliveryTimeout = Polling.Limit }
+        );
         for (var partition = 0; partition < partitions; partition++)
         {
-            await producer.SendAsync(new ProduceRecord<string, string>(Later, Last, Last)
-            {
-                Partition = partition, Headers = [new("barnabas.delay.ms", Encoding.UTF8.GetBytes($"{delayMs}"))],
-            });
+            await producer.SendAsync(
+                new ProduceRecord<string, string>(Later, Last, Last)
+                {
+                    Partition = partition,
+                    Headers = [new("barnabas.delay.ms", Encoding.UTF8.GetBytes($"{delayMs}"))],
+                }
+            );
         }
     }
 
     // Returns the values before each partition's last record. Fails if a record is early.
     private static async Task<List<string>> ReadTarget(string bootstrap, int partitions, TimeSpan duration)
     {
-        await using var consumer = new Consumer<string, string>(new ConsumerOptions
-        {
-            BootstrapServers = bootstrap, OffsetReset = OffsetReset.Earliest, IsolationLevel = ConsumerIsolationLevel.ReadUncommitted,
-        });
+        await using var consumer = new Consumer<string, string>(
+            new ConsumerOptions
+            {
+                BootstrapServers = bootstrap,
+                OffsetReset = OffsetReset.Earliest,
+                IsolationLevel = ConsumerIsolationLevel.ReadUncommitted,
+            }
+        );
         consumer.Assign([.. Enumerable.Range(0, partitions).Select(partition => new TopicPartition(Orders, partition))]);
         using var timeout = new CancellationTokenSource(duration + Polling.Limit);
         var values = new List<string>();
         await foreach (var record in consumer.ReadAsync(timeout.Token))
         {
-            var notBeforeMs = record.Headers.ToArray().Where(header => header.Key == NotBefore)
-                .Select(header => long.Parse(header.Value, CultureInfo.InvariantCulture)).SingleOrDefault();
+            var notBeforeMs = record
+                .Headers.ToArray()
+                .Where(header => header.Key == NotBefore)
+                .Select(header => long.Parse(header.Value, CultureInfo.InvariantCulture))
+                .SingleOrDefault();
             var earlyMs = notBeforeMs - Math.Min(NowMs, record.TimestampMs);
             Assert.True(earlyMs <= 0, $"{record.Value} was released {earlyMs} ms early");
             if (record.Value != Last)

@@ -10,19 +10,22 @@ namespace Barnabas.Conformance.Schedules;
 /// <summary>An idempotent producer of one client library, which sends text to one topic. Owned by one thread at a time.</summary>
 internal abstract class TextProducer : IDisposable
 {
-    public const string Java = "java", Rdkafka = "librdkafka", Dotnet = "barnabas";
+    public const string Java = "java",
+        Rdkafka = "librdkafka",
+        Dotnet = "barnabas";
 
     private readonly ConcurrentDictionary<string, string> _failures = new();
 
     /// <summary>The reason for each value that has failed.</summary>
     public IReadOnlyDictionary<string, string> Failures => _failures;
 
-    public static TextProducer Create(string library, string bootstrap, string topic) => library switch
-    {
-        Java => new JavaProducer(bootstrap, topic),
-        Rdkafka => new RdkafkaProducer(bootstrap, topic),
-        _ => new DotnetProducer(bootstrap, topic),
-    };
+    public static TextProducer Create(string library, string bootstrap, string topic) =>
+        library switch
+        {
+            Java => new JavaProducer(bootstrap, topic),
+            Rdkafka => new RdkafkaProducer(bootstrap, topic),
+            _ => new DotnetProducer(bootstrap, topic),
+        };
 
     /// <summary>Sends a record without waiting. A header is <c>name=value</c>. No argument may contain a space.</summary>
     public abstract void Send(string key, string value, params string[] headers);
@@ -32,17 +35,27 @@ internal abstract class TextProducer : IDisposable
 
     public abstract void Dispose();
 
-    private static IEnumerable<KeyValuePair<string, byte[]?>> Parse(string[] headers) => headers
-        .Select(header => header.Split('=', 2))
-        .Select(parts => new KeyValuePair<string, byte[]?>(parts[0], Encoding.UTF8.GetBytes(parts[1])));
+    private static IEnumerable<KeyValuePair<string, byte[]?>> Parse(string[] headers) =>
+        headers
+            .Select(header => header.Split('=', 2))
+            .Select(parts => new KeyValuePair<string, byte[]?>(parts[0], Encoding.UTF8.GetBytes(parts[1])));
 
     private sealed class JavaProducer(string bootstrap, string topic) : TextProducer
     {
-        private readonly ChildProcess _process = ChildProcess.Start("java",
-        [
-            "-Dorg.apache.logging.log4j.level=FATAL", "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-cp",
-            ApacheKafka.ClassPath, Checkout.At("tests/Barnabas.Conformance/clients/java/LineProducer.java"), bootstrap, topic,
-        ]);
+        private readonly ChildProcess _process = ChildProcess.Start(
+            "java",
+            [
+                "-Dorg.apache.logging.log4j.level=FATAL",
+                "-Xmx256m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                ApacheKafka.ClassPath,
+                Checkout.At("tests/Barnabas.Conformance/clients/java/LineProducer.java"),
+                bootstrap,
+                topic,
+            ]
+        );
 
         private int _flushes;
 
@@ -67,11 +80,19 @@ internal abstract class TextProducer : IDisposable
     private sealed class RdkafkaProducer(string bootstrap, string topic) : TextProducer
     {
         private readonly Librdkafka.IProducer<string, string> _producer = new Librdkafka.ProducerBuilder<string, string>(
-            new Librdkafka.ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true }).SetLogHandler((_, _) => { }).Build();
+            new Librdkafka.ProducerConfig { BootstrapServers = bootstrap, EnableIdempotence = true }
+        )
+            .SetLogHandler((_, _) => { })
+            .Build();
 
         public override void Send(string key, string value, params string[] headers)
         {
-            var message = new Librdkafka.Message<string, string> { Key = key, Value = value, Headers = [] };
+            var message = new Librdkafka.Message<string, string>
+            {
+                Key = key,
+                Value = value,
+                Headers = [],
+            };
             foreach (var (name, bytes) in Parse(headers))
             {
                 message.Headers.Add(name, bytes);
@@ -93,10 +114,14 @@ internal abstract class TextProducer : IDisposable
 
     private sealed class DotnetProducer(string bootstrap, string topic) : TextProducer
     {
-        private readonly Producer<string, string> _producer = new(new ProducerOptions
-        {
-            BootstrapServers = bootstrap, DeliveryTimeout = Polling.Limit, Compression = Protocol.Records.CompressionType.Zstd,
-        });
+        private readonly Producer<string, string> _producer = new(
+            new ProducerOptions
+            {
+                BootstrapServers = bootstrap,
+                DeliveryTimeout = Polling.Limit,
+                Compression = Protocol.Records.CompressionType.Zstd,
+            }
+        );
 
         private readonly List<Task> _sends = [];
 

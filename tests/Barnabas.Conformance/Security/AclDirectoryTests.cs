@@ -16,9 +16,13 @@ public sealed class AclDirectoryTests
     {
         using var folder = new TempFolder();
         var port = Ports.Take();
-        BrokerProcess Start(BrokerKind kind, string superUser) => BrokerProcess.Start(
-            kind, new Dictionary<string, string> { ["authorizer.class.name"] = Authorizer, ["super.users"] = superUser }, folder.At("data"),
-            port);
+        BrokerProcess Start(BrokerKind kind, string superUser) =>
+            BrokerProcess.Start(
+                kind,
+                new Dictionary<string, string> { ["authorizer.class.name"] = Authorizer, ["super.users"] = superUser },
+                folder.At("data"),
+                port
+            );
 
         using (var kafka = Start(BrokerKind.Kafka, "User:ANONYMOUS"))
         {
@@ -49,43 +53,87 @@ public sealed class AclDirectoryTests
             using var connection = new WireClient(kafka.Port);
 
             // Kafka accepts clients before it has loaded its ACLs.
-            Polling.Until(() => connection.Call<DescribeAclsResponse>(
-                new DescribeAclsRequest
-                {
-                    ResourceTypeFilter = 1, ResourceNameFilter = null, PatternTypeFilter = 1, PrincipalFilter = null, HostFilter = null,
-                    Operation = 1, PermissionType = 1,
-                },
-                3)
-                .Resources.Select(resource => resource.ResourceName).Order().SequenceEqual(["hidden", "seen"]), "the ACLs of both brokers");
+            Polling.Until(
+                () =>
+                    connection
+                        .Call<DescribeAclsResponse>(
+                            new DescribeAclsRequest
+                            {
+                                ResourceTypeFilter = 1,
+                                ResourceNameFilter = null,
+                                PatternTypeFilter = 1,
+                                PrincipalFilter = null,
+                                HostFilter = null,
+                                Operation = 1,
+                                PermissionType = 1,
+                            },
+                            3
+                        )
+                        .Resources.Select(resource => resource.ResourceName)
+                        .Order()
+                        .SequenceEqual(["hidden", "seen"]),
+                "the ACLs of both brokers"
+            );
         }
     }
 
-    private static void Create(WireClient connection, params string[] topics) => Assert.All(
-        connection.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest
-            {
-                Topics = [.. topics.Select(
-                    topic => new CreateTopicsRequest.CreatableTopic { Name = topic, NumPartitions = 1, ReplicationFactor = 1 })],
-            },
-            7).Topics,
-        topic => Assert.Equal(ErrorCode.None, topic.ErrorCode));
+    private static void Create(WireClient connection, params string[] topics) =>
+        Assert.All(
+            connection
+                .Call<CreateTopicsResponse>(
+                    new CreateTopicsRequest
+                    {
+                        Topics =
+                        [
+                            .. topics.Select(topic => new CreateTopicsRequest.CreatableTopic
+                            {
+                                Name = topic,
+                                NumPartitions = 1,
+                                ReplicationFactor = 1,
+                            }),
+                        ],
+                    },
+                    7
+                )
+                .Topics,
+            topic => Assert.Equal(ErrorCode.None, topic.ErrorCode)
+        );
 
     private static void Allow(WireClient connection, string topic) =>
-        Assert.Equal(ErrorCode.None, connection.Call<CreateAclsResponse>(
-        new CreateAclsRequest
-        {
-            Creations = [new()
-            {
-                ResourceType = 2, ResourceName = topic, Principal = "User:ANONYMOUS", Host = "*", Operation = 3, PermissionType = 3,
-            }],
-        },
-        3).Results[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            connection
+                .Call<CreateAclsResponse>(
+                    new CreateAclsRequest
+                    {
+                        Creations =
+                        [
+                            new()
+                            {
+                                ResourceType = 2,
+                                ResourceName = topic,
+                                Principal = "User:ANONYMOUS",
+                                Host = "*",
+                                Operation = 3,
+                                PermissionType = 3,
+                            },
+                        ],
+                    },
+                    3
+                )
+                .Results[0]
+                .ErrorCode
+        );
 
     private static IEnumerable<ErrorCode> Describe(WireClient connection, params string[] topics) =>
-        connection.Call<MetadataResponse>(
-        new MetadataRequest
-        {
-            Topics = [.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })], AllowAutoTopicCreation = false,
-        },
-        12).Topics.Select(topic => topic.ErrorCode);
+        connection
+            .Call<MetadataResponse>(
+                new MetadataRequest
+                {
+                    Topics = [.. topics.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
+                    AllowAutoTopicCreation = false,
+                },
+                12
+            )
+            .Topics.Select(topic => topic.ErrorCode);
 }

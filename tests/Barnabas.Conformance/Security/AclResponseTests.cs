@@ -21,22 +21,30 @@ public sealed class AclResponseTests
 
     private static void Play(BrokerKind kind)
     {
-        using var broker = BrokerProcess.Start(kind, new Dictionary<string, string>
-        {
-            ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-            ["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
-            ["sasl.mechanism.inter.broker.protocol"] = "PLAIN",
-            ["listener.name.plaintext.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
-            ["listener.name.plaintext.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
-            ["listener.name.plaintext.plain.sasl.jaas.config"] = $"{Modules}plain.PlainLoginModule required "
-                + $"username=\"{AuthorizationReplay.Admin}\" "
-                + $"password=\"{AuthorizationReplay.Password}\" user_{AuthorizationReplay.Admin}=\"{AuthorizationReplay.Password}\" "
-                + $"user_all=\"{AuthorizationReplay.Password}\";",
-            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            ["share.coordinator.state.topic.num.partitions"] = "1",
-            ["super.users"] = $"User:{AuthorizationReplay.Admin};User:ANONYMOUS",
-        });
-        AuthorizationReplay.AssertMatchesRecording(AuthorizationReplay.Replay(user => new JsonKafkaConnection(
-            broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))), mayWrite: kind == BrokerKind.Kafka44);
+        using var broker = BrokerProcess.Start(
+            kind,
+            new Dictionary<string, string>
+            {
+                ["listener.security.protocol.map"] = "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
+                ["sasl.enabled.mechanisms"] = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+                ["sasl.mechanism.inter.broker.protocol"] = "PLAIN",
+                ["listener.name.plaintext.scram-sha-256.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+                ["listener.name.plaintext.scram-sha-512.sasl.jaas.config"] = $"{Modules}scram.ScramLoginModule required;",
+                ["listener.name.plaintext.plain.sasl.jaas.config"] =
+                    $"{Modules}plain.PlainLoginModule required "
+                    + $"username=\"{AuthorizationReplay.Admin}\" "
+                    + $"password=\"{AuthorizationReplay.Password}\" user_{AuthorizationReplay.Admin}=\"{AuthorizationReplay.Password}\" "
+                    + $"user_all=\"{AuthorizationReplay.Password}\";",
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["share.coordinator.state.topic.num.partitions"] = "1",
+                ["super.users"] = $"User:{AuthorizationReplay.Admin};User:ANONYMOUS",
+            }
+        );
+        AuthorizationReplay.AssertMatchesRecording(
+            AuthorizationReplay.Replay(user =>
+                new JsonKafkaConnection(broker.Port, user).Authenticate(AuthorizationReplay.CreateMechanism(user))
+            ),
+            mayWrite: kind == BrokerKind.Kafka44
+        );
     }
 }

@@ -49,7 +49,9 @@ public sealed class BootstrapUserTests : IDisposable
 
         using var locked = Start(port, [.. start, "--user", "admin", "--save", folder.At("admin.properties")]);
         Assert.Contains(
-            "no client can authenticate on listener SASL_PLAINTEXT: it accepts only SCRAM, and the cluster has no users", locked.Output);
+            "no client can authenticate on listener SASL_PLAINTEXT: it accepts only SCRAM, and the cluster has no users",
+            locked.Output
+        );
     }
 
     /// <summary>Secrets must not appear in error messages; see CVE-2023-24619 for a tool that leaked them.</summary>
@@ -100,7 +102,9 @@ public sealed class BootstrapUserTests : IDisposable
         Assert.Matches(@"User:alice\s+deny\s+All\s+topic:sales-eu\s+10\.0\.0\.7", listed);
         Assert.Equal("allowed: User:admin is listed in super.users\n", RunAcl("explain admin alter cluster"));
         Assert.Equal(
-            "allowed: matched ACL: allow User:alice Write on Topic sales-* from *\n", RunAcl("explain alice describe topic:sales-eu"));
+            "allowed: matched ACL: allow User:alice Write on Topic sales-* from *\n",
+            RunAcl("explain alice describe topic:sales-eu")
+        );
         RunAcl("remove alice write topic:sales-*");
         Assert.Equal("denied: the resource has no ACLs\n", RunAcl("explain alice write topic:sales-us"));
         Assert.StartsWith("denied: matched ACL: deny User:alice All", RunAcl("explain alice write topic:sales-eu --host 10.0.0.7"));
@@ -112,7 +116,9 @@ public sealed class BootstrapUserTests : IDisposable
             Command.Run(Checkout.Program, ["acl", .. words.Split(' '), "--brokers", $"127.0.0.1:{port}", "--command-config", admin]);
     }
 
-    private CommandResult List(int port, params string[] settings) => Command.Run(
-        Checkout.Program,
-        ["topic", "list", "--brokers", $"127.0.0.1:{port}", "--command-config", SaslSettings.Write(folder, "client", settings)]);
+    private CommandResult List(int port, params string[] settings) =>
+        Command.Run(
+            Checkout.Program,
+            ["topic", "list", "--brokers", $"127.0.0.1:{port}", "--command-config", SaslSettings.Write(folder, "client", settings)]
+        );
 }

@@ -9,7 +9,7 @@ public sealed class MissingOpenSslTests
     /// <summary>Runs a command in a private mount namespace in which the OpenSSL libraries are empty files.</summary>
     private const string Script =
         "for f in $(ldconfig -p | sed -n 's/.*=> \\(.*lib\\(ssl\\|crypto\\)[.]so.*\\)/\\1/p'); "
-            + "do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
+        + "do mount --bind /dev/null \"$f\" || exit 99; done; exec \"$0\" \"$@\"";
 
     [BrokerFact(Need.Root, Need.Linux)]
     public void Without_OpenSSL_a_TLS_listener_fails_with_one_line_and_plaintext_works()
@@ -17,8 +17,17 @@ public sealed class MissingOpenSslTests
         using var folder = new TempFolder();
         File.WriteAllText(folder.At("node.pem"), new TestCertificateAuthority().IssueKeystore());
         var port = Ports.Take();
-        using (var failed = Start(folder, "--config", $"listeners=SSL://127.0.0.1:{port}", "--config", "security.inter.broker.protocol=SSL",
-            "--config", $"ssl.keystore.location={folder.At("node.pem")}"))
+        using (
+            var failed = Start(
+                folder,
+                "--config",
+                $"listeners=SSL://127.0.0.1:{port}",
+                "--config",
+                "security.inter.broker.protocol=SSL",
+                "--config",
+                $"ssl.keystore.location={folder.At("node.pem")}"
+            )
+        )
         {
             Assert.Equal(1, failed.WaitForExit());
             Assert.Contains("TLS needs OpenSSL 3, which is not installed; install it", failed.Errors);
@@ -35,8 +44,10 @@ public sealed class MissingOpenSslTests
     public void Without_OpenSSL_commands_that_need_it_fail_with_advice_and_the_broker_survives()
     {
         using var folder = new TempFolder();
-        var (scram, password) =
-            (SaslSettings.Write(folder, "scram", SaslSettings.Client("SCRAM-SHA-512")), SaslSettings.Write(folder, "password", "s3cret"));
+        var (scram, password) = (
+            SaslSettings.Write(folder, "scram", SaslSettings.Client("SCRAM-SHA-512")),
+            SaslSettings.Write(folder, "password", "s3cret")
+        );
         var port = Ports.Take();
         using var broker = Start(folder, "--listen", $"127.0.0.1:{port}");
         Polling.Until(() => IsListening(port) || broker.HasExited);
@@ -48,7 +59,16 @@ public sealed class MissingOpenSslTests
         AssertFails("cert", "node", "localhost", "--folder", folder.At("certificates"));
         AssertFails("start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--password-file", password);
         AssertFails(
-            "start", "--data", folder.At("other"), "--listen", "127.0.0.1:0", "--user", "admin", "--save", folder.At("admin.properties"));
+            "start",
+            "--data",
+            folder.At("other"),
+            "--listen",
+            "127.0.0.1:0",
+            "--user",
+            "admin",
+            "--save",
+            folder.At("admin.properties")
+        );
 
         // Here the client has OpenSSL, but the broker does not.
         var response = Command.Run(Checkout.Program, ["user", "add", "alice", "--password-file", password, .. brokerOption]);
@@ -61,7 +81,8 @@ public sealed class MissingOpenSslTests
             var result = Command.Run("unshare", ["-m", "sh", "-c", Script, Checkout.Program, .. arguments]);
             Assert.True(
                 result.ExitCode == 1 && result.Errors.Contains("OpenSSL 3, which is not installed; install it", StringComparison.Ordinal),
-                $"{string.Join(' ', arguments)} exited with {result.ExitCode}\n{result.Errors}");
+                $"{string.Join(' ', arguments)} exited with {result.ExitCode}\n{result.Errors}"
+            );
         }
     }
 

@@ -11,7 +11,8 @@ namespace Barnabas.Conformance.Security;
 [Trait("Category", "Slow")]
 public sealed partial class PageTests : IDisposable
 {
-    private const string StartPrefix = "barnabas start ", FailsMarker = "# fails";
+    private const string StartPrefix = "barnabas start ",
+        FailsMarker = "# fails";
     private readonly TempFolder folder = new();
     private readonly Dictionary<string, string> path;
 
@@ -39,9 +40,13 @@ public sealed partial class PageTests : IDisposable
         {
             foreach (var command in commands.Where(CanRun))
             {
-                var running = machine.Start(1, "sh", ["-c", command.StartsWith(StartPrefix, StringComparison.Ordinal)
-                    ? $"exec {command}"
-                    : command], folder.At("reader"), path);
+                var running = machine.Start(
+                    1,
+                    "sh",
+                    ["-c", command.StartsWith(StartPrefix, StringComparison.Ordinal) ? $"exec {command}" : command],
+                    folder.At("reader"),
+                    path
+                );
                 if (command.StartsWith(StartPrefix, StringComparison.Ordinal))
                 {
                     broker = running;
@@ -54,10 +59,14 @@ public sealed partial class PageTests : IDisposable
                 {
                     running.CloseInput();
                     var code = running.WaitForExit();
-                    Assert.True(code == 0 != command.Contains(FailsMarker, StringComparison.Ordinal),
-                        $"{command}\nexited with {code}\n{running.Output}\n{running.Errors}");
-                    Assert.True(!ConsumesRecords().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal),
-                        $"{command}\nread {running.Output}");
+                    Assert.True(
+                        code == 0 != command.Contains(FailsMarker, StringComparison.Ordinal),
+                        $"{command}\nexited with {code}\n{running.Output}\n{running.Errors}"
+                    );
+                    Assert.True(
+                        !ConsumesRecords().IsMatch(command) || running.Output.Contains("hello\n", StringComparison.Ordinal),
+                        $"{command}\nread {running.Output}"
+                    );
                 }
             }
         }
@@ -71,9 +80,12 @@ public sealed partial class PageTests : IDisposable
 
     /// <summary>Commands of Kafka's tools or kcat are skipped if those are not installed.</summary>
     private static bool CanRun(string command) =>
-        Needs.GetSkipReason(command.StartsWith("kafka-", StringComparison.Ordinal)
-            ? [Need.Kafka]
-            : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat] : []) is null;
+        Needs.GetSkipReason(
+            command.StartsWith("kafka-", StringComparison.Ordinal) ? [Need.Kafka]
+            : command.StartsWith("kcat", StringComparison.Ordinal) ? [Need.Kcat]
+            : []
+        )
+            is null;
 
     private void AddProgram(string name, string command)
     {

@@ -24,16 +24,22 @@ public sealed class SaslTests : IDisposable
         Tool(admin, "topics", "--create", "--topic", "t");
         foreach (var config in (string[])["SCRAM-SHA-256=[iterations=8192,password=pw]", "SCRAM-SHA-512=[password=pw]"])
         {
-            Assert.Contains("Completed updating config for user carol", Tool(
-                admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--add-config", config));
+            Assert.Contains(
+                "Completed updating config for user carol",
+                Tool(admin, "configs", "--alter", "--entity-type", "users", "--entity-name", "carol", "--add-config", config)
+            );
         }
 
         Assert.Contains(
-            "SCRAM-SHA-256=iterations=8192", Tool(admin, "configs", "--describe", "--entity-type", "users", "--entity-name", "carol"));
+            "SCRAM-SHA-256=iterations=8192",
+            Tool(admin, "configs", "--describe", "--entity-type", "users", "--entity-name", "carol")
+        );
         foreach (var mechanism in (string[])["SCRAM-SHA-256", "SCRAM-SHA-512"])
         {
             Assert.Equal(
-                "t\n", Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list"));
+                "t\n",
+                Tool(SaslSettings.Write(folder, mechanism, SaslSettings.Client(mechanism, "carol", "pw")), "topics", "--list")
+            );
             var rejected = Run(SaslSettings.Write(folder, "wrong", SaslSettings.Client(mechanism, "carol", "PW")), "topics", "--list");
             Assert.Contains($"invalid credentials with SASL mechanism {mechanism}", rejected.Text + rejected.Errors);
         }
@@ -48,8 +54,9 @@ public sealed class SaslTests : IDisposable
     {
         var admin = SaslSettings.Write(folder, "admin", SaslSettings.Client("PLAIN"));
         var created = Tool(admin, "delegation-tokens", "--create", "--max-life-time-period", "-1", "--renewer-principal", "User:bob");
-        var row = created.Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1].Split(
-            (char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var row = created
+            .Split('\n', StringSplitOptions.RemoveEmptyEntries)[^1]
+            .Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         var (id, hmac) = (row[0], row[1]);
         var program = SaslSettings.Write(folder, "program", SaslSettings.Client("SCRAM-SHA-256", id, hmac, " tokenauth=\"true\""));
         Assert.Contains("ApiVersions", Tool(program, "broker-api-versions"));
@@ -64,34 +71,76 @@ public sealed class SaslTests : IDisposable
     public void Signed_token_is_accepted_unless_its_key_issuer_or_audience_is_wrong()
     {
         const string Issuer = "https://id.example.org";
-        using RSA rsa = RSA.Create(2048), forged = RSA.Create(2048);
+        using RSA rsa = RSA.Create(2048),
+            forged = RSA.Create(2048);
         using var curve = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var (r, c) = (JsonWebKeyConverter.ConvertFromRSASecurityKey(new(rsa)), JsonWebKeyConverter.ConvertFromECDsaSecurityKey(new(curve)));
-        File.WriteAllText(folder.At("keys"), JsonSerializer.Serialize(
-            new { keys = new object[] { new { kty = "RSA", n = r.N, e = r.E }, new { kty = "EC", crv = c.Crv, x = c.X, y = c.Y } } }));
-        using var strict = BrokerProcess.Start(BrokerKind.Barnabas, new Dictionary<string, string>(SaslSettings.Broker())
-        {
-            ["sasl.oauthbearer.jwks.endpoint.url"] = new Uri(folder.At("keys")).AbsoluteUri,
-            ["sasl.oauthbearer.expected.issuer"] = Issuer, ["sasl.oauthbearer.expected.audience"] = "kafka",
-        });
+        File.WriteAllText(
+            folder.At("keys"),
+            JsonSerializer.Serialize(
+                new
+                {
+                    keys = new object[]
+                    {
+                        new
+                        {
+                            kty = "RSA",
+                            n = r.N,
+                            e = r.E,
+                        },
+                        new
+                        {
+                            kty = "EC",
+                            crv = c.Crv,
+                            x = c.X,
+                            y = c.Y,
+                        },
+                    },
+                }
+            )
+        );
+        using var strict = BrokerProcess.Start(
+            BrokerKind.Barnabas,
+            new Dictionary<string, string>(SaslSettings.Broker())
+            {
+                ["sasl.oauthbearer.jwks.endpoint.url"] = new Uri(folder.At("keys")).AbsoluteUri,
+                ["sasl.oauthbearer.expected.issuer"] = Issuer,
+                ["sasl.oauthbearer.expected.audience"] = "kafka",
+            }
+        );
         var file = SaslSettings.Write(
-            folder, "dave", "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=OAUTHBEARER",
-            $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}");
+            folder,
+            "dave",
+            "security.protocol=SASL_PLAINTEXT",
+            "sasl.mechanism=OAUTHBEARER",
+            $"sasl.oauthbearer.token.endpoint.url={new Uri(folder.At("token")).AbsoluteUri}"
+        );
         var valid = new SigningCredentials(new RsaSecurityKey(rsa), "RS256");
         List(valid).Succeeded();
         List(new(new ECDsaSecurityKey(curve), "ES256")).Succeeded();
         Assert.All(
-            [List(new(new RsaSecurityKey(forged), "RS256")), List(valid, issuer: "https://other.example.org"),
-                List(valid, audience: "mail")],
-            rejected => Assert.Contains("invalid_token", rejected.Errors));
+            [
+                List(new(new RsaSecurityKey(forged), "RS256")),
+                List(valid, issuer: "https://other.example.org"),
+                List(valid, audience: "mail"),
+            ],
+            rejected => Assert.Contains("invalid_token", rejected.Errors)
+        );
 
         CommandResult List(SigningCredentials key, string issuer = Issuer, string audience = "kafka")
         {
-            File.WriteAllText(folder.At("token"), new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
-            {
-                Issuer = issuer, Audience = audience, Claims = new Dictionary<string, object> { ["sub"] = "dave" },
-                SigningCredentials = key,
-            }));
+            File.WriteAllText(
+                folder.At("token"),
+                new JsonWebTokenHandler().CreateToken(
+                    new SecurityTokenDescriptor
+                    {
+                        Issuer = issuer,
+                        Audience = audience,
+                        Claims = new Dictionary<string, object> { ["sub"] = "dave" },
+                        SigningCredentials = key,
+                    }
+                )
+            );
             return Command.Run(Checkout.Program, ["topic", "list", "--brokers", strict.Bootstrap, "--command-config", file]);
         }
     }
@@ -112,10 +161,18 @@ public sealed class SaslTests : IDisposable
         Assert.Contains("invalid credentials", List("second").Errors);
         Assert.DoesNotContain("second", broker.Value.Process.Output);
 
-        CommandResult List(string password) => Command.Run(Checkout.Program, [
-            "topic", "list", "--brokers", Bootstrap, "--command-config",
-            SaslSettings.Write(folder, password, SaslSettings.Client("SCRAM-SHA-512", "carol", password)),
-        ]);
+        CommandResult List(string password) =>
+            Command.Run(
+                Checkout.Program,
+                [
+                    "topic",
+                    "list",
+                    "--brokers",
+                    Bootstrap,
+                    "--command-config",
+                    SaslSettings.Write(folder, password, SaslSettings.Client("SCRAM-SHA-512", "carol", password)),
+                ]
+            );
     }
 
     [ProgramFact]
@@ -125,10 +182,14 @@ public sealed class SaslTests : IDisposable
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap]).Succeeded();
         Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", file]).Succeeded();
         var wrong = SaslSettings.Write(folder, "wrong", SaslSettings.Client("PLAIN", password: "wrong"));
-        Assert.Contains("invalid credentials with SASL mechanism PLAIN",
-            Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors);
+        Assert.Contains(
+            "invalid credentials with SASL mechanism PLAIN",
+            Command.Run(Checkout.Program, ["health", "--bootstrap", Bootstrap, "--command-config", wrong]).Errors
+        );
         Assert.StartsWith(
-            "no", Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text);
+            "no",
+            Command.Run(Checkout.Program, ["cluster", "can-stop", "1", "--brokers", Bootstrap, "--command-config", file]).Text
+        );
     }
 
     public void Dispose()

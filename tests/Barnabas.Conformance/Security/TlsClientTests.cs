@@ -13,14 +13,18 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     [InlineData("stranger")]
     public void Java_client_reports_that_its_certificate_is_rejected(string kind)
     {
-        var client = fixture.JavaClient(kind switch
-        {
-            "none" => null,
-            "expired" => fixture.Authority.Issue(new TestCertificateOptions { Validity = TimeSpan.FromDays(-1) }),
-            _ => new TestCertificateAuthority().Issue(),
-        });
-        var result =
-            Command.Run(ApacheKafka.Launcher, ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]);
+        var client = fixture.JavaClient(
+            kind switch
+            {
+                "none" => null,
+                "expired" => fixture.Authority.Issue(new TestCertificateOptions { Validity = TimeSpan.FromDays(-1) }),
+                _ => new TestCertificateAuthority().Issue(),
+            }
+        );
+        var result = Command.Run(
+            ApacheKafka.Launcher,
+            ["topics", "--bootstrap-server", fixture.Bootstrap, "--list", "--command-config", client]
+        );
         Assert.NotEqual(0, result.ExitCode);
         Assert.Contains("SslAuthenticationException", result.Text + result.Errors);
     }
@@ -31,15 +35,31 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     {
         using var folder = new TempFolder();
         File.WriteAllText(
-            folder.At("java.security"), "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n");
+            folder.At("java.security"),
+            "jdk.tls.keyLimits=AES/GCM/NoPadding KeyUpdate 2^20, ChaCha20-Poly1305 KeyUpdate 2^20\n"
+        );
         var client = fixture.JavaClient(fixture.Authority.Issue());
         var options = $"KAFKA_JVM_OPTS=-Xmx256m -XX:TieredStopAtLevel=1 -Djava.security.properties={folder.At("java.security")}";
         string[] arguments =
-            ["--bootstrap-server", fixture.Bootstrap, "--command-config", client, "--topic", "keys", "--num-records", "60000"];
-        var written = Command.Run("/usr/bin/env",
-            [options, ApacheKafka.Launcher, "producer-perf-test", .. arguments, "--record-size", "1000", "--throughput", "-1"]).Succeeded();
+        [
+            "--bootstrap-server",
+            fixture.Bootstrap,
+            "--command-config",
+            client,
+            "--topic",
+            "keys",
+            "--num-records",
+            "60000",
+        ];
+        var written = Command
+            .Run(
+                "/usr/bin/env",
+                [options, ApacheKafka.Launcher, "producer-perf-test", .. arguments, "--record-size", "1000", "--throughput", "-1"]
+            )
+            .Succeeded();
         Assert.Contains("60000 records sent", written.Text);
-        var read = Command.Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. arguments, "--timeout", "30000"])
+        var read = Command
+            .Run("/usr/bin/env", [options, ApacheKafka.Launcher, "consumer-perf-test", .. arguments, "--timeout", "30000"])
             .Succeeded();
         Assert.Contains(", 60000, ", read.Text);
     }
@@ -57,14 +77,20 @@ public sealed class TlsFixture : IDisposable
     {
         File.WriteAllText(AuthorityFile, Authority.Pem);
         File.WriteAllText(_folder.At("broker.pem"), Authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=broker" }));
-        _broker = new(() => BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["listeners"] = $"SSL://127.0.0.1:{_port}",
-            ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
-            ["ssl.keystore.type"] = "PEM", ["ssl.keystore.location"] = _folder.At("broker.pem"),
-            ["ssl.truststore.type"] = "PEM", ["ssl.truststore.location"] = AuthorityFile,
-            ["ssl.client.auth"] = "required",
-        }));
+        _broker = new(() =>
+            BrokerProcess.Start(
+                new Dictionary<string, string>
+                {
+                    ["listeners"] = $"SSL://127.0.0.1:{_port}",
+                    ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL",
+                    ["ssl.keystore.type"] = "PEM",
+                    ["ssl.keystore.location"] = _folder.At("broker.pem"),
+                    ["ssl.truststore.type"] = "PEM",
+                    ["ssl.truststore.location"] = AuthorityFile,
+                    ["ssl.client.auth"] = "required",
+                }
+            )
+        );
     }
 
     internal TestCertificateAuthority Authority { get; } = new();

@@ -12,7 +12,8 @@ namespace Barnabas.Conformance.Security;
 public sealed class TlsMigrationTests
 {
     private const int Nodes = 3;
-    private const string Topic = "kept", Cluster = "CtlsRoundsAAAAAAAAAAAA";
+    private const string Topic = "kept",
+        Cluster = "CtlsRoundsAAAAAAAAAAAA";
 
     [BrokerFact(Need.Kafka)]
     [ConfigKey("security.inter.broker.protocol")]
@@ -58,15 +59,23 @@ public sealed class TlsMigrationTests
     private static void CreateTopic(Node node)
     {
         using var connection = new WireClient(node.Plain);
-        var response = connection.Call<CreateTopicsResponse>(new CreateTopicsRequest
-        {
-            TimeoutMs = 60_000,
-            Topics = [new()
+        var response = connection.Call<CreateTopicsResponse>(
+            new CreateTopicsRequest
             {
-                Name = Topic, NumPartitions = -1, ReplicationFactor = -1,
-                Assignments = [new() { PartitionIndex = 0, BrokerIds = [Nodes, 1, 2] }],
-            }],
-        }, 5);
+                TimeoutMs = 60_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = Topic,
+                        NumPartitions = -1,
+                        ReplicationFactor = -1,
+                        Assignments = [new() { PartitionIndex = 0, BrokerIds = [Nodes, 1, 2] }],
+                    },
+                ],
+            },
+            5
+        );
         Assert.Equal(Base.ErrorCode.None, response.Topics[0].ErrorCode);
     }
 
@@ -97,7 +106,9 @@ public sealed class TlsMigrationTests
     {
         var options = new ConsumerOptions
         {
-            BootstrapServers = Bootstrap(nodes, isSecure: true), GroupId = "readers", OffsetReset = OffsetReset.Earliest,
+            BootstrapServers = Bootstrap(nodes, isSecure: true),
+            GroupId = "readers",
+            OffsetReset = OffsetReset.Earliest,
         };
         EnableTls(options.Security, folder);
         await using var consumer = new Consumer<string?, string>(options);
@@ -181,35 +192,70 @@ public sealed class TlsMigrationTests
             string[] plain = round < 3 ? [$"PLAINTEXT://127.0.0.1:{Plain}", $"CONTROLLER://127.0.0.1:{PlainController}"] : [];
             string[] secure = round > 0 ? [$"SSL://127.0.0.1:{Secure}", $"SECURE://127.0.0.1:{SecureController}"] : [];
             var properties = folder.At($"node-{id}.properties");
-            File.WriteAllLines(properties,
-            [
-                "process.roles=broker,controller", $"node.id={id}", $"log.dirs={folder.At($"data-{id}")}",
-                $"listeners={string.Join(',', [.. plain, .. secure])}",
-                "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SECURE:SSL",
-                $"security.inter.broker.protocol={(round < 2 ? "PLAINTEXT" : "SSL")}",
-                "controller.listener.names="
-                    + round switch { 0 => "CONTROLLER", 1 => "CONTROLLER,SECURE", 2 => "SECURE,CONTROLLER", _ => "SECURE" },
-                "controller.quorum.voters=" + string.Join(
-                    ',', all.Select((node, i) => $"{i + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}")),
-                .. round == 0 ? (string[])[] : [$"ssl.keystore.location={_keyStore}",
-                    $"ssl.truststore.location={folder.At("authority.pem")}", "ssl.client.auth=required"],
-                "ssl.keystore.type=PEM", "ssl.truststore.type=PEM", "min.insync.replicas=2", "offsets.topic.replication.factor=3",
-                "offsets.topic.num.partitions=3",
-                "broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500",
-            ]);
+            File.WriteAllLines(
+                properties,
+                [
+                    "process.roles=broker,controller",
+                    $"node.id={id}",
+                    $"log.dirs={folder.At($"data-{id}")}",
+                    $"listeners={string.Join(',', [.. plain, .. secure])}",
+                    "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SECURE:SSL",
+                    $"security.inter.broker.protocol={(round < 2 ? "PLAINTEXT" : "SSL")}",
+                    "controller.listener.names="
+                        + round switch
+                        {
+                            0 => "CONTROLLER",
+                            1 => "CONTROLLER,SECURE",
+                            2 => "SECURE,CONTROLLER",
+                            _ => "SECURE",
+                        },
+                    "controller.quorum.voters="
+                        + string.Join(
+                            ',',
+                            all.Select((node, i) => $"{i + 1}@127.0.0.1:{(round < 2 ? node.PlainController : node.SecureController)}")
+                        ),
+                    .. round == 0
+                        ? (string[])[]
+                        :
+                        [
+                            $"ssl.keystore.location={_keyStore}",
+                            $"ssl.truststore.location={folder.At("authority.pem")}",
+                            "ssl.client.auth=required",
+                        ],
+                    "ssl.keystore.type=PEM",
+                    "ssl.truststore.type=PEM",
+                    "min.insync.replicas=2",
+                    "offsets.topic.replication.factor=3",
+                    "offsets.topic.num.partitions=3",
+                    "broker.session.timeout.ms=3000",
+                    "broker.heartbeat.interval.ms=500",
+                ]
+            );
             _process?.Dispose();
             _process = IsKafka
-                ? ChildProcess.Start(ApacheKafka.Launcher, ["server", properties], folder.Path,
-                    new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = JvmOptions })
+                ? ChildProcess.Start(
+                    ApacheKafka.Launcher,
+                    ["server", properties],
+                    folder.Path,
+                    new Dictionary<string, string> { ["KAFKA_JVM_OPTS"] = JvmOptions }
+                )
                 : ChildProcess.Start(
-                    Checkout.Program, ["start", properties], folder.Path, new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster });
+                    Checkout.Program,
+                    ["start", properties],
+                    folder.Path,
+                    new Dictionary<string, string> { ["CLUSTER_ID"] = Cluster }
+                );
         }
 
-        public void WaitUntilReady() => Polling.Until(() =>
-        {
-            Assert.False(_process!.HasExited, $"node {id} exited\n{_process.Output}\n{_process.Errors}");
-            return (_process.Output + _process.Errors).Contains(IsKafka ? "Kafka Server started" : "\"ready\"", StringComparison.Ordinal);
-        });
+        public void WaitUntilReady() =>
+            Polling.Until(() =>
+            {
+                Assert.False(_process!.HasExited, $"node {id} exited\n{_process.Output}\n{_process.Errors}");
+                return (_process.Output + _process.Errors).Contains(
+                    IsKafka ? "Kafka Server started" : "\"ready\"",
+                    StringComparison.Ordinal
+                );
+            });
 
         public void Stop()
         {

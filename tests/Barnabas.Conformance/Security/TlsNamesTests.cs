@@ -16,7 +16,8 @@ public sealed class TlsNamesTests
     {
         var recorded = File.ReadAllText(Checkout.At(Folder + file));
         var inputs = string.Concat(
-            recorded.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..line.LastIndexOf('\t')] + "\n"));
+            recorded.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line[..line.LastIndexOf('\t')] + "\n")
+        );
         var program = Checkout.At("tests/Barnabas.Conformance/clients/java/NameJudge.java");
         var output = Command.Run("java", ["-cp", ApacheKafka.ClassPath, program, mode], Encoding.UTF8.GetBytes(inputs)).Succeeded().Text;
         Assert.Equal(recorded, output);

@@ -9,7 +9,8 @@ using Change = Action<ConsumerGroupHeartbeatRequest>;
 /// <summary>Sends a fixed sequence of heartbeats to consumer groups, and describes the group after each. Owned by its test.</summary>
 internal sealed class ConsumerGroupScript(WireClient connection, Transcript transcript)
 {
-    private const string Left = "left", Right = "right";
+    private const string Left = "left",
+        Right = "right";
     private const int TimeoutMs = 3_600_000;
 
     private readonly Dictionary<string, int> _epochs = [];
@@ -43,7 +44,12 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Beat("another absent topic", "a", Subscribing(Left, "late", "absent"));
         Join("rejoin", "a", Subscribing(Left, "late", "absent"));
         transcript.Topics["late"] = CreateTopic(connection, "late");
-        var poll = new ConsumerGroupHeartbeatRequest { GroupId = _group, MemberId = "a", MemberEpoch = _epochs["a"] };
+        var poll = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = _group,
+            MemberId = "a",
+            MemberEpoch = _epochs["a"],
+        };
         Record("created topic", "a", Polling.Retry(() => Send(poll), response => response.Assignment is null));
         Join("join without topics", "b", Subscribing());
         Beat("assignor that is the default", "a", request => request.ServerAssignor = "uniform");
@@ -92,14 +98,21 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         var subscription = new ConsumerProtocolSubscription { Topics = [Left] };
         var join = new JoinGroupRequest
         {
-            GroupId = _group, GroupInstanceId = "i", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = TimeoutMs, ProtocolType = "consumer",
+            GroupId = _group,
+            GroupInstanceId = "i",
+            SessionTimeoutMs = 600_000,
+            RebalanceTimeoutMs = TimeoutMs,
+            ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = [0, 0, .. MessageCodec.Encode(subscription, 0)] }],
         };
         var member = connection.Call<JoinGroupResponse>(join, 9).MemberId;
         var assignment = new ConsumerProtocolAssignment { AssignedPartitions = [new() { Topic = Left, Partitions = [0] }] };
         var sync = new SyncGroupRequest
         {
-            GroupId = _group, MemberId = member, GroupInstanceId = "i", GenerationId = 1,
+            GroupId = _group,
+            MemberId = member,
+            GroupInstanceId = "i",
+            GenerationId = 1,
             Assignments = [new() { MemberId = member, Assignment = [0, 0, .. MessageCodec.Encode(assignment, 0)] }],
         };
         transcript.Record($"{_group}: classic assignment", connection.Call<SyncGroupResponse>(sync, 3), 3);
@@ -117,19 +130,24 @@ internal sealed class ConsumerGroupScript(WireClient connection, Transcript tran
         Beat("the target is unchanged", "b");
     }
 
-    private Change Owning(params string[] topics) => request =>
-    {
-        request.TopicPartitions = [];
-        Array.ForEach(topics, name => request.TopicPartitions.Add(new() { TopicId = transcript.Topics[name], Partitions = [0] }));
-    };
+    private Change Owning(params string[] topics) =>
+        request =>
+        {
+            request.TopicPartitions = [];
+            Array.ForEach(topics, name => request.TopicPartitions.Add(new() { TopicId = transcript.Topics[name], Partitions = [0] }));
+        };
 
     private void Join(string step, string member, Change change) =>
         Beat(step, member, change + Owning() + (request => (request.MemberEpoch, request.RebalanceTimeoutMs) = (0, TimeoutMs)));
 
     private void Beat(string step, string member, Change? change = null)
     {
-        var request =
-            new ConsumerGroupHeartbeatRequest { GroupId = _group, MemberId = member, MemberEpoch = _epochs.GetValueOrDefault(member) };
+        var request = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = _group,
+            MemberId = member,
+            MemberEpoch = _epochs.GetValueOrDefault(member),
+        };
         change?.Invoke(request);
         Record(step, member, Send(request));
     }

@@ -15,17 +15,22 @@ internal sealed partial class LibrdkafkaShareConsumer : IDisposable
     private readonly nint _handle;
 
     // The package's default build for Linux needs a version of libsasl2 that Debian lacks. Its other build has no such dependency.
-    static LibrdkafkaShareConsumer() => NativeLibrary.SetDllImportResolver(
-        typeof(LibrdkafkaShareConsumer).Assembly,
-        (name, assembly, path) =>
-            name == Library && NativeLibrary.TryLoad($"centos8-{Library}", assembly, path, out var handle) ? handle : 0);
+    static LibrdkafkaShareConsumer() =>
+        NativeLibrary.SetDllImportResolver(typeof(LibrdkafkaShareConsumer).Assembly, (name, assembly, path) =>
+            name == Library && NativeLibrary.TryLoad($"centos8-{Library}", assembly, path, out var handle) ? handle : 0
+        );
 
     /// <summary>Creates the consumer and subscribes to a topic.</summary>
     public LibrdkafkaShareConsumer(string bootstrap, string group, string topic)
     {
         var (config, error) = (NewConfig(), new byte[512]);
         (string, string)[] settings =
-            [("bootstrap.servers", bootstrap), ("group.id", group), ("share.acknowledgement.mode", "explicit"), ("log_level", "0")];
+        [
+            ("bootstrap.servers", bootstrap),
+            ("group.id", group),
+            ("share.acknowledgement.mode", "explicit"),
+            ("log_level", "0"),
+        ];
         foreach (var (key, value) in settings)
         {
             Assert.Equal(0, SetConfig(config, key, value, error, (nuint)error.Length));

@@ -9,15 +9,20 @@ namespace Barnabas.Conformance.Shares;
 public sealed class ShareClientTests : IDisposable
 {
     private const string Topic = "jobs";
-    private const int Partitions = 2, RecordsPerPartition = 15, Records = Partitions * RecordsPerPartition;
+    private const int Partitions = 2,
+        RecordsPerPartition = 15,
+        Records = Partitions * RecordsPerPartition;
 
     private static readonly string[] Values = [.. Enumerable.Range(0, Records).Select(number => $"{number:D2}")];
 
-    private readonly BrokerProcess _broker = BrokerProcess.Start(new Dictionary<string, string>(GroupTimings.Create(200, 300_000))
-    {
-        ["share.coordinator.state.topic.num.partitions"] = "3",
-        ["group.share.record.lock.duration.ms"] = "300000", ["group.share.max.record.lock.duration.ms"] = "300000",
-    });
+    private readonly BrokerProcess _broker = BrokerProcess.Start(
+        new Dictionary<string, string>(GroupTimings.Create(200, 300_000))
+        {
+            ["share.coordinator.state.topic.num.partitions"] = "3",
+            ["group.share.record.lock.duration.ms"] = "300000",
+            ["group.share.max.record.lock.duration.ms"] = "300000",
+        }
+    );
 
     private readonly KafkaTools _tools = new() { IsKafka44 = true };
 
@@ -34,14 +39,36 @@ public sealed class ShareClientTests : IDisposable
         Assert.Equal(Values, Consume());
         WaitUntilLagIsZero();
 
-        var events = Lines(Run("verifiable-share-consumer", "--topic", Topic, "--group-id", "verifiable", "--max-messages", $"{Records}",
-            "--acknowledgement-mode", "sync")).Select(line => JsonDocument.Parse(line).RootElement)
-            .Where(each => each.GetProperty("name").GetString() == "offsets_acknowledged").ToList();
+        var events = Lines(
+                Run(
+                    "verifiable-share-consumer",
+                    "--topic",
+                    Topic,
+                    "--group-id",
+                    "verifiable",
+                    "--max-messages",
+                    $"{Records}",
+                    "--acknowledgement-mode",
+                    "sync"
+                )
+            )
+            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Where(each => each.GetProperty("name").GetString() == "offsets_acknowledged")
+            .ToList();
         Assert.All(events, each => Assert.True(each.GetProperty("success").GetBoolean(), $"{each}"));
         Assert.Equal(Records, events.Sum(each => each.GetProperty("count").GetInt32()));
 
-        var report = Run("share-consumer-perf-test", "--topic", Topic, "--group", "perf", "--num-records", $"{Records}",
-            "--timeout", $"{Polling.Limit.TotalMilliseconds}");
+        var report = Run(
+            "share-consumer-perf-test",
+            "--topic",
+            Topic,
+            "--group",
+            "perf",
+            "--num-records",
+            $"{Records}",
+            "--timeout",
+            $"{Polling.Limit.TotalMilliseconds}"
+        );
         Assert.Matches($@", {Records}, \d+\n", report);
 
         Assert.Matches(@"console\s+Share\s+share", Run("groups", "--list"));
@@ -57,15 +84,22 @@ public sealed class ShareClientTests : IDisposable
 
         // An operator who disables the feature can still delete the groups that it leaves behind.
         Run("features", "disable", "--feature", "share.version");
-        Polling.Until(() => Command.Run(Checkout.Program, ["group", "describe", "perf", "-b", _broker.Bootstrap]).Errors
-            .Contains("lists group 'perf', but does not describe it", StringComparison.Ordinal));
+        Polling.Until(() =>
+            Command
+                .Run(Checkout.Program, ["group", "describe", "perf", "-b", _broker.Bootstrap])
+                .Errors.Contains("lists group 'perf', but does not describe it", StringComparison.Ordinal)
+        );
         Command.Run(Checkout.Program, ["group", "delete", "perf", "--execute", "-b", _broker.Bootstrap]).Succeeded();
 
         string[] Consume(params string[] options) =>
             Lines(Run("console-share-consumer", ["--topic", Topic, "--group", "console", "--max-messages", $"{Records}", .. options]));
 
-        void WaitUntilLagIsZero() => Polling.Until(() => Lines(Run("share-groups", "--describe", "--group", "console"))
-            .Count(line => line.Contains(Topic, StringComparison.Ordinal) && line.EndsWith(" 0", StringComparison.Ordinal)) == Partitions);
+        void WaitUntilLagIsZero() =>
+            Polling.Until(() =>
+                Lines(Run("share-groups", "--describe", "--group", "console"))
+                    .Count(line => line.Contains(Topic, StringComparison.Ordinal) && line.EndsWith(" 0", StringComparison.Ordinal))
+                == Partitions
+            );
     }
 
     [BrokerFact]
@@ -94,20 +128,23 @@ public sealed class ShareClientTests : IDisposable
         PollUntil(Partitions);
         Assert.Equal(Enumerable.Repeat("later", Partitions), deliveries.Select(delivery => delivery.Value));
 
-        void PollUntil(int count) => Polling.Until(() =>
-        {
-            consumer.Poll((value, deliveryCount) =>
+        void PollUntil(int count) =>
+            Polling.Until(() =>
             {
-                deliveries.Add((value, deliveryCount));
-                return (value, deliveryCount) switch
-                {
-                    ("03", 1) or ("04", _) => ShareSessionClient.Release,
-                    ("05", _) => ShareSessionClient.Reject,
-                    _ => ShareSessionClient.Accept,
-                };
+                consumer.Poll(
+                    (value, deliveryCount) =>
+                    {
+                        deliveries.Add((value, deliveryCount));
+                        return (value, deliveryCount) switch
+                        {
+                            ("03", 1) or ("04", _) => ShareSessionClient.Release,
+                            ("05", _) => ShareSessionClient.Reject,
+                            _ => ShareSessionClient.Accept,
+                        };
+                    }
+                );
+                return deliveries.Count >= count;
             });
-            return deliveries.Count >= count;
-        });
     }
 
     private static string[] Lines(string text) =>

@@ -46,8 +46,11 @@ public sealed class ShareComparisonTests
         var barnabas = Run(BrokerKind.Barnabas, BrokerKind.Kafka44);
         var expected = await kafka;
         Assert.Equal(expected.Select(line => line.Step), barnabas.Select(line => line.Step));
-        var differences = expected.Zip(barnabas).Where(pair => pair.First != pair.Second)
-            .Select(pair => $"{pair.First.Step}\n  Kafka first    {pair.First.Response}\n  Barnabas first {pair.Second.Response}").ToList();
+        var differences = expected
+            .Zip(barnabas)
+            .Where(pair => pair.First != pair.Second)
+            .Select(pair => $"{pair.First.Step}\n  Kafka first    {pair.First.Response}\n  Barnabas first {pair.Second.Response}")
+            .ToList();
         Assert.True(differences.Count == 0, $"{differences.Count} of {expected.Count} steps differ:\n{string.Join('\n', differences)}");
     }
 
@@ -84,7 +87,15 @@ public sealed class ShareComparisonTests
         var request = new UpdateFeaturesRequest
         {
             TimeoutMs = 30_000,
-            FeatureUpdates = [new() { Feature = "share.version", MaxVersionLevel = 2, UpgradeType = 1 }],
+            FeatureUpdates =
+            [
+                new()
+                {
+                    Feature = "share.version",
+                    MaxVersionLevel = 2,
+                    UpgradeType = 1,
+                },
+            ],
         };
         var response = connection.Call<UpdateFeaturesResponse>(request, 2);
         Assert.True(response.ErrorCode == ErrorCode.None, response.ErrorMessage);

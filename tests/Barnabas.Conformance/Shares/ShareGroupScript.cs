@@ -8,7 +8,8 @@ namespace Barnabas.Conformance.Shares;
 /// <summary>Sends a fixed sequence of requests to the coordinator of share groups. Owned by its test.</summary>
 internal sealed class ShareGroupScript(int port, WireClient connection, Transcript transcript)
 {
-    private const string Group = "workers", Topic = "jobs";
+    private const string Group = "workers",
+        Topic = "jobs";
 
     /// <summary>Runs the steps for a new broker.</summary>
     public void RunFirstPart()
@@ -67,7 +68,13 @@ internal sealed class ShareGroupScript(int port, WireClient connection, Transcri
         Record("second member leaves", Heartbeat("b", -1));
         Record("smaller subscription", Heartbeat("a", epoch, [Topic]));
         epoch = Record("rejoin", Heartbeat("a", 0, [Topic])).MemberEpoch;
-        var rack = new ShareGroupHeartbeatRequest { GroupId = Group, MemberId = "a", MemberEpoch = epoch, RackId = "r" };
+        var rack = new ShareGroupHeartbeatRequest
+        {
+            GroupId = Group,
+            MemberId = "a",
+            MemberEpoch = epoch,
+            RackId = "r",
+        };
         Record("rack", connection.Call<ShareGroupHeartbeatResponse>(rack, 1));
         Record("repeated topic", Heartbeat("a", epoch, [Topic, Topic]));
         Record("the rack stays", Describe(Group));
@@ -79,17 +86,37 @@ internal sealed class ShareGroupScript(int port, WireClient connection, Transcri
         transcript.Record("list", connection.Call<ListGroupsResponse>(list, 5), 5);
         var join = new ConsumerGroupHeartbeatRequest
         {
-            GroupId = Group, MemberId = "c", RebalanceTimeoutMs = 1000, SubscribedTopicNames = [Topic], TopicPartitions = [],
+            GroupId = Group,
+            MemberId = "c",
+            RebalanceTimeoutMs = 1000,
+            SubscribedTopicNames = [Topic],
+            TopicPartitions = [],
         };
         Record("consumer joins a share group", connection.Call<ConsumerGroupHeartbeatResponse>(join, 1));
         transcript.Record(
-            "classic description", connection.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = [Group] }, 6), 6);
+            "classic description",
+            connection.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = [Group] }, 6),
+            6
+        );
         var commit = new OffsetCommitRequest
         {
-            GroupId = Group, GenerationIdOrMemberEpoch = -1, Topics = [new() { Name = Topic, Partitions = [new()] }],
+            GroupId = Group,
+            GenerationIdOrMemberEpoch = -1,
+            Topics = [new() { Name = Topic, Partitions = [new()] }],
         };
         transcript.Record("commit to a share group", connection.Call<OffsetCommitResponse>(commit, 9), 9);
-        var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = Group, MemberEpoch = -1, Topics = null }] };
+        var fetch = new OffsetFetchRequest
+        {
+            Groups =
+            [
+                new()
+                {
+                    GroupId = Group,
+                    MemberEpoch = -1,
+                    Topics = null,
+                },
+            ],
+        };
         transcript.Record("committed offsets of a share group", connection.Call<OffsetFetchResponse>(fetch, 9), 9);
         join.GroupId = "consumers";
         Polling.Until(() => connection.Call<ConsumerGroupHeartbeatResponse>(join, 1).ErrorCode == ErrorCode.None, "the consumer group");
@@ -109,8 +136,10 @@ internal sealed class ShareGroupScript(int port, WireClient connection, Transcri
             Assert.Equal(ErrorCode.None, member.Acknowledge(3, 3, Accept));
             Record("offsets and lag", DescribeOffsets(Group, null));
             Record("offsets without lag", DescribeOffsets(Group, null, version: 0), 0);
-            Assert.Equal(ErrorCode.None, member.Acknowledge(request => request.ShareSessionEpoch = -1, (2, 2, [Accept]), (4, 5, [Accept]))
-                .ErrorCode);
+            Assert.Equal(
+                ErrorCode.None,
+                member.Acknowledge(request => request.ShareSessionEpoch = -1, (2, 2, [Accept]), (4, 5, [Accept])).ErrorCode
+            );
         }
 
         Record("offsets of an unknown topic", DescribeOffsets(Group, [("absent", 0)]));
@@ -144,22 +173,36 @@ internal sealed class ShareGroupScript(int port, WireClient connection, Transcri
     }
 
     // Records the heartbeat that assigns the topics, which follows the initialization of their state, and returns its epoch.
-    private int Settle(string member, ShareGroupHeartbeatResponse joined, int topics) => Record(
-        $"assignment of {member}",
-        Polling.Retry(() => Heartbeat(member, joined.MemberEpoch), response => response.Assignment?.TopicPartitions.Count != topics))
-        .MemberEpoch;
+    private int Settle(string member, ShareGroupHeartbeatResponse joined, int topics) =>
+        Record(
+            $"assignment of {member}",
+            Polling.Retry(() => Heartbeat(member, joined.MemberEpoch), response => response.Assignment?.TopicPartitions.Count != topics)
+        ).MemberEpoch;
 
     private ShareGroupHeartbeatResponse Heartbeat(string member, int epoch, List<string>? topics = null, string group = Group) =>
         connection.Call<ShareGroupHeartbeatResponse>(
-            new ShareGroupHeartbeatRequest { GroupId = group, MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics }, 1);
+            new ShareGroupHeartbeatRequest
+            {
+                GroupId = group,
+                MemberId = member,
+                MemberEpoch = epoch,
+                SubscribedTopicNames = topics,
+            },
+            1
+        );
 
-    private ShareGroupDescribeResponse Describe(params List<string> groups) => connection.Call<ShareGroupDescribeResponse>(
-        new ShareGroupDescribeRequest { GroupIds = groups, IncludeAuthorizedOperations = true }, 1);
+    private ShareGroupDescribeResponse Describe(params List<string> groups) =>
+        connection.Call<ShareGroupDescribeResponse>(
+            new ShareGroupDescribeRequest { GroupIds = groups, IncludeAuthorizedOperations = true },
+            1
+        );
 
     private DescribeShareGroupOffsetsResponse DescribeOffsets(string group, (string Topic, int Index)[]? partitions, short version = 1)
     {
-        var request =
-            new DescribeShareGroupOffsetsRequest { Groups = [new() { GroupId = group, Topics = partitions is null ? null : [] }] };
+        var request = new DescribeShareGroupOffsetsRequest
+        {
+            Groups = [new() { GroupId = group, Topics = partitions is null ? null : [] }],
+        };
         foreach (var (topic, index) in partitions ?? [])
         {
             request.Groups[0].Topics!.Add(new() { TopicName = topic, Partitions = [index] });

@@ -42,8 +42,10 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         // The coordinators load their partitions independently.
         foreach (var group in (string[])["moved", "state", "deleted"])
         {
-            Polling.Until(() =>
-                Summary(group, _topics[group == "moved" ? group : "state"]).Results[0].Partitions[0].ErrorCode == ErrorCode.None, group);
+            Polling.Until(
+                () => Summary(group, _topics[group == "moved" ? group : "state"]).Results[0].Partitions[0].ErrorCode == ErrorCode.None,
+                group
+            );
         }
 
         Polling.Until(() => GetOffset(_admin, "moved") > 0, "the leader of the topic");
@@ -62,9 +64,11 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
     }
 
     // Kafka may not wake a waiting fetch for released records or a failed load, and first responds without records after a deletion.
-    private static ShareFetchResponse Poll(ShareSessionClient member, Action<ShareFetchRequest>? change = null) => Polling.Retry(
-        () => member.Fetch(Briefly + change),
-        response => FormatAcquired(response) == "" && response.Responses is [] or [{ Partitions: [{ ErrorCode: ErrorCode.None }] }]);
+    private static ShareFetchResponse Poll(ShareSessionClient member, Action<ShareFetchRequest>? change = null) =>
+        Polling.Retry(
+            () => member.Fetch(Briefly + change),
+            response => FormatAcquired(response) == "" && response.Responses is [] or [{ Partitions: [{ ErrorCode: ErrorCode.None }] }]
+        );
 
     private static Action<ShareFetchRequest> Exactly(int count) => request => (request.MaxRecords, request.ShareAcquireMode) = (count, 1);
 
@@ -85,9 +89,14 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         Record("wrong epoch to acknowledge", member.Acknowledge(request => request.ShareSessionEpoch = 7));
         Record("nothing new", member.Fetch(Briefly));
         Record("renewal with limits", member.Fetch(request => request.IsRenewAck = true, (0, 0, [Renew])));
-        Record("renewal", member.Fetch(
-            request => (request.IsRenewAck, request.MaxWaitMs, request.MinBytes, request.MaxBytes, request.MaxRecords) = (true, 0, 0, 0, 0),
-            (0, 1, [Renew, Accept])));
+        Record(
+            "renewal",
+            member.Fetch(
+                request =>
+                    (request.IsRenewAck, request.MaxWaitMs, request.MinBytes, request.MaxBytes, request.MaxRecords) = (true, 0, 0, 0, 0),
+                (0, 1, [Renew, Accept])
+            )
+        );
         Record("fetch with acknowledgements", member.Fetch(Briefly, (2, 3, [Accept])));
         Record("closing fetch", member.Fetch(request => request.ShareSessionEpoch = -1, (4, 4, [Reject])));
         var second = Open("sessions", "b", version: 1);
@@ -101,8 +110,10 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         Record("no state", Poll(Open("sessions", "f"), request => request.Topics[0].Partitions[0].PartitionIndex = 1));
         Record("empty session", (member = Open("sessions", "g")).Fetch(request => (request.Topics, request.MaxWaitMs) = ([], 0)));
         Record("acknowledge for an unknown topic", member.Acknowledge(request => request.Topics[0].TopicId = Unknown, (0, 0, [Accept])));
-        Record("acknowledge for an unknown partition",
-            member.Acknowledge(request => request.Topics[0].Partitions[0].PartitionIndex = 5, (0, 0, [Accept])));
+        Record(
+            "acknowledge for an unknown partition",
+            member.Acknowledge(request => request.Topics[0].Partitions[0].PartitionIndex = 5, (0, 0, [Accept]))
+        );
     }
 
     private void AcknowledgementErrors()
@@ -215,8 +226,11 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         Record("release", member.Acknowledge(null, (0, 2, [Release])));
 
         // The new log start is a batch boundary, because Kafka also delivers the deleted records of a batch, and Barnabas does not.
-        var delete =
-            new DeleteRecordsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "trimmed", Partitions = [new() { Offset = 10 }] }] };
+        var delete = new DeleteRecordsRequest
+        {
+            TimeoutMs = 30_000,
+            Topics = [new() { Name = "trimmed", Partitions = [new() { Offset = 10 }] }],
+        };
         Assert.Equal(ErrorCode.None, _admin.Call<DeleteRecordsResponse>(delete, 2).Topics[0].Partitions[0].ErrorCode);
 
         Record("after the deletion", Poll(member));
@@ -226,8 +240,12 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
     {
         CreateTopic(_admin, "dlq.letters", 1, ("errors.deadletterqueue.group.enable", "true"));
         Prepare(
-            "letters", [3], ("errors.deadletterqueue.topic.name", "dlq.letters"), ("errors.deadletterqueue.copy.record.enable", "true"),
-            ("share.delivery.count.limit", "2"));
+            "letters",
+            [3],
+            ("errors.deadletterqueue.topic.name", "dlq.letters"),
+            ("errors.deadletterqueue.copy.record.enable", "true"),
+            ("share.delivery.count.limit", "2")
+        );
         var member = Open("letters", "a");
         member.Fetch();
         Record("rejection", member.Acknowledge(null, (0, 2, [Accept, Reject, Release])));
@@ -237,7 +255,8 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         Polling.Until(() => GetOffset(_admin, "dlq.letters") == 2, "the second letter");
         var fetch = new FetchRequest
         {
-            ReplicaId = -1, Topics = [new() { Topic = "dlq.letters", Partitions = [new() { PartitionMaxBytes = 1 << 20 }] }],
+            ReplicaId = -1,
+            Topics = [new() { Topic = "dlq.letters", Partitions = [new() { PartitionMaxBytes = 1 << 20 }] }],
         };
         transcript.Steps.Add(("letters", DescribeRecords(_admin.Call<FetchResponse>(fetch, 12).Responses[0].Partitions[0].Records!)));
     }
@@ -247,17 +266,22 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         var topic = _topics["state"] = CreateTopic(_admin, "state");
         foreach (var key in (string[])["g", "g:x:0", $":{topic}:0", $"g:{topic}:x"])
         {
-            Record("invalid key",
-                _admin.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [key] }, 6), 6);
+            Record(
+                "invalid key",
+                _admin.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [key] }, 6),
+                6
+            );
         }
 
         var old = new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [$"g:{topic}:0"] };
         Record("old FindCoordinator", _admin.Call<FindCoordinatorResponse>(old, 5), 5);
         Polling.Until(
-            () => ((string[])["state", "deleted"]).All(group => Summary(group, topic).Results[0].Partitions[0].ErrorCode == ErrorCode.None)
+            () =>
+                ((string[])["state", "deleted"]).All(group => Summary(group, topic).Results[0].Partitions[0].ErrorCode == ErrorCode.None)
                 && Summary("state", Unknown).Results[0].Partitions[0].ErrorCode == ErrorCode.UnknownTopicOrPartition
                 && Summary("state", topic, -1).Results[0].Partitions[0].ErrorCode == ErrorCode.InvalidRequest,
-            "the share coordinators");
+            "the share coordinators"
+        );
         Record("summary without state", Summary("state", topic), 1);
         Record("summary of an unknown topic", Summary("state", Unknown), 1);
         Record("negative partition", Summary("state", topic, -1), 1);
@@ -340,7 +364,8 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
                 GroupId = "state",
                 Topics = [new() { TopicId = topic, Partitions = [new() { StateEpoch = stateEpoch, StartOffset = startOffset }] }],
             },
-            0);
+            0
+        );
 
     private ReadShareGroupStateResponse Read(string group, Uuid topic, int leaderEpoch, List<UnknownTag>? tags = null) =>
         _admin.Call<ReadShareGroupStateResponse>(
@@ -349,33 +374,58 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
                 GroupId = group,
                 Topics = [new() { TopicId = topic, Partitions = [new() { LeaderEpoch = leaderEpoch, UnknownTags = tags }] }],
             },
-            0);
+            0
+        );
 
     private ReadShareGroupStateSummaryResponse Summary(string group, Uuid topic, int partition = 0, short version = 1) =>
         _admin.Call<ReadShareGroupStateSummaryResponse>(
             new ReadShareGroupStateSummaryRequest
             {
-                GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new() { Partition = partition }] }],
+                GroupId = group,
+                Topics = [new() { TopicId = topic, Partitions = [new() { Partition = partition }] }],
             },
-            version);
+            version
+        );
 
-    private DeleteShareGroupStateResponse Delete(string group, Uuid topic) => _admin.Call<DeleteShareGroupStateResponse>(
-        new DeleteShareGroupStateRequest { GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new()] }] }, 0);
+    private DeleteShareGroupStateResponse Delete(string group, Uuid topic) =>
+        _admin.Call<DeleteShareGroupStateResponse>(
+            new DeleteShareGroupStateRequest { GroupId = group, Topics = [new() { TopicId = topic, Partitions = [new()] }] },
+            0
+        );
 
     private WriteShareGroupStateResponse Write(
-        Uuid topic, int stateEpoch, int leaderEpoch, long startOffset, int completeCount, params (long, long, sbyte, short)[] ranges)
+        Uuid topic,
+        int stateEpoch,
+        int leaderEpoch,
+        long startOffset,
+        int completeCount,
+        params (long, long, sbyte, short)[] ranges
+    )
     {
         var partition = new WriteShareGroupStateRequest.PartitionData
         {
-            StateEpoch = stateEpoch, LeaderEpoch = leaderEpoch, StartOffset = startOffset, DeliveryCompleteCount = completeCount,
+            StateEpoch = stateEpoch,
+            LeaderEpoch = leaderEpoch,
+            StartOffset = startOffset,
+            DeliveryCompleteCount = completeCount,
         };
         foreach (var (first, last, state, count) in ranges)
         {
-            partition.StateBatches.Add(new() { FirstOffset = first, LastOffset = last, DeliveryState = state, DeliveryCount = count });
+            partition.StateBatches.Add(
+                new()
+                {
+                    FirstOffset = first,
+                    LastOffset = last,
+                    DeliveryState = state,
+                    DeliveryCount = count,
+                }
+            );
         }
 
         return _admin.Call<WriteShareGroupStateResponse>(
-            new WriteShareGroupStateRequest { GroupId = "state", Topics = [new() { TopicId = topic, Partitions = [partition] }] }, 1);
+            new WriteShareGroupStateRequest { GroupId = "state", Topics = [new() { TopicId = topic, Partitions = [partition] }] },
+            1
+        );
     }
 
     private void Record(string step, IMessage response, short version = 2) => transcript.Record(step, response, version);
@@ -385,10 +435,11 @@ internal sealed class ShareScript(int port, Transcript transcript) : IDisposable
         var text = new StringBuilder();
         for (; RecordBatchHeader.TryRead(bytes, out var header); bytes = bytes[(int)header.SizeBytes..])
         {
-            for (var reader = new RecordReader(bytes[..(int)header.SizeBytes], header); reader.TryRead(out var record);)
+            for (var reader = new RecordReader(bytes[..(int)header.SizeBytes], header); reader.TryRead(out var record); )
             {
                 text.Append($"{Encoding.UTF8.GetString(record.Key.Span)}={Encoding.UTF8.GetString(record.Value.Span)} ")
-                    .Append(Regex.Replace(Encoding.Latin1.GetString(record.HeaderBytes), "[^ -~]", "|")).Append(' ');
+                    .Append(Regex.Replace(Encoding.Latin1.GetString(record.HeaderBytes), "[^ -~]", "|"))
+                    .Append(' ');
             }
         }
 

@@ -52,11 +52,12 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
 
     private static Subtopology Second(StreamsGroupHeartbeatRequest request) => request.Topology!.Subtopologies[1];
 
-    private static Change Owning(params string[] subtopologies) => request =>
-    {
-        (request.ActiveTasks, request.StandbyTasks, request.WarmupTasks) = ([], [], []);
-        Array.ForEach(subtopologies, id => request.ActiveTasks.Add(new() { SubtopologyId = id, Partitions = [0] }));
-    };
+    private static Change Owning(params string[] subtopologies) =>
+        request =>
+        {
+            (request.ActiveTasks, request.StandbyTasks, request.WarmupTasks) = ([], [], []);
+            Array.ForEach(subtopologies, id => request.ActiveTasks.Add(new() { SubtopologyId = id, Partitions = [0] }));
+        };
 
     private void InvalidHeartbeats()
     {
@@ -88,7 +89,8 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         [
             ("missing-source", request => First(request).SourceTopics = ["absent"]),
             ("not-copartitioned", request =>
-                (First(request).SourceTopics, First(request).CopartitionGroups) = ([Source, "wide"], [new() { SourceTopics = [0, 1] }])),
+                (First(request).SourceTopics, First(request).CopartitionGroups) = ([Source, "wide"], [new() { SourceTopics = [0, 1] }])
+            ),
             ("wrong-changelog", request => Second(request).StateChangelogTopics[0].Name = "wide"),
         ];
         foreach (var (group, change) in cases)
@@ -113,7 +115,15 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         Polling.Until(() => GetOffset(connection, "repartition") == 0 && GetOffset(connection, "changelog") == 0, "the internal topics");
         var configs = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = "changelog", ConfigurationKeys = ["cleanup.policy"] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 2,
+                    ResourceName = "changelog",
+                    ConfigurationKeys = ["cleanup.policy"],
+                },
+            ],
         };
         transcript.Record("configuration of the changelog", connection.Call<DescribeConfigsResponse>(configs, 4), 4);
         epoch = Beat("first assignment", "a", epoch).MemberEpoch;
@@ -124,10 +134,15 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         Beat("future epoch", "a", epoch + 1);
         Beat("unknown member", "b", epoch);
         Join("another topology", "b", request => First(request).SourceTopics = ["wide"]);
-        Join("another topology with a higher epoch", "b", request => (request.Topology!.Epoch, First(request).SourceTopics) =
-            (1, ["wide"]));
-        Beat("task offsets", "a", epoch, request => (request.TaskOffsets, request.TaskEndOffsets) =
-            ([new() { SubtopologyId = "1", Offset = 5 }], [new() { SubtopologyId = "1", Offset = 9 }]));
+        Join("another topology with a higher epoch", "b", request =>
+            (request.Topology!.Epoch, First(request).SourceTopics) = (1, ["wide"])
+        );
+        Beat("task offsets", "a", epoch, request =>
+            (request.TaskOffsets, request.TaskEndOffsets) = (
+                [new() { SubtopologyId = "1", Offset = 5 }],
+                [new() { SubtopologyId = "1", Offset = 9 }]
+            )
+        );
         transcript.Record("stable group", Describe(), 1);
         transcript.Record("stable group, version 0", Describe(0), 0);
         Rebalance(epoch);
@@ -156,7 +171,11 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         _group = "epochs";
         var request = new ConsumerGroupHeartbeatRequest
         {
-            GroupId = _group, MemberId = "a", RebalanceTimeoutMs = 3_600_000, SubscribedTopicNames = [Source], TopicPartitions = [],
+            GroupId = _group,
+            MemberId = "a",
+            RebalanceTimeoutMs = 3_600_000,
+            SubscribedTopicNames = [Source],
+            TopicPartitions = [],
         };
         var first = request.MemberEpoch = connection.Call<ConsumerGroupHeartbeatResponse>(request, 1).MemberEpoch;
         request.SubscribedTopicNames = [Source, "wide"];
@@ -172,11 +191,20 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         {
             foreach (var partitions in (IEnumerable<(string, int)[]>)[both[..1], both[1..], both])
             {
-                var plain = new OffsetCommitRequest { GroupId = _group, MemberId = member, GenerationIdOrMemberEpoch = epoch };
+                var plain = new OffsetCommitRequest
+                {
+                    GroupId = _group,
+                    MemberId = member,
+                    GenerationIdOrMemberEpoch = epoch,
+                };
                 var transactional = new TxnOffsetCommitRequest
                 {
-                    TransactionalId = _group, ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, GroupId = _group,
-                    MemberId = member, GenerationIdOrMemberEpoch = epoch,
+                    TransactionalId = _group,
+                    ProducerId = producer.ProducerId,
+                    ProducerEpoch = producer.ProducerEpoch,
+                    GroupId = _group,
+                    MemberId = member,
+                    GenerationIdOrMemberEpoch = epoch,
                 };
                 foreach (var (topic, index) in partitions)
                 {
@@ -246,41 +274,71 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
     {
         var join = new JoinGroupRequest
         {
-            GroupId = "static", SessionTimeoutMs = 30_000, RebalanceTimeoutMs = 30_000, ProtocolType = "consumer",
+            GroupId = "static",
+            SessionTimeoutMs = 30_000,
+            RebalanceTimeoutMs = 30_000,
+            ProtocolType = "consumer",
             Protocols = [new() { Name = "stream" }],
         };
         transcript.Steps.Add(("classic member joins a running group", $"{connection.Call<JoinGroupResponse>(join, 9).ErrorCode}"));
         _group = join.GroupId = "app";
         transcript.Steps.Add(("classic member joins an empty group", $"{connection.Call<JoinGroupResponse>(join, 9).ErrorCode}"));
         Polling.Until(() => Describe().Groups[0].ErrorCode == ErrorCode.GroupIdNotFound, "the group to be classic");
-        var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = _group, MemberEpoch = -1, Topics = null }] };
+        var fetch = new OffsetFetchRequest
+        {
+            Groups =
+            [
+                new()
+                {
+                    GroupId = _group,
+                    MemberEpoch = -1,
+                    Topics = null,
+                },
+            ],
+        };
         transcript.Record("it has kept its offsets", connection.Call<OffsetFetchResponse>(fetch, 9), 9);
     }
 
     private StreamsGroupHeartbeatResponse Join(string step, string member, Change? change = null) => Beat(step, member, 0, request =>
-    {
-        Owning()(request);
-        (request.ProcessId, request.RebalanceTimeoutMs, request.ClientTags) = (member, 3_600_000, [new() { Key = "zone", Value = member }]);
-        request.Topology = new()
         {
-            Subtopologies =
-            [
-                new() { SubtopologyId = "0", SourceTopics = [Source], RepartitionSinkTopics = ["repartition"] },
-                new()
-                {
-                    SubtopologyId = "1",
-                    RepartitionSourceTopics = [new() { Name = "repartition" }],
-                    StateChangelogTopics =
-                        [new() { Name = "changelog", TopicConfigs = [new() { Key = "cleanup.policy", Value = "compact" }] }],
-                },
-            ],
-        };
-        change?.Invoke(request);
-    });
+            Owning()(request);
+            (request.ProcessId, request.RebalanceTimeoutMs, request.ClientTags) = (
+                member,
+                3_600_000,
+                [new() { Key = "zone", Value = member }]
+            );
+            request.Topology = new()
+            {
+                Subtopologies =
+                [
+                    new()
+                    {
+                        SubtopologyId = "0",
+                        SourceTopics = [Source],
+                        RepartitionSinkTopics = ["repartition"],
+                    },
+                    new()
+                    {
+                        SubtopologyId = "1",
+                        RepartitionSourceTopics = [new() { Name = "repartition" }],
+                        StateChangelogTopics =
+                        [
+                            new() { Name = "changelog", TopicConfigs = [new() { Key = "cleanup.policy", Value = "compact" }] },
+                        ],
+                    },
+                ],
+            };
+            change?.Invoke(request);
+        });
 
     private StreamsGroupHeartbeatResponse Beat(string step, string member, int epoch, Change? change = null, short version = 1)
     {
-        var request = new StreamsGroupHeartbeatRequest { GroupId = _group, MemberId = member, MemberEpoch = epoch };
+        var request = new StreamsGroupHeartbeatRequest
+        {
+            GroupId = _group,
+            MemberId = member,
+            MemberEpoch = epoch,
+        };
         change?.Invoke(request);
         return transcript.Record(step, connection.Call<StreamsGroupHeartbeatResponse>(request, version), version);
     }
@@ -293,6 +351,9 @@ internal sealed class StreamsGroupScript(int port, WireClient connection, Transc
         return response;
     }
 
-    private StreamsGroupDescribeResponse Describe(short version = 1) => connection.Call<StreamsGroupDescribeResponse>(
-        new StreamsGroupDescribeRequest { GroupIds = [_group], IncludeAuthorizedOperations = true }, version);
+    private StreamsGroupDescribeResponse Describe(short version = 1) =>
+        connection.Call<StreamsGroupDescribeResponse>(
+            new StreamsGroupDescribeRequest { GroupIds = [_group], IncludeAuthorizedOperations = true },
+            version
+        );
 }

@@ -52,13 +52,19 @@ internal sealed class TopologyScript(WireClient connection, Transcript transcrip
             var group = $"topology-{index}";
             var join = new StreamsGroupHeartbeatRequest
             {
-                GroupId = group, MemberId = "a", ProcessId = "a", RebalanceTimeoutMs = 3_600_000,
-                ActiveTasks = [], StandbyTasks = [], WarmupTasks = [],
+                GroupId = group,
+                MemberId = "a",
+                ProcessId = "a",
+                RebalanceTimeoutMs = 3_600_000,
+                ActiveTasks = [],
+                StandbyTasks = [],
+                WarmupTasks = [],
                 Topology = new() { Subtopologies = [.. topology.Split("; ").Select(text => Parse(group, text.Split(' ')))] },
             };
             var response = Polling.Retry(
                 () => connection.Call<StreamsGroupHeartbeatResponse>(join, 1),
-                each => each.Status?.Exists(status => status.StatusCode == MissingInternalTopics) == true);
+                each => each.Status?.Exists(status => status.StatusCode == MissingInternalTopics) == true
+            );
 
             // The epoch depends on the number of heartbeats that arrive between the creations of the topics.
             response.MemberEpoch = 0;
@@ -72,12 +78,16 @@ internal sealed class TopologyScript(WireClient connection, Transcript transcrip
     private static Subtopology Parse(string group, string[] words)
     {
         var parsed = new Subtopology { SubtopologyId = words[0], SourceTopics = Find('s') };
-        Find('<').ForEach(
-            word => parsed.RepartitionSourceTopics.Add(new() { Name = GetName(word), Partitions = word.Length > 2 ? word[2] - '0' : 0 }));
+        Find('<')
+            .ForEach(word =>
+                parsed.RepartitionSourceTopics.Add(new() { Name = GetName(word), Partitions = word.Length > 2 ? word[2] - '0' : 0 })
+            );
         Find('>').ForEach(word => parsed.RepartitionSinkTopics.Add(GetName(word)));
         Find('+').ForEach(word => parsed.StateChangelogTopics.Add(new() { Name = GetName(word) }));
-        Find('=').ForEach(
-            _ => parsed.CopartitionGroups.Add(new() { SourceTopics = GetIndexes('s'), RepartitionSourceTopics = GetIndexes('<') }));
+        Find('=')
+            .ForEach(_ =>
+                parsed.CopartitionGroups.Add(new() { SourceTopics = GetIndexes('s'), RepartitionSourceTopics = GetIndexes('<') })
+            );
         return parsed;
 
         List<string> Find(char kind) => [.. words.Where(word => word[0] == kind)];

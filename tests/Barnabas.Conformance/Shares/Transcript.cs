@@ -22,21 +22,29 @@ internal sealed class Transcript
     public T Record<T>(string step, T response, short version)
         where T : IMessage
     {
-        var json = Topics.Aggregate(
-            MessageJson.ToJson(response, version), (text, topic) => text.Replace($"{topic.Value}", topic.Key, StringComparison.Ordinal));
+        var json = Topics.Aggregate(MessageJson.ToJson(response, version), (text, topic) =>
+            text.Replace($"{topic.Value}", topic.Key, StringComparison.Ordinal)
+        );
         Steps.Add((step, Normalize(JsonNode.Parse(json), "")!.ToJsonString()));
         return response;
     }
 
-    private static JsonNode? Normalize(JsonNode? node, string name) => node switch
-    {
-        JsonObject fields => new JsonObject(fields.Where(field => !field.Key.EndsWith("rrorMessage") && field.Key != "statusDetail")
-            .Select(field => KeyValuePair.Create(field.Key, Normalize(field.Value, field.Key)))),
-        JsonArray items => new JsonArray([.. items.Select(item => Normalize(item, name))
-            .OrderBy(item => name == "acquiredRecords" ? "" : item?.ToJsonString(), StringComparer.Ordinal)]),
-        JsonValue when name == "records" => ListBatches(Convert.FromBase64String((string)node!)),
-        _ => node?.DeepClone(),
-    };
+    private static JsonNode? Normalize(JsonNode? node, string name) =>
+        node switch
+        {
+            JsonObject fields => new JsonObject(
+                fields
+                    .Where(field => !field.Key.EndsWith("rrorMessage") && field.Key != "statusDetail")
+                    .Select(field => KeyValuePair.Create(field.Key, Normalize(field.Value, field.Key)))
+            ),
+            JsonArray items => new JsonArray([
+                .. items
+                    .Select(item => Normalize(item, name))
+                    .OrderBy(item => name == "acquiredRecords" ? "" : item?.ToJsonString(), StringComparer.Ordinal),
+            ]),
+            JsonValue when name == "records" => ListBatches(Convert.FromBase64String((string)node!)),
+            _ => node?.DeepClone(),
+        };
 
     private static string ListBatches(ReadOnlySpan<byte> bytes)
     {

@@ -50,9 +50,11 @@ internal readonly record struct Batch(long BaseOffset, uint Crc, int Attributes,
         return length >= HeaderBytes && length <= bytes.Length - at;
     }
 
-    private static Batch ReadHeader(byte[] bytes, int at) => new(
-        BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(at)),
-        BinaryPrimitives.ReadUInt32BigEndian(bytes.AsSpan(at + 17)),
-        BinaryPrimitives.ReadInt16BigEndian(bytes.AsSpan(at + 21)),
-        BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(at + 57)));
+    private static Batch ReadHeader(byte[] bytes, int at) =>
+        new(
+            BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(at)),
+            BinaryPrimitives.ReadUInt32BigEndian(bytes.AsSpan(at + 17)),
+            BinaryPrimitives.ReadInt16BigEndian(bytes.AsSpan(at + 21)),
+            BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(at + 57))
+        );
 }

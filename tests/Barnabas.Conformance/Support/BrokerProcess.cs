@@ -74,8 +74,10 @@ internal sealed class BrokerProcess : IDisposable
     public string Program { get; set; } = Checkout.Program;
 
     /// <summary>The cluster ID from meta.properties.</summary>
-    public string ClusterId => File.ReadLines(Path.Combine(DataFolder, "meta.properties"))
-        .First(line => line.StartsWith("cluster.id=", StringComparison.Ordinal))["cluster.id=".Length..];
+    public string ClusterId =>
+        File.ReadLines(Path.Combine(DataFolder, "meta.properties")).First(line => line.StartsWith("cluster.id=", StringComparison.Ordinal))[
+            "cluster.id=".Length..
+        ];
 
     /// <summary>Additional arguments for formatting a Kafka cluster.</summary>
     public string[] KafkaFormatArguments { get; private init; } = [];
@@ -97,13 +99,20 @@ internal sealed class BrokerProcess : IDisposable
     /// adds to the default listeners. To reuse another broker's data folder, pass that broker's <paramref name="controllerPort"/>, because
     /// the stored voter set includes the port; 0 selects a free port.
     /// </summary>
-    public static BrokerProcess Start(BrokerKind kind, IReadOnlyDictionary<string, string>? changes = null, string? dataFolder = null,
-        int controllerPort = 0, string[]? kafkaFormatArguments = null, string? program = null)
+    public static BrokerProcess Start(
+        BrokerKind kind,
+        IReadOnlyDictionary<string, string>? changes = null,
+        string? dataFolder = null,
+        int controllerPort = 0,
+        string[]? kafkaFormatArguments = null,
+        string? program = null
+    )
     {
         var port = controllerPort == 0 ? Ports.Take() : controllerPort;
         var broker = new BrokerProcess(kind, dataFolder, port, changes)
         {
-            KafkaFormatArguments = kafkaFormatArguments ?? [], Program = program ?? Checkout.Program,
+            KafkaFormatArguments = kafkaFormatArguments ?? [],
+            Program = program ?? Checkout.Program,
         };
         try
         {
@@ -119,16 +128,27 @@ internal sealed class BrokerProcess : IDisposable
 
     /// <summary>Starts a cluster of combined nodes, each on a separate virtual host if hosts are given.</summary>
     public static BrokerProcess[] StartQuorum(
-        int count, IReadOnlyDictionary<string, string>? changes = null, string? program = null, VirtualHosts? hosts = null,
+        int count,
+        IReadOnlyDictionary<string, string>? changes = null,
+        string? program = null,
+        VirtualHosts? hosts = null,
         Func<int, string>? getDataFolder = null,
-        string? clusterId = null, Func<int, IReadOnlyDictionary<string, string>>? getNodeSettings = null)
+        string? clusterId = null,
+        Func<int, IReadOnlyDictionary<string, string>>? getNodeSettings = null
+    )
     {
         var cluster = clusterId ?? NewClusterId();
-        BrokerProcess[] brokers = [.. Enumerable.Range(1, count)
-            .Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
-        {
-            _quorumClusterId = cluster, Program = program ?? Checkout.Program, _host = hosts is null ? null : (hosts, id),
-        })];
+        BrokerProcess[] brokers =
+        [
+            .. Enumerable
+                .Range(1, count)
+                .Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
+                {
+                    _quorumClusterId = cluster,
+                    Program = program ?? Checkout.Program,
+                    _host = hosts is null ? null : (hosts, id),
+                }),
+        ];
         var voters = string.Join(',', brokers.Select((broker, index) => $"{index + 1}@{broker.BootstrapController}"));
         for (var i = 0; i < count; i++)
         {
@@ -147,7 +167,9 @@ internal sealed class BrokerProcess : IDisposable
     public static BrokerProcess[] StartKafkaQuorum(int count, IReadOnlyDictionary<string, string> changes)
     {
         BrokerProcess[] brokers =
-            [.. Enumerable.Range(0, count).Select(_ => new BrokerProcess(BrokerKind.Kafka44, null, Ports.Take(), changes))];
+        [
+            .. Enumerable.Range(0, count).Select(_ => new BrokerProcess(BrokerKind.Kafka44, null, Ports.Take(), changes)),
+        ];
         var voters = brokers.Select((broker, index) => $"{index + 1}@{broker.BootstrapController}:{NewClusterId()}");
         string[] arguments = ["-t", NewClusterId(), "--initial-controllers", string.Join(',', voters)];
         foreach (var (index, broker) in brokers.Index())
@@ -162,7 +184,11 @@ internal sealed class BrokerProcess : IDisposable
 
     /// <summary>Starts a broker of the given kind that joins the cluster of a combined node.</summary>
     public static BrokerProcess Join(
-        BrokerProcess controller, int nodeId, BrokerKind kind = BrokerKind.Barnabas, IReadOnlyDictionary<string, string>? changes = null)
+        BrokerProcess controller,
+        int nodeId,
+        BrokerKind kind = BrokerKind.Barnabas,
+        IReadOnlyDictionary<string, string>? changes = null
+    )
     {
         var broker = new BrokerProcess(kind, null, controller.ControllerPort, changes) { controller = controller };
         broker._settings["process.roles"] = "broker";
@@ -230,12 +256,18 @@ internal sealed class BrokerProcess : IDisposable
         }
 
         process?.Dispose();
-        process = Kind != BrokerKind.Barnabas
-            ? ChildProcess.Start(ApacheKafka.GetLauncher(KafkaVersion), ["server", PropertiesFile], _tempFolder!.Path, KafkaEnvironment)
+        process =
+            Kind != BrokerKind.Barnabas
+                ? ChildProcess.Start(ApacheKafka.GetLauncher(KafkaVersion), ["server", PropertiesFile], _tempFolder!.Path, KafkaEnvironment)
             : _host is { } at
-                ? at.All.Start(at.Number, Program, ["start", PropertiesFile, "--insecure-allow-public", "--verbose"], _tempFolder!.Path,
-                    QuorumEnvironment)
-                : ChildProcess.Start(Program, ["start", PropertiesFile], _tempFolder!.Path, QuorumEnvironment);
+                ? at.All.Start(
+                    at.Number,
+                    Program,
+                    ["start", PropertiesFile, "--insecure-allow-public", "--verbose"],
+                    _tempFolder!.Path,
+                    QuorumEnvironment
+                )
+            : ChildProcess.Start(Program, ["start", PropertiesFile], _tempFolder!.Path, QuorumEnvironment);
     }
 
     /// <summary>Kills the process with SIGKILL.</summary>
@@ -276,29 +308,27 @@ internal sealed class BrokerProcess : IDisposable
 
     private string KafkaVersion => Kind == BrokerKind.Kafka44 ? "4.4.0" : "4.3.1";
 
-    private Dictionary<string, string> KafkaEnvironment => new()
-    {
-        ["KAFKA_VERSION"] = KafkaVersion,
-    };
+    private Dictionary<string, string> KafkaEnvironment => new() { ["KAFKA_VERSION"] = KafkaVersion };
 
     private Dictionary<string, string> QuorumEnvironment => _quorumClusterId is null ? [] : new() { ["CLUSTER_ID"] = _quorumClusterId };
 
-    private static Dictionary<string, string> Defaults() => new()
-    {
-        ["process.roles"] = "broker,controller",
-        ["node.id"] = "1",
-        ["controller.listener.names"] = "CONTROLLER",
-        ["inter.broker.listener.name"] = "PLAINTEXT",
-        ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-        ["offsets.topic.replication.factor"] = "1",
-        ["offsets.topic.num.partitions"] = "5",
-        ["transaction.state.log.replication.factor"] = "1",
-        ["transaction.state.log.min.isr"] = "1",
-        ["transaction.state.log.num.partitions"] = "5",
-        ["share.coordinator.state.topic.replication.factor"] = "1",
-        ["share.coordinator.state.topic.min.isr"] = "1",
-        ["group.initial.rebalance.delay.ms"] = "0",
-    };
+    private static Dictionary<string, string> Defaults() =>
+        new()
+        {
+            ["process.roles"] = "broker,controller",
+            ["node.id"] = "1",
+            ["controller.listener.names"] = "CONTROLLER",
+            ["inter.broker.listener.name"] = "PLAINTEXT",
+            ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+            ["offsets.topic.replication.factor"] = "1",
+            ["offsets.topic.num.partitions"] = "5",
+            ["transaction.state.log.replication.factor"] = "1",
+            ["transaction.state.log.min.isr"] = "1",
+            ["transaction.state.log.num.partitions"] = "5",
+            ["share.coordinator.state.topic.replication.factor"] = "1",
+            ["share.coordinator.state.topic.min.isr"] = "1",
+            ["group.initial.rebalance.delay.ms"] = "0",
+        };
 
     /// <summary>
     /// Returns a random UUID in Kafka's format. It never starts with a hyphen, which Kafka's tools would parse as an option.
@@ -324,8 +354,10 @@ internal sealed class BrokerProcess : IDisposable
             }
             catch (Exception error) when (error is SocketException or EndOfStreamException)
             {
-                Assert.True(watch.Elapsed < Polling.Limit,
-                    $"no response within {Polling.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}");
+                Assert.True(
+                    watch.Elapsed < Polling.Limit,
+                    $"no response within {Polling.Limit.TotalSeconds} s\n{Process.Output}\n{Process.Errors}"
+                );
                 Thread.Sleep(20);
             }
         }

@@ -18,18 +18,33 @@ internal sealed class JavaProgram : IDisposable
         _classPath = classPath;
 
         // The compiler module does not expand wildcards.
-        var libraries = classPath.Split(Path.PathSeparator)
+        var libraries = classPath
+            .Split(Path.PathSeparator)
             .SelectMany(entry => Directory.GetFiles(Path.GetDirectoryName(entry)!, "kafka-*.jar"));
-        Command.Run("java",
-        [
-            .. FastStart, "-m", "jdk.compiler/com.sun.tools.javac.Main", "-proc:none", "-cp", string.Join(Path.PathSeparator, libraries),
-            "-d", _classes.Path, .. Directory.GetFiles(Checkout.At($"tests/Barnabas.Conformance/clients/java/{folder}"), "*.java"),
-        ]).Succeeded();
+        Command
+            .Run(
+                "java",
+                [
+                    .. FastStart,
+                    "-m",
+                    "jdk.compiler/com.sun.tools.javac.Main",
+                    "-proc:none",
+                    "-cp",
+                    string.Join(Path.PathSeparator, libraries),
+                    "-d",
+                    _classes.Path,
+                    .. Directory.GetFiles(Checkout.At($"tests/Barnabas.Conformance/clients/java/{folder}"), "*.java"),
+                ]
+            )
+            .Succeeded();
     }
 
     /// <summary>Starts a JVM. The arguments are JVM options, the main class, and its arguments.</summary>
-    public ChildProcess Start(params string[] arguments) => ChildProcess.Start(
-        "java", ["-Xmx384m", .. FastStart, "-cp", string.Join(Path.PathSeparator, _classes.Path, _classPath), .. arguments]);
+    public ChildProcess Start(params string[] arguments) =>
+        ChildProcess.Start(
+            "java",
+            ["-Xmx384m", .. FastStart, "-cp", string.Join(Path.PathSeparator, _classes.Path, _classPath), .. arguments]
+        );
 
     public void Dispose() => _classes.Dispose();
 }

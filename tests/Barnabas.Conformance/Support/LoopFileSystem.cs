@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.InteropServices;
-using Microsoft.Win32.SafeHandles;
 using Barnabas.Shared;
+using Microsoft.Win32.SafeHandles;
 
 namespace Barnabas.Conformance.Support;
 
@@ -135,9 +135,10 @@ internal static class PowerCuts
     public static int Count => int.Parse(Environment.GetEnvironmentVariable(Option) ?? "4", CultureInfo.InvariantCulture);
 
     /// <summary>The reason to skip the tests, or null.</summary>
-    public static string? SkipReason => Environment.GetEnvironmentVariable(Option) is null
-        ? $"set {Option} to the number of power failures to simulate"
-        : Target.GetSkipReason([Need.Root]) ?? LoopFileSystem.SkipReason;
+    public static string? SkipReason =>
+        Environment.GetEnvironmentVariable(Option) is null
+            ? $"set {Option} to the number of power failures to simulate"
+            : Target.GetSkipReason([Need.Root]) ?? LoopFileSystem.SkipReason;
 }
 
 /// <summary>A theory that simulates power failures. Skipped, with the reason, if that is not possible.</summary>

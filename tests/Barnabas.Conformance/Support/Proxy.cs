@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using System.Net.Sockets;
 using System.Net;
+using System.Net.Sockets;
 using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Support;
@@ -74,7 +74,9 @@ internal sealed class Proxy : IDisposable
                 // The client or the broker has closed its connection. Pump closes the other socket.
             }
         })
-        { IsBackground = true };
+        {
+            IsBackground = true,
+        };
         thread.Start();
     }
 
@@ -147,7 +149,7 @@ internal sealed class Proxy : IDisposable
 
     private static void Receive(Socket from, byte[] bytes)
     {
-        for (var at = 0; at < bytes.Length;)
+        for (var at = 0; at < bytes.Length; )
         {
             var received = from.Receive(bytes.AsSpan(at));
             at += received > 0 ? received : throw new EndOfStreamException();

@@ -26,8 +26,13 @@ internal static class ReleasedProgram
             Command.Run("git", ["-C", Checkout.Root, "archive", "--output", archive, commit]).Succeeded();
             Command.Run("tar", ["-xf", archive, "-C", folder]).Succeeded();
             File.Delete(archive);
-            Command.Run("env", ["BARNABAS_BUILD=managed", "BARNABAS_ANALYZE=false", System.IO.Path.Combine(folder, "barnabas"), "version"],
-                limit: TimeSpan.FromMinutes(15)).Succeeded();
+            Command
+                .Run(
+                    "env",
+                    ["BARNABAS_BUILD=managed", "BARNABAS_ANALYZE=false", System.IO.Path.Combine(folder, "barnabas"), "version"],
+                    limit: TimeSpan.FromMinutes(15)
+                )
+                .Succeeded();
         }
 
         return program;

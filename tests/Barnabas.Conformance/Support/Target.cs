@@ -16,8 +16,11 @@ internal static class Target
     /// running all tests with another transport or option.
     /// </summary>
     public static IReadOnlyList<string[]> Settings { get; } =
-        [.. (Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_SETTINGS") ?? "")
-            .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(setting => setting.Split('=', 2))];
+    [
+        .. (Environment.GetEnvironmentVariable("BARNABAS_CONFORMANCE_SETTINGS") ?? "")
+            .Split(';', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+            .Select(setting => setting.Split('=', 2)),
+    ];
 
     /// <summary>Returns the reason to skip a test of the barnabas executable, or null.</summary>
     public static string? GetProgramSkipReason(Need[] needs) =>

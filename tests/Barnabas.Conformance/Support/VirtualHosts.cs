@@ -13,7 +13,8 @@ internal sealed class VirtualHosts : IDisposable
     private const string BlackholeMacAddress = "02:00:00:00:00:01";
     private const string InterfaceName = "eth0";
     private static int _instanceCount;
-    private readonly string name, network;
+    private readonly string name,
+        network;
 
     /// <summary>Creates hosts numbered from 1.</summary>
     public VirtualHosts(int count)
@@ -56,8 +57,12 @@ internal sealed class VirtualHosts : IDisposable
 
     /// <summary>Starts a program on a host.</summary>
     public ChildProcess Start(
-        int host, string program, IEnumerable<string> arguments, string folder, IReadOnlyDictionary<string, string> environment) =>
-        ChildProcess.Start("ip", ["netns", "exec", GetNamespace(host), program, .. arguments], folder, environment);
+        int host,
+        string program,
+        IEnumerable<string> arguments,
+        string folder,
+        IReadOnlyDictionary<string, string> environment
+    ) => ChildProcess.Start("ip", ["netns", "exec", GetNamespace(host), program, .. arguments], folder, environment);
 
     /// <summary>Drops all packets from one host to another. The test process can still reach both.</summary>
     public void Block(int from, int to) =>

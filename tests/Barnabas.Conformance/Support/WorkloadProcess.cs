@@ -11,7 +11,8 @@ namespace Barnabas.Conformance.Support;
 internal sealed class WorkloadProcess : IDisposable
 {
     /// <summary>The input topic, and the ID of the Kafka Streams application.</summary>
-    public const string Topic = "numbers", Application = "totals";
+    public const string Topic = "numbers",
+        Application = "totals";
 
     /// <summary>The partition count of <see cref="Topic"/>.</summary>
     public const int Partitions = 9;
@@ -30,11 +31,15 @@ internal sealed class WorkloadProcess : IDisposable
     /// <summary>Creates the topics on three brokers. Each broker is the preferred leader of three consecutive input partitions.</summary>
     public static Task CreateTopicsAsync(Admin admin)
     {
-        IReadOnlyList<int>[] replicas = [.. Enumerable.Range(0, Partitions)
-            .Select(partition => Enumerable.Range(partition / 3, 3).Select(index => (index % 3) + 1).ToArray())];
-        return admin.Topics.CreateAsync(
+        IReadOnlyList<int>[] replicas =
         [
-            new NewTopic(Topic) { ReplicaAssignment = replicas }, new NewTopic("copies") { ReplicaAssignment = replicas },
+            .. Enumerable
+                .Range(0, Partitions)
+                .Select(partition => Enumerable.Range(partition / 3, 3).Select(index => (index % 3) + 1).ToArray()),
+        ];
+        return admin.Topics.CreateAsync([
+            new NewTopic(Topic) { ReplicaAssignment = replicas },
+            new NewTopic("copies") { ReplicaAssignment = replicas },
             new NewTopic("totals", 3, 3),
         ]);
     }

@@ -22,8 +22,10 @@ public sealed class SurfaceTests
     public void Client_package_API_matches_the_recorded_list() => Compare("Client.txt", typeof(Producer<,>).Assembly.GetExportedTypes());
 
     [Fact]
-    public void Hosting_package_API_matches_the_recorded_list() => Compare(
-        "Hosting.txt", typeof(BarnabasBuilder).Assembly.GetExportedTypes(), type => type.Assembly == typeof(BarnabasBuilder).Assembly);
+    public void Hosting_package_API_matches_the_recorded_list() =>
+        Compare("Hosting.txt", typeof(BarnabasBuilder).Assembly.GetExportedTypes(), type =>
+            type.Assembly == typeof(BarnabasBuilder).Assembly
+        );
 
     private static void Compare(string file, params Type[] roots) => Compare(file, roots, _ => true);
 
@@ -36,8 +38,10 @@ public sealed class SurfaceTests
             File.WriteAllText(Checkout.At(page), surface);
         }
 
-        Assert.True(File.Exists(Checkout.At(page)) && surface == File.ReadAllText(Checkout.At(page)),
+        Assert.True(
+            File.Exists(Checkout.At(page)) && surface == File.ReadAllText(Checkout.At(page)),
             $"{page} differs; if the change is backward compatible, update the file: "
-            + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface");
+                + "BARNABAS_UPDATE=1 ./test --only conformance --filter Surface"
+        );
     }
 }

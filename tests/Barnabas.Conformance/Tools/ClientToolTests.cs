@@ -15,10 +15,37 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     {
         var topic = fixture.NewName("console");
         fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "2");
-        fixture.RunToolWithInput("k1:one\nk2:two\nk3:three\n", "console-producer", "--topic", topic,
-            "--reader-property", "parse.key=true", "--reader-property", "key.separator=:", "--compression-codec", "zstd");
-        var all = string.Concat(Enumerable.Range(0, 2).Select(partition => fixture.RunTool("console-consumer", "--topic", topic,
-            "--partition", $"{partition}", "--offset", "earliest", "--timeout-ms", "1500", "--formatter-property", "print.key=true")));
+        fixture.RunToolWithInput(
+            "k1:one\nk2:two\nk3:three\n",
+            "console-producer",
+            "--topic",
+            topic,
+            "--reader-property",
+            "parse.key=true",
+            "--reader-property",
+            "key.separator=:",
+            "--compression-codec",
+            "zstd"
+        );
+        var all = string.Concat(
+            Enumerable
+                .Range(0, 2)
+                .Select(partition =>
+                    fixture.RunTool(
+                        "console-consumer",
+                        "--topic",
+                        topic,
+                        "--partition",
+                        $"{partition}",
+                        "--offset",
+                        "earliest",
+                        "--timeout-ms",
+                        "1500",
+                        "--formatter-property",
+                        "print.key=true"
+                    )
+                )
+        );
         Assert.Equal(["k1\tone", "k2\ttwo", "k3\tthree"], all.Trim().Split('\n').Order());
     }
 
@@ -41,8 +68,17 @@ public sealed class ClientToolTests(BrokerFixture fixture)
         fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "3");
         var produced = Launch("verifiable-producer", "--topic", topic, "--max-messages", $"{Records}");
         Assert.Contains($"\"sent\":{Records},\"acked\":{Records}", produced);
-        var consumed = Launch("verifiable-consumer", "--topic", topic, "--group-id", fixture.NewName("verifiable-group"),
-            "--max-messages", $"{Records}", "--reset-policy", "earliest");
+        var consumed = Launch(
+            "verifiable-consumer",
+            "--topic",
+            topic,
+            "--group-id",
+            fixture.NewName("verifiable-group"),
+            "--max-messages",
+            $"{Records}",
+            "--reset-policy",
+            "earliest"
+        );
         Assert.Contains("\"name\":\"shutdown_complete\"", consumed);
         Assert.Contains("\"success\":true", consumed);
     }
@@ -52,15 +88,35 @@ public sealed class ClientToolTests(BrokerFixture fixture)
     {
         var topic = fixture.NewName("perf");
         fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "2");
-        var produced =
-            LastLine(fixture.RunTool("producer-perf-test", "--topic", topic, "--num-records", $"{Records}", "--record-size", "200",
-            "--throughput", "-1", "--command-property", "acks=all"));
+        var produced = LastLine(
+            fixture.RunTool(
+                "producer-perf-test",
+                "--topic",
+                topic,
+                "--num-records",
+                $"{Records}",
+                "--record-size",
+                "200",
+                "--throughput",
+                "-1",
+                "--command-property",
+                "acks=all"
+            )
+        );
         Assert.StartsWith($"{Records} records sent", produced);
         var consumed = LastLine(fixture.RunTool("consumer-perf-test", "--topic", topic, "--num-records", $"{Records}")).Split(", ");
         Assert.Equal($"{Records}", consumed[4]);
-        var latency =
-            fixture.RunTool("e2e-latency", "--topic", fixture.NewName("latency"), "--num-records", "200", "--producer-acks", "all",
-            "--record-size", "100");
+        var latency = fixture.RunTool(
+            "e2e-latency",
+            "--topic",
+            fixture.NewName("latency"),
+            "--num-records",
+            "200",
+            "--producer-acks",
+            "all",
+            "--record-size",
+            "100"
+        );
         Assert.Contains("Avg latency:", latency);
     }
 

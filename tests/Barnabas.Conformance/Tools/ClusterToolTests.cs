@@ -23,10 +23,14 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
         var properties = File.ReadLines(Path.Combine(Broker.DataFolder, "meta.properties"));
         var id = properties.Single(line => line.StartsWith("cluster.id="))[11..];
         Assert.Equal($"Cluster ID: {id}\n", fixture.Tools.Run("cluster", "cluster-id", "--bootstrap-server", Broker.Bootstrap));
-        Assert.Matches($@"1\s+127\.0\.0\.1\s+{Broker.Port}\s+null\s+unfenced\s+broker",
-            fixture.Tools.Run("cluster", "list-endpoints", "--bootstrap-server", Broker.Bootstrap));
-        Assert.Matches($@"1\s+127\.0\.0\.1\s+{Broker.ControllerPort}\s+null\s+(unfenced\s+)?controller",
-            fixture.Tools.Run("cluster", "list-endpoints", "--bootstrap-controller", Broker.BootstrapController));
+        Assert.Matches(
+            $@"1\s+127\.0\.0\.1\s+{Broker.Port}\s+null\s+unfenced\s+broker",
+            fixture.Tools.Run("cluster", "list-endpoints", "--bootstrap-server", Broker.Bootstrap)
+        );
+        Assert.Matches(
+            $@"1\s+127\.0\.0\.1\s+{Broker.ControllerPort}\s+null\s+(unfenced\s+)?controller",
+            fixture.Tools.Run("cluster", "list-endpoints", "--bootstrap-controller", Broker.BootstrapController)
+        );
     }
 
     [BrokerFact(Need.Kafka)]
@@ -35,8 +39,11 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
         var described = fixture.RunTool("features", "describe");
         Assert.Matches(@"Feature: metadata\.version\s+SupportedMinVersion: .*FinalizedVersionLevel: 4\.3-IV0", described);
         Assert.Matches(@"Feature: kraft\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: 1", described);
-        Assert.Contains("metadata.version was upgraded to 30",
-            fixture.RunTool("features", "upgrade", "--feature", "metadata.version=30"), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains(
+            "metadata.version was upgraded to 30",
+            fixture.RunTool("features", "upgrade", "--feature", "metadata.version=30"),
+            StringComparison.OrdinalIgnoreCase
+        );
         string[] tooHigh = ["--bootstrap-server", Broker.Bootstrap, "upgrade", "--feature", "metadata.version=99"];
         Assert.Equal(1, fixture.Tools.RunWithInput("", "features", tooHigh).ExitCode);
     }
@@ -54,7 +61,11 @@ public sealed class ClusterToolTests(BrokerFixture fixture)
     public void Quorum_tool_shows_one_voter_through_the_broker_and_the_controller()
     {
         var endpoint = $"CONTROLLER://127.0.0.1:{Broker.ControllerPort}";
-        string[][] targets = [["--bootstrap-server", Broker.Bootstrap], ["--bootstrap-controller", Broker.BootstrapController]];
+        string[][] targets =
+        [
+            ["--bootstrap-server", Broker.Bootstrap],
+            ["--bootstrap-controller", Broker.BootstrapController],
+        ];
         foreach (var target in targets)
         {
             var status = fixture.Tools.Run("metadata-quorum", [.. target, "describe", "--status"]);

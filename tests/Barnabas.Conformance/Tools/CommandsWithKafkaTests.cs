@@ -12,11 +12,14 @@ public sealed class CommandsWithKafkaTests
     [BrokerFact(Need.Kafka), Trait("Category", "Slow")]
     public void Config_txn_bench_doctor_cluster_and_migrate_commands_work_against_Kafka()
     {
-        using var broker = BrokerProcess.Start(BrokerKind.Kafka, new Dictionary<string, string>
-        {
-            ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            ["allow.everyone.if.no.acl.found"] = "true",
-        });
+        using var broker = BrokerProcess.Start(
+            BrokerKind.Kafka,
+            new Dictionary<string, string>
+            {
+                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                ["allow.everyone.if.no.acl.found"] = "true",
+            }
+        );
         CommandResult Run(params string[] words) => Command.Run(Checkout.Program, [.. words, "--brokers", broker.Bootstrap]);
         JsonElement Row(params string[] words) =>
             JsonDocument.Parse(Assert.Single(Run([.. words, "-o", "jsonl"]).Succeeded().Text.TrimEnd().Split('\n'))).RootElement;
@@ -42,8 +45,9 @@ public sealed class CommandsWithKafkaTests
 
         Assert.Contains("at a consumer", Run("bench", "--seconds", "1").Succeeded().Text);
         var doctor = Run("doctor", "-o", "json");
-        Assert.DoesNotContain(
-            JsonDocument.Parse(doctor.Text).RootElement.EnumerateArray(), finding => Cell(finding, "about") is not ("disks" or "brokers"));
+        Assert.DoesNotContain(JsonDocument.Parse(doctor.Text).RootElement.EnumerateArray(), finding =>
+            Cell(finding, "about") is not ("disks" or "brokers")
+        );
 
         // Kafka is the controller and the bootstrap server. The second broker runs Barnabas, which starts faster.
         void Expect(string line, string text)

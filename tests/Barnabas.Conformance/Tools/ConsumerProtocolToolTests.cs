@@ -38,10 +38,19 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         Polling.Until(() => Describe(group, "--state").Contains("Stable"));
         Assert.Matches($@"{group}\s+127.0.0.1:\d+ +\(1\)\s+uniform\s+Stable\s+2\s+2\s+1\b", Describe(group, "--state", "--verbose"));
         Assert.Matches(
-            $@"{group}\s+\S+\s+/127.0.0.1\s+console-consumer\s+3\s+2\s+{topic}:0,1,2", Describe(group, "--members", "--verbose"));
+            $@"{group}\s+\S+\s+/127.0.0.1\s+console-consumer\s+3\s+2\s+{topic}:0,1,2",
+            Describe(group, "--members", "--verbose")
+        );
         Assert.Matches($@"{group}\s+{topic}\s+2\s+-\s+-?\d+\s+-\s+\S+\s+/127.0.0.1\s+console-consumer", Describe(group));
         var rejected = fixture.Tools.RunWithInput(
-            "", "consumer-groups", "--bootstrap-server", fixture.Broker.Bootstrap, "--delete", "--group", group);
+            "",
+            "consumer-groups",
+            "--bootstrap-server",
+            fixture.Broker.Bootstrap,
+            "--delete",
+            "--group",
+            group
+        );
         Assert.Contains("GroupNotEmptyException", rejected.Text + rejected.Errors);
     }
 
@@ -53,13 +62,29 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
         fixture.RunTool("producer-perf-test", "--topic", topic, "--num-records", "2000", "--record-size", "10", "--throughput", "-1");
         foreach (var assignor in new[] { "uniform", "range" })
         {
-            var consumed = Command.Run(
-                ApacheKafka.Launcher,
-                [
-                    "verifiable-consumer", "--bootstrap-server", fixture.Broker.Bootstrap, "--topic", topic,
-                    "--group-id", fixture.NewName("verifiable-group"), "--group-protocol", "consumer", "--group-remote-assignor", assignor,
-                    "--max-messages", "2000", "--reset-policy", "earliest",
-                ]).Succeeded().Text;
+            var consumed = Command
+                .Run(
+                    ApacheKafka.Launcher,
+                    [
+                        "verifiable-consumer",
+                        "--bootstrap-server",
+                        fixture.Broker.Bootstrap,
+                        "--topic",
+                        topic,
+                        "--group-id",
+                        fixture.NewName("verifiable-group"),
+                        "--group-protocol",
+                        "consumer",
+                        "--group-remote-assignor",
+                        assignor,
+                        "--max-messages",
+                        "2000",
+                        "--reset-policy",
+                        "earliest",
+                    ]
+                )
+                .Succeeded()
+                .Text;
             Assert.Contains("\"name\":\"shutdown_complete\"", consumed);
             Assert.Contains("\"success\":true", consumed);
         }
@@ -75,12 +100,27 @@ public sealed class ConsumerProtocolToolTests(BrokerFixture fixture)
     {
         private readonly Process _process;
 
-        public ConsoleConsumer(string bootstrap, string topic, string group) => _process = Programs.Start(new ProcessStartInfo(
-            ApacheKafka.Launcher,
-            [
-                "console-consumer", "--bootstrap-server", bootstrap, "--topic", topic, "--group", group, "--command-property", Consumer,
-            ])
-        { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        public ConsoleConsumer(string bootstrap, string topic, string group) =>
+            _process = Programs.Start(
+                new ProcessStartInfo(
+                    ApacheKafka.Launcher,
+                    [
+                        "console-consumer",
+                        "--bootstrap-server",
+                        bootstrap,
+                        "--topic",
+                        topic,
+                        "--group",
+                        group,
+                        "--command-property",
+                        Consumer,
+                    ]
+                )
+                {
+                    RedirectStandardOutput = true,
+                    RedirectStandardError = true,
+                }
+            )!;
 
         public void Dispose()
         {

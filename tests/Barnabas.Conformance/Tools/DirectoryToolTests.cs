@@ -17,19 +17,29 @@ public sealed class DirectoryToolTests
 
         Tool("topics", "--create", "--topic", "t", "--partitions", "2");
         var plan = folder.At("wish.json");
-        File.WriteAllText(plan,
+        File.WriteAllText(
+            plan,
             $$$"""
             {"version": 1, "partitions": [
             {"topic": "t", "partition": 0, "replicas": [1], "log_dirs": ["{{{b}}}"]},
             {"topic": "t", "partition": 1, "replicas": [1], "log_dirs": ["{{{b}}}"]}]}
-            """);
+            """
+        );
         var started = Tool(
-            "reassign-partitions", "--reassignment-json-file", plan, "--execute", "--replica-alter-log-dirs-throttle", "1000000");
-        Assert.All(File.ReadLines(Checkout.At("tests/Barnabas.Conformance/Tools/directory-move.txt")),
-            line => Assert.Contains(line.Replace("DIR", b, StringComparison.Ordinal), started));
+            "reassign-partitions",
+            "--reassignment-json-file",
+            plan,
+            "--execute",
+            "--replica-alter-log-dirs-throttle",
+            "1000000"
+        );
+        Assert.All(File.ReadLines(Checkout.At("tests/Barnabas.Conformance/Tools/directory-move.txt")), line =>
+            Assert.Contains(line.Replace("DIR", b, StringComparison.Ordinal), started)
+        );
         var verified = Polling.Retry(
             () => Tool("reassign-partitions", "--reassignment-json-file", plan, "--verify"),
-            text => !text.Contains("Clearing broker-level throttles on broker 1"));
+            text => !text.Contains("Clearing broker-level throttles on broker 1")
+        );
         Assert.Contains("Reassignment of replica t-0-1 completed successfully.", verified);
         Assert.Contains("Reassignment of replica t-1-1 completed successfully.", verified);
         var described = Tool("log-dirs", "--describe", "--topic-list", "t");

@@ -9,17 +9,29 @@ namespace Barnabas.Conformance.Tools;
 public sealed class DumpLogTests(BrokerFixture fixture)
 {
     private static readonly string[] Problems =
-        ["isvalid: false", "Mismatches in", "Found", "non-consecutive", "Could not", "Exception", "Error", "is corrupted", "out of range"];
+    [
+        "isvalid: false",
+        "Mismatches in",
+        "Found",
+        "non-consecutive",
+        "Could not",
+        "Exception",
+        "Error",
+        "is corrupted",
+        "out of range",
+    ];
 
     [BrokerFact(Need.Kafka, Need.Kcat)]
     public void Dump_log_reads_every_file_of_a_used_data_directory()
     {
-        using var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["log.segment.bytes"] = "1048576",
-            ["log.index.interval.bytes"] = "512",
-            ["num.partitions"] = "1",
-        });
+        using var broker = BrokerProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["log.segment.bytes"] = "1048576",
+                ["log.index.interval.bytes"] = "512",
+                ["num.partitions"] = "1",
+            }
+        );
         RunWorkload(broker);
         var running = Directory.EnumerateFiles(broker.DataFolder, "*", SearchOption.AllDirectories).Count();
         broker.Terminate();
@@ -28,7 +40,12 @@ public sealed class DumpLogTests(BrokerFixture fixture)
         foreach (var sameDecoder in files.GroupBy(GetDecoderOption))
         {
             string[] arguments =
-                ["--files", string.Join(',', sameDecoder), "--deep-iteration", .. sameDecoder.Key is null ? [] : new[] { sameDecoder.Key }];
+            [
+                "--files",
+                string.Join(',', sameDecoder),
+                "--deep-iteration",
+                .. sameDecoder.Key is null ? [] : new[] { sameDecoder.Key },
+            ];
             var text = fixture.Tools.Run("dump-log", arguments);
             Assert.All(Problems, problem => Assert.DoesNotContain(problem, text));
             Assert.All(sameDecoder, file => Assert.Contains($"Dumping {file}", text));
@@ -74,13 +91,14 @@ public sealed class DumpLogTests(BrokerFixture fixture)
     private static bool HasBatches(string file) => Path.GetExtension(file) is ".log" || GetDecoderOption(file) is not null;
 
     /// <summary>Returns the dump-log option that decodes the records of a file, or null.</summary>
-    private static string? GetDecoderOption(string file) => (Path.GetFileName(Path.GetDirectoryName(file)!), Path.GetExtension(file)) switch
-    {
-        ("__cluster_metadata-0", ".log") or (_, ".checkpoint") => "--cluster-metadata-decoder",
-        (var name, ".log") when name.StartsWith("__consumer_offsets-") => "--offsets-decoder",
-        (var name, ".log") when name.StartsWith("__transaction_state-") => "--transaction-log-decoder",
-        _ => null,
-    };
+    private static string? GetDecoderOption(string file) =>
+        (Path.GetFileName(Path.GetDirectoryName(file)!), Path.GetExtension(file)) switch
+        {
+            ("__cluster_metadata-0", ".log") or (_, ".checkpoint") => "--cluster-metadata-decoder",
+            (var name, ".log") when name.StartsWith("__consumer_offsets-") => "--offsets-decoder",
+            (var name, ".log") when name.StartsWith("__transaction_state-") => "--transaction-log-decoder",
+            _ => null,
+        };
 
     /// <summary>
     /// Writes several segments with all codecs and an idempotent producer, commits group offsets, and changes a configuration.
@@ -97,7 +115,17 @@ public sealed class DumpLogTests(BrokerFixture fixture)
 
         string[] group = ["-G", "dumpers", "-X", "auto.offset.reset=earliest", "-e", "-q", "dump-none"];
         Command.Run("kcat", ["-b", broker.Bootstrap, .. group]).Succeeded();
-        fixture.Tools.Run("configs", "--bootstrap-server", broker.Bootstrap, "--alter", "--entity-type", "topics",
-            "--entity-name", "dump-gzip", "--add-config", "retention.ms=77777777");
+        fixture.Tools.Run(
+            "configs",
+            "--bootstrap-server",
+            broker.Bootstrap,
+            "--alter",
+            "--entity-type",
+            "topics",
+            "--entity-name",
+            "dump-gzip",
+            "--add-config",
+            "retention.ms=77777777"
+        );
     }
 }

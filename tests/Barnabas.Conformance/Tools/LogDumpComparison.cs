@@ -12,8 +12,12 @@ internal static partial class LogDumpComparison
     /// <summary>Asserts that the offsets, timestamps and decoded fields match. Returns the number of decoded records.</summary>
     public static int AssertSame(IEnumerable<string> files, string kafka)
     {
-        var actual = Command.Run(Checkout.Program, ["log", "dump", .. files, "-o", "jsonl"]).Succeeded().Text
-            .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToList();
+        var actual = Command
+            .Run(Checkout.Program, ["log", "dump", .. files, "-o", "jsonl"])
+            .Succeeded()
+            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!)
+            .ToList();
         var expected = RecordLine().Matches(kafka);
         Assert.Equal(expected.Count, actual.Count);
         var decoded = 0;

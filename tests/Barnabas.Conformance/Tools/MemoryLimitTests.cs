@@ -10,9 +10,12 @@ public sealed class MemoryLimitTests
     public void Produce_works_and_rejects_an_endless_line_in_a_limited_address_space(int kilobytes)
     {
         using var broker = BrokerProcess.Start();
-        CommandResult Produce(string file) => Command.Run(
-            "sh", ["-c", $"ulimit -v {kilobytes}; exec \"$0\" produce t {file} --brokers {broker.Bootstrap}", Checkout.Program],
-            "a\n"u8.ToArray());
+        CommandResult Produce(string file) =>
+            Command.Run(
+                "sh",
+                ["-c", $"ulimit -v {kilobytes}; exec \"$0\" produce t {file} --brokers {broker.Bootstrap}", Checkout.Program],
+                "a\n"u8.ToArray()
+            );
 
         Produce("").Succeeded();
         var rejected = Produce("/dev/zero");

@@ -39,8 +39,10 @@ public sealed class RecordCommandTests(BrokerFixture fixture)
         // A printed time includes its zone, and is accepted as a start position.
         var first = Lines(written)[0].Split(' ')[0];
         var printed = Lines(InKolkata(default, "consume", [copy, .. all, "-o", "%d"]))[0];
-        Assert.Equal(long.Parse(first, CultureInfo.InvariantCulture),
-            DateTimeOffset.Parse(printed, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds());
+        Assert.Equal(
+            long.Parse(first, CultureInfo.InvariantCulture),
+            DateTimeOffset.Parse(printed, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds()
+        );
         Assert.Equal(written, InKolkata(default, "consume", copy, "--from", printed, "--count", "2", "-o", "%T %v"));
     }
 
@@ -49,6 +51,9 @@ public sealed class RecordCommandTests(BrokerFixture fixture)
     private string Barnabas(string command, params string[] arguments) =>
         Command.Run(Checkout.Program, [command, .. arguments, "--brokers", fixture.Broker.Bootstrap]).Succeeded().Text;
 
-    private string InKolkata(ReadOnlyMemory<byte> input, string command, params string[] arguments) => Command.Run(
-        "env", ["TZ=Asia/Kolkata", Checkout.Program, command, .. arguments, "--brokers", fixture.Broker.Bootstrap], input).Succeeded().Text;
+    private string InKolkata(ReadOnlyMemory<byte> input, string command, params string[] arguments) =>
+        Command
+            .Run("env", ["TZ=Asia/Kolkata", Checkout.Program, command, .. arguments, "--brokers", fixture.Broker.Bootstrap], input)
+            .Succeeded()
+            .Text;
 }

@@ -12,8 +12,10 @@ public sealed class TopicToolTests(BrokerFixture fixture)
     public void Topics_are_created_described_extended_listed_and_deleted()
     {
         var topic = fixture.NewName("tool-topic");
-        Assert.Contains($"Created topic {topic}.",
-            fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "3", "--config", "retention.ms=3600000"));
+        Assert.Contains(
+            $"Created topic {topic}.",
+            fixture.RunTool("topics", "--create", "--topic", topic, "--partitions", "3", "--config", "retention.ms=3600000")
+        );
         var again = fixture.Tools.RunWithInput("", "topics", "--bootstrap-server", Broker.Bootstrap, "--create", "--topic", topic);
         Assert.Equal(1, again.ExitCode);
         Assert.Contains($"Topic '{topic}' already exists.", again.Text);
@@ -25,8 +27,10 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         Assert.Contains("Partition: 2\tLeader: 1\tReplicas: 1\tIsr: 1\tElr: \tLastKnownElr: ", described);
 
         fixture.RunTool("topics", "--alter", "--topic", topic, "--partitions", "5");
-        Assert.Contains("PartitionCount: 5",
-            fixture.RunToolUntil(text => text.Contains("PartitionCount: 5"), "topics", "--describe", "--topic", topic));
+        Assert.Contains(
+            "PartitionCount: 5",
+            fixture.RunToolUntil(text => text.Contains("PartitionCount: 5"), "topics", "--describe", "--topic", topic)
+        );
         Assert.Empty(fixture.RunTool("topics", "--describe", "--under-replicated-partitions").Trim());
 
         fixture.RunTool("topics", "--delete", "--topic", topic);
@@ -39,20 +43,25 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         var topic = fixture.NewName("tool-configs");
         fixture.RunTool("topics", "--create", "--topic", topic);
         string[] entity = ["--entity-type", "topics", "--entity-name", topic];
-        Assert.Contains($"Completed updating config for topic {topic}.",
-            fixture.RunTool("configs", ["--alter", .. entity, "--add-config", "retention.ms=1000,cleanup.policy=[compact,delete]"]));
+        Assert.Contains(
+            $"Completed updating config for topic {topic}.",
+            fixture.RunTool("configs", ["--alter", .. entity, "--add-config", "retention.ms=1000,cleanup.policy=[compact,delete]"])
+        );
         var described = fixture.RunToolUntil(text => text.Contains("retention.ms"), "configs", ["--describe", .. entity]);
         Assert.Contains("retention.ms=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=1000}", described);
         Assert.Contains("cleanup.policy=compact,delete", described);
         fixture.RunTool("configs", ["--alter", .. entity, "--delete-config", "retention.ms"]);
-        Assert.DoesNotContain("retention.ms=",
-            fixture.RunToolUntil(text => !text.Contains("retention.ms="), "configs", ["--describe", .. entity]));
+        Assert.DoesNotContain(
+            "retention.ms=",
+            fixture.RunToolUntil(text => !text.Contains("retention.ms="), "configs", ["--describe", .. entity])
+        );
 
         string[] broker = ["--entity-type", "brokers", "--entity-name", "1"];
         fixture.RunTool("configs", ["--alter", .. broker, "--add-config", "log.cleaner.backoff.ms=16000"]);
         Assert.Contains(
             "log.cleaner.backoff.ms=16000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.cleaner.backoff.ms=16000, DEFAULT_CONFIG:",
-            fixture.RunToolUntil(text => text.Contains("log.cleaner.backoff.ms="), "configs", ["--describe", .. broker]));
+            fixture.RunToolUntil(text => text.Contains("log.cleaner.backoff.ms="), "configs", ["--describe", .. broker])
+        );
         fixture.RunTool("configs", ["--alter", .. broker, "--delete-config", "log.cleaner.backoff.ms"]);
         Assert.Contains("All configs for broker 1 are:", fixture.RunTool("configs", ["--describe", "--all", .. broker]));
     }
@@ -71,10 +80,14 @@ public sealed class TopicToolTests(BrokerFixture fixture)
         fixture.RunTool("get-offsets", "--topic", topic, "--time", "0");
 
         using var folder = new TempFolder();
-        File.WriteAllText(folder.At("delete.json"),
-            $$"""{"partitions": [{"topic": "{{topic}}", "partition": 0, "offset": -1}], "version": 1}""");
-        Assert.Contains($"partition: {topic}-0\tlow_watermark: {ends[0]}",
-            fixture.RunTool("delete-records", "--offset-json-file", folder.At("delete.json")));
+        File.WriteAllText(
+            folder.At("delete.json"),
+            $$"""{"partitions": [{"topic": "{{topic}}", "partition": 0, "offset": -1}], "version": 1}"""
+        );
+        Assert.Contains(
+            $"partition: {topic}-0\tlow_watermark: {ends[0]}",
+            fixture.RunTool("delete-records", "--offset-json-file", folder.At("delete.json"))
+        );
         Assert.Equal($"{topic}:0:{ends[0]}\n", fixture.RunTool("get-offsets", "--topic-partitions", $"{topic}:0", "--time", "earliest"));
     }
 

@@ -19,14 +19,39 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         fixture.RunTool("topics", "--create", "--topic", target);
         var lines = string.Concat(Enumerable.Range(0, 1000).Select(i => $"line {i}\n"));
         fixture.RunToolWithInput(lines, "console-producer", "--topic", source);
-        Command.Run(ApacheKafka.Launcher, ["transactional-message-copier", "--transactional-id", id, "--broker-list",
-            fixture.Broker.Bootstrap, "--input-topic", source, "--input-partition", "0", "--output-topic", target, "--consumer-group",
-            $"{id}-group", "--max-messages", "1000", "--transaction-size", "100", "--enable-random-aborts", "--group-mode"]).Succeeded();
+        Command
+            .Run(
+                ApacheKafka.Launcher,
+                [
+                    "transactional-message-copier",
+                    "--transactional-id",
+                    id,
+                    "--broker-list",
+                    fixture.Broker.Bootstrap,
+                    "--input-topic",
+                    source,
+                    "--input-partition",
+                    "0",
+                    "--output-topic",
+                    target,
+                    "--consumer-group",
+                    $"{id}-group",
+                    "--max-messages",
+                    "1000",
+                    "--transaction-size",
+                    "100",
+                    "--enable-random-aborts",
+                    "--group-mode",
+                ]
+            )
+            .Succeeded();
         Assert.Equal(lines, Kcat.Consume(fixture.Broker, target, "-X", "isolation.level=read_committed").Succeeded().Text);
 
         Assert.Matches($@"{id}\s+1\s+\d+\s+CompleteCommit", fixture.RunTool("transactions", "list"));
-        Assert.Matches($@"1\s+{id}\s+\d+\s+\d+\s+CompleteCommit\s+60000",
-            fixture.RunTool("transactions", "describe", "--transactional-id", id));
+        Assert.Matches(
+            $@"1\s+{id}\s+\d+\s+\d+\s+CompleteCommit\s+60000",
+            fixture.RunTool("transactions", "describe", "--transactional-id", id)
+        );
         var logs = fixture.Broker.PartitionFolders("__transaction_state").Select(folder => Directory.GetFiles(folder, "*.log").Single());
         var dump = fixture.Tools.Run("dump-log", "--transaction-log-decoder", "--files", string.Join(',', logs));
         Assert.Contains($"\"transactionalId\":\"{id}\"", dump);
@@ -37,10 +62,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
     [BrokerFact(Need.Kafka)]
     public void Hanging_transaction_is_found_and_aborted()
     {
-        using var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["transaction.partition.verification.enable"] = "false",
-        });
+        using var broker = BrokerProcess.Start(new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" });
         using var connection = new WireClient(broker.Port);
         var producers = new TransactionProducer(connection);
         producers.CreateTopic("t", 1);
@@ -49,8 +71,7 @@ public sealed class TransactionToolTests(BrokerFixture fixture)
         // Simulate a hanging transaction, as older brokers could leave: it is open in the log, but unknown to its coordinator.
         var stray = new InitProducerIdResponse { ProducerId = 4711, ProducerEpoch = 3 };
         Assert.Equal(ErrorCode.None, producers.Produce("stray", stray, 0, partition: 0, asPlainBatch: true).ErrorCode);
-        string Tool(params string[] arguments) =>
-            fixture.Tools.Run("transactions", ["--bootstrap-server", broker.Bootstrap, .. arguments]);
+        string Tool(params string[] arguments) => fixture.Tools.Run("transactions", ["--bootstrap-server", broker.Bootstrap, .. arguments]);
         var found = Tool("find-hanging", "--topic", "t", "--max-transaction-timeout", "0");
         Assert.Matches(@"t\s+0\s+4711\s+3\s+", found);
         Assert.Matches(@"4711\s+3\s+", Tool("describe-producers", "--topic", "t", "--partition", "0"));

@@ -35,8 +35,14 @@ public sealed class HistoryTests
         Assert.True(actual.Count >= MinLines, $"BARNABAS_SEED={Seed}: only {actual.Count} lines");
         Assert.Equal(kafka.Result.Count, actual.Count);
         var different = Enumerable.Range(0, actual.Count).Where(i => kafka.Result[i] != actual[i]).ToList();
-        Assert.True(different.Count == 0, $"BARNABAS_SEED={Seed}: {different.Count} of {actual.Count} lines differ\n" + string.Join('\n',
-            different.Take(5).Select(i => $"{i}\n  Kafka    {Truncate(kafka.Result[i])}\n  Barnabas {Truncate(actual[i])}")));
+        Assert.True(
+            different.Count == 0,
+            $"BARNABAS_SEED={Seed}: {different.Count} of {actual.Count} lines differ\n"
+                + string.Join(
+                    '\n',
+                    different.Take(5).Select(i => $"{i}\n  Kafka    {Truncate(kafka.Result[i])}\n  Barnabas {Truncate(actual[i])}")
+                )
+        );
     }
 
     private static List<string> RunHistory(BrokerKind kind, long nowMs)

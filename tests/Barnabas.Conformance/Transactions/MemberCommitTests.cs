@@ -22,18 +22,24 @@ public sealed class MemberCommitTests
         MovedGroup.CreateTopic(connection);
         var (epoch, _) = MovedGroup.Reconcile(connection, "m1", 0, []);
         var producer = new TransactionProducer(connection).Begin("p");
-        ErrorCode Commit(string member, int generation) => connection.Call<TxnOffsetCommitResponse>(
-            new TxnOffsetCommitRequest
-            {
-                TransactionalId = "p",
-                GroupId = "moved-group",
-                ProducerId = producer.ProducerId,
-                ProducerEpoch = producer.ProducerEpoch,
-                MemberId = member,
-                GenerationIdOrMemberEpoch = generation,
-                Topics = [new() { Name = "moved", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 7 }] }],
-            },
-            5).Topics[0].Partitions[0].ErrorCode;
+        ErrorCode Commit(string member, int generation) =>
+            connection
+                .Call<TxnOffsetCommitResponse>(
+                    new TxnOffsetCommitRequest
+                    {
+                        TransactionalId = "p",
+                        GroupId = "moved-group",
+                        ProducerId = producer.ProducerId,
+                        ProducerEpoch = producer.ProducerEpoch,
+                        MemberId = member,
+                        GenerationIdOrMemberEpoch = generation,
+                        Topics = [new() { Name = "moved", Partitions = [new() { PartitionIndex = 0, CommittedOffset = 7 }] }],
+                    },
+                    5
+                )
+                .Topics[0]
+                .Partitions[0]
+                .ErrorCode;
 
         Assert.Equal(ErrorCode.None, Commit("m1", epoch));
         Assert.Equal(ErrorCode.IllegalGeneration, Commit("m1", epoch - 1));

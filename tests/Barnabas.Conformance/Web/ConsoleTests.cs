@@ -14,8 +14,10 @@ public sealed class ConsoleTests(ITestOutputHelper output)
     {
         var result = Command.Run("node", ["--test-reporter=spec", Path.Join(Folder, "console.test.js")], limit: TimeSpan.FromMinutes(15));
         output.WriteLine(Regex.Match(result.Text, "flaky: .*").Value);
-        Assert.True(result.ExitCode == 0,
-            result.Text[Math.Max(result.Text.IndexOf("failing tests", StringComparison.Ordinal), 0)..] + result.Errors);
+        Assert.True(
+            result.ExitCode == 0,
+            result.Text[Math.Max(result.Text.IndexOf("failing tests", StringComparison.Ordinal), 0)..] + result.Errors
+        );
     }
 
     [PeerFact(Need.Browser)]
@@ -47,7 +49,8 @@ public sealed class ConsoleTests(ITestOutputHelper output)
     {
         using var kafka = BrokerProcess.Start(BrokerKind.Kafka);
         void Run(string line, string input = "") =>
-            Command.Run(Checkout.Program, [.. line.Split(' '), "--brokers", kafka.Bootstrap], System.Text.Encoding.UTF8.GetBytes(input))
+            Command
+                .Run(Checkout.Program, [.. line.Split(' '), "--brokers", kafka.Bootstrap], System.Text.Encoding.UTF8.GetBytes(input))
                 .Succeeded();
         Run("topic create orders");
         Run("produce orders", "{\"n\": 1}\n{\"n\": 2}\n");
@@ -58,11 +61,19 @@ public sealed class ConsoleTests(ITestOutputHelper output)
         using var http = new HttpClient { BaseAddress = new Uri(console.Output.Split(' ')[1]), Timeout = Polling.Limit };
         (string Url, string Pattern)[] pages =
         [
-            ("", "(?s)The cluster is healthy.*No charts"), ("topics", ">orders<"), ("topic?topic=orders", "in the log"),
-            ("groups", @"(?s)>billing<.*>1</span>.*\d (s|ms|min)<"), ("search?topic=orders&filter=value.n==2", "1 record matched"),
-            ("record?topic=orders&partition=0&offset=0", "committed past it"), ("topic-config?topic=orders", "cleanup.policy"),
-            ("cluster", "Broker 1"), ("quorum", "metadata.version"), ("broker?broker=1", "would cause an outage"),
-            ("clients", "Only Barnabas brokers"), ("acls", "no authorizer"), ("schedules", "There is no schedule topic"),
+            ("", "(?s)The cluster is healthy.*No charts"),
+            ("topics", ">orders<"),
+            ("topic?topic=orders", "in the log"),
+            ("groups", @"(?s)>billing<.*>1</span>.*\d (s|ms|min)<"),
+            ("search?topic=orders&filter=value.n==2", "1 record matched"),
+            ("record?topic=orders&partition=0&offset=0", "committed past it"),
+            ("topic-config?topic=orders", "cleanup.policy"),
+            ("cluster", "Broker 1"),
+            ("quorum", "metadata.version"),
+            ("broker?broker=1", "would cause an outage"),
+            ("clients", "Only Barnabas brokers"),
+            ("acls", "no authorizer"),
+            ("schedules", "There is no schedule topic"),
         ];
         foreach (var (url, pattern) in pages)
         {
@@ -85,6 +96,7 @@ public sealed class ConsoleTests(ITestOutputHelper output)
                 await Task.Delay(page.Length == 0 ? 0 : 200);
                 page = await (await http.GetAsync(url)).Content.ReadAsStringAsync();
             },
-            $"{pattern} in {url}");
+            $"{pattern} in {url}"
+        );
     }
 }

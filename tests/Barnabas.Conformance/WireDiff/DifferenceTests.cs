@@ -27,8 +27,17 @@ public sealed class DifferenceTests
         string[] files = [harmless, .. names.Select(name => WireBroker.WireFile(name, folder))];
         foreach (var file in files)
         {
-            var result = WireBroker.Python(WireLab.At("wire-diff"), "--json", "--timeout", "15",
-                "--a", kafka.Broker.Bootstrap, "--b", other.Broker.Bootstrap, file);
+            var result = WireBroker.Python(
+                WireLab.At("wire-diff"),
+                "--json",
+                "--timeout",
+                "15",
+                "--a",
+                kafka.Broker.Bootstrap,
+                "--b",
+                other.Broker.Bootstrap,
+                file
+            );
             Assert.True(result.ExitCode is 0 or 1, result.Errors);
             Assert.True(file != harmless || result.Errors.StartsWith($"{HarmlessRequests} requests"), result.Errors);
             foreach (var line in Lines(result.Text).Where(line => !IsTimeOrIdentity(line) && !causes.Any(cause => cause.Covers(line))))
@@ -39,15 +48,20 @@ public sealed class DifferenceTests
             }
         }
 
-        Assert.True(unlisted.Count == 0, $"{unlisted.Count} differences:\n"
-            + string.Join('\n', unlisted.Select(each => $"v{string.Join(',', each.Value)} {each.Key}")));
+        Assert.True(
+            unlisted.Count == 0,
+            $"{unlisted.Count} differences:\n" + string.Join('\n', unlisted.Select(each => $"v{string.Join(',', each.Value)} {each.Key}"))
+        );
     }
 
     [Fact]
     public void Every_allowed_difference_is_documented_and_their_number_is_limited()
     {
-        var rows = File.ReadLines(Checkout.At("docs/reference/differences.md")).Where(line => line.StartsWith("| ")).Skip(1)
-            .Select(line => line.Split('|')[1].Trim()).ToList();
+        var rows = File.ReadLines(Checkout.At("docs/reference/differences.md"))
+            .Where(line => line.StartsWith("| "))
+            .Skip(1)
+            .Select(line => line.Split('|')[1].Trim())
+            .ToList();
         Assert.InRange(rows.Count, 0, MaxDocumentedDifferences);
         Assert.All(ReadCauses(), cause => Assert.Contains(cause.Row, rows));
     }
@@ -60,13 +74,22 @@ public sealed class DifferenceTests
     {
         static string WithoutTimes(JsonElement value) => Regex.Replace(value.GetRawText(), @"\d{13,}", "T");
         var path = line.GetProperty("path").GetString()!;
-        return path.EndsWith("replicaDirectoryId") || (path.Contains("topicPartitions[topicId=") && path.EndsWith(']'))
+        return path.EndsWith("replicaDirectoryId")
+            || (path.Contains("topicPartitions[topicId=") && path.EndsWith(']'))
             || WithoutTimes(line.GetProperty("a")) == WithoutTimes(line.GetProperty("b"));
     }
 
     private static List<Cause> ReadCauses() =>
-        [.. Lines(File.ReadAllText(WireBroker.WireFile("differences.jsonl"))).Select(line => new Cause(line.GetProperty("row").GetString()!,
-            GetPattern(line, "api"), GetPattern(line, "path"), GetPattern(line, "a"), GetPattern(line, "b")))];
+        [
+            .. Lines(File.ReadAllText(WireBroker.WireFile("differences.jsonl")))
+                .Select(line => new Cause(
+                    line.GetProperty("row").GetString()!,
+                    GetPattern(line, "api"),
+                    GetPattern(line, "path"),
+                    GetPattern(line, "a"),
+                    GetPattern(line, "b")
+                )),
+        ];
 
     /// <summary>Returns the named pattern, anchored at both ends. A missing pattern matches anything.</summary>
     private static Regex GetPattern(JsonElement line, string name) =>
@@ -78,14 +101,16 @@ public sealed class DifferenceTests
         return text.Length <= 200 ? text : text[..200];
     }
 
-    private static IEnumerable<JsonElement> Lines(string text) => text.Split('\n').Where(line => line.StartsWith('{'))
-        .Select(line => JsonDocument.Parse(line).RootElement);
+    private static IEnumerable<JsonElement> Lines(string text) =>
+        text.Split('\n').Where(line => line.StartsWith('{')).Select(line => JsonDocument.Parse(line).RootElement);
 
     /// <summary>A documented difference, and the APIs, paths and values that it covers.</summary>
     private sealed record Cause(string Row, Regex Api, Regex Path, Regex A, Regex B)
     {
-        public bool Covers(JsonElement difference) => Api.IsMatch(difference.GetProperty("api").GetString()!)
+        public bool Covers(JsonElement difference) =>
+            Api.IsMatch(difference.GetProperty("api").GetString()!)
             && Path.IsMatch(difference.GetProperty("path").GetString()!)
-            && A.IsMatch(difference.GetProperty("a").GetRawText()) && B.IsMatch(difference.GetProperty("b").GetRawText());
+            && A.IsMatch(difference.GetProperty("a").GetRawText())
+            && B.IsMatch(difference.GetProperty("b").GetRawText());
     }
 }

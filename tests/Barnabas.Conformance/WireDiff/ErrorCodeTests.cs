@@ -8,7 +8,14 @@ namespace Barnabas.Conformance.WireDiff;
 public sealed class ErrorCodeTests
 {
     private static readonly string[] Files =
-        ["log.jsonl", "groups.jsonl", "consumer.jsonl", "admin.jsonl", "transactions.jsonl", "hostile.jsonl"];
+    [
+        "log.jsonl",
+        "groups.jsonl",
+        "consumer.jsonl",
+        "admin.jsonl",
+        "transactions.jsonl",
+        "hostile.jsonl",
+    ];
 
     [BrokerFact(Need.Kafka, Need.ConfluentPython)]
     public void Each_request_returns_its_expected_error_code()
@@ -18,7 +25,8 @@ public sealed class ErrorCodeTests
             from file in Files
             from response in wire.SendRequests(file)
             let expected = response.GetProperty("expect")
-            where expected.ValueKind == JsonValueKind.Number
+            where
+                expected.ValueKind == JsonValueKind.Number
                 && !response.GetProperty("codes").EnumerateArray().Any(code => code.GetInt32() == expected.GetInt32())
             select $"{file}:{response.GetProperty("line")} {response.GetProperty("api")} v{response.GetProperty("version")}: "
                 + $"expected {expected}, got {Truncate(response.GetProperty("answer").GetRawText())}";
@@ -30,10 +38,13 @@ public sealed class ErrorCodeTests
     public void Every_error_code_in_the_table_has_a_request_or_a_reason()
     {
         var table = File.ReadLines(WireBroker.WireFile("errors.txt")).Where(line => line.Length > 0 && line[0] != '#').ToList();
-        var requested = Files.SelectMany(file => File.ReadLines(WireBroker.WireFile(file)))
-            .Where(line => line.Length > 0 && line[0] != '#').Select(line => JsonDocument.Parse(line).RootElement)
+        var requested = Files
+            .SelectMany(file => File.ReadLines(WireBroker.WireFile(file)))
+            .Where(line => line.Length > 0 && line[0] != '#')
+            .Select(line => JsonDocument.Parse(line).RootElement)
             .Where(line => line.TryGetProperty("expect", out _))
-            .Select(line => $"{line.GetProperty("api").GetString()} {line.GetProperty("expect")}").ToHashSet();
+            .Select(line => $"{line.GetProperty("api").GetString()} {line.GetProperty("expect")}")
+            .ToHashSet();
         var known = table.Select(Cell).ToHashSet();
 
         Assert.Equal(table.Count, known.Count);

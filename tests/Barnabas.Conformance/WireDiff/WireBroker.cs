@@ -27,7 +27,8 @@ internal sealed class WireBroker : IDisposable
 
                 // With the default of one second, a member's epoch would depend on the time between two requests.
                 ["group.consumer.assignment.interval.ms"] = "15000",
-            });
+            }
+        );
         SendRequests("setup.jsonl");
         Polling.Until(() => Kcat.List(Broker).Text.Contains("topic \"wire-configs\" with 1 partitions"), "the topics of wire/setup.jsonl");
         using (var connection = new WireClient(Broker.Port))
@@ -51,9 +52,8 @@ internal sealed class WireBroker : IDisposable
     }
 
     /// <summary>Runs a script with the message schemas of Kafka 4.4, which has the newest versions that Barnabas serves.</summary>
-    public static CommandResult Python(params string[] arguments) => Command.Run(
-        "/usr/bin/env",
-        [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44)}", "/usr/bin/python3", .. arguments]);
+    public static CommandResult Python(params string[] arguments) =>
+        Command.Run("/usr/bin/env", [$"KAFKA_LIBS={Path.GetDirectoryName(ApacheKafka.ClassPath44)}", "/usr/bin/python3", .. arguments]);
 
     /// <summary>Returns the path of a file in wire/.</summary>
     public static string WireFile(string name) => Checkout.At($"tests/Barnabas.Conformance/wire/{name}");
@@ -62,8 +62,12 @@ internal sealed class WireBroker : IDisposable
     public static string WireFile(string name, TempFolder folder)
     {
         var path = folder.At(name);
-        File.WriteAllText(path, Repeated.Replace(File.ReadAllText(WireFile(name)),
-            found => string.Concat(Enumerable.Repeat(found.Groups[1].Value, int.Parse(found.Groups[2].Value)))));
+        File.WriteAllText(
+            path,
+            Repeated.Replace(File.ReadAllText(WireFile(name)), found =>
+                string.Concat(Enumerable.Repeat(found.Groups[1].Value, int.Parse(found.Groups[2].Value)))
+            )
+        );
         return path;
     }
 

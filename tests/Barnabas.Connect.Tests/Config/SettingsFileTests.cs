@@ -23,7 +23,9 @@ public sealed class SettingsFileTests : IDisposable
         File.WriteAllText(path, (Minimal + "tables.exclude=shop.订单\n").Replace("\n", "  \r\n"), Encoding.GetEncoding(encoding));
         var settings = SettingsFile.Load(path);
         Assert.Equal(
-            ("shop", CaptureFormat.Debezium, true, null), (settings.Name, settings.Format, settings.TakesSnapshots, settings.Canal));
+            ("shop", CaptureFormat.Debezium, true, null),
+            (settings.Name, settings.Format, settings.TakesSnapshots, settings.Canal)
+        );
         Assert.Equal([new SourceHost("localhost", 3306, SourceTls.Off)], settings.Source.Hosts);
         Assert.True(settings.Tables.Includes(new TableName("SHOP", "orders")));
         Assert.False(settings.Tables.Includes(new TableName("shop", "订单")));
@@ -37,10 +39,13 @@ public sealed class SettingsFileTests : IDisposable
         Assert.Equal(("a@b", "p@ss/:w", "my db"), (source.User, source.Password, source.Database));
         Assert.Equal(
             [
-                new("db1", 5433, SourceTls.VerifyFull), new("::1", 5432, SourceTls.Off), new("2001:db8::1", 7, SourceTls.VerifyFull),
+                new("db1", 5433, SourceTls.VerifyFull),
+                new("::1", 5432, SourceTls.Off),
+                new("2001:db8::1", 7, SourceTls.VerifyFull),
                 new SourceHost("127.0.0.2", 5432, SourceTls.Off),
             ],
-            source.Hosts);
+            source.Hosts
+        );
         Assert.DoesNotContain("p@ss", source.ToString());
     }
 
@@ -82,10 +87,13 @@ public sealed class SettingsFileTests : IDisposable
             http.listen=9404
             kafka.compression.type=lz4
             """,
-            prefix: "");
+            prefix: ""
+        );
         Assert.Equal(new CanalRouting { Topic = "example", PartitionsNum = 6 }, settings.Canal);
         Assert.Equal(
-            [true, false, true], new TableName[] { new("a", "t_12"), new("a", "t_7"), new("b", "c") }.Select(settings.Tables.Includes));
+            [true, false, true],
+            new TableName[] { new("a", "t_12"), new("a", "t_7"), new("b", "c") }.Select(settings.Tables.Includes)
+        );
         Assert.EndsWith("line 5: canal.instance.tsdb.enable has no effect", Assert.Single(settings.Warnings));
         Assert.Equal((8, "127.0.0.1:9404"), (settings.TimeZone.BaseUtcOffset.Hours, $"{settings.HttpListen}"));
         Assert.Equal("lz4", settings.Kafka["compression.type"]);
@@ -116,10 +124,14 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Fact]
-    public void Every_unsupported_line_is_reported_with_its_replacement() => Assert.Equal(
-        ["use columns.exclude", "use tables.exclude", "use source.slot", "list the other columns in columns.exclude"],
-        Assert.Throws<ConnectException>(() => Load("column.exclude.list=a\ntable.exclude.list=b\nslot.name=c\ncolumn.include.list=d"))
-            .Message.Split(Environment.NewLine).Select(line => line.Split("; ")[^1]));
+    public void Every_unsupported_line_is_reported_with_its_replacement() =>
+        Assert.Equal(
+            ["use columns.exclude", "use tables.exclude", "use source.slot", "list the other columns in columns.exclude"],
+            Assert
+                .Throws<ConnectException>(() => Load("column.exclude.list=a\ntable.exclude.list=b\nslot.name=c\ncolumn.include.list=d"))
+                .Message.Split(Environment.NewLine)
+                .Select(line => line.Split("; ")[^1])
+        );
 
     [Theory]
     [InlineData("columns.exclude=a.b.c\ncolumns.exclude=a.b.d", "line 5: columns.exclude replaces line 4")]
@@ -170,8 +182,8 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Fact]
-    public void Missing_file_is_reported() => Assert.EndsWith(
-        "none does not exist", Assert.Throws<ConnectException>(() => SettingsFile.Load(_folder.At("none"))).Message);
+    public void Missing_file_is_reported() =>
+        Assert.EndsWith("none does not exist", Assert.Throws<ConnectException>(() => SettingsFile.Load(_folder.At("none"))).Message);
 
     private CaptureSettings Load(string lines, string prefix = Minimal)
     {

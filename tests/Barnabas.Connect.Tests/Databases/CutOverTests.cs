@@ -14,7 +14,12 @@ public sealed class CutOverTests
     private const string Copy = "CREATE TABLE _t_gho LIKE t; INSERT INTO _t_gho SELECT * FROM t;";
 
     private static readonly CanalRouting Ordered = new() { Topic = "rows" };
-    private static readonly CanalRouting Hashed = new() { Topic = "rows", PartitionsNum = 6, PartitionHash = @".*\.t:$pk$" };
+    private static readonly CanalRouting Hashed = new()
+    {
+        Topic = "rows",
+        PartitionsNum = 6,
+        PartitionHash = @".*\.t:$pk$",
+    };
 
     [Theory]
     [InlineData(Engine.MySql, "hashed", @"@\..*")]
@@ -25,13 +30,17 @@ public sealed class CutOverTests
     [InlineData(Engine.MariaDb, "default", "@.t,@.marker")]
     public async Task Cut_over_in_two_statements_keeps_the_rows_across_a_restart(Engine engine, string routing, string tables)
     {
-        await using var capture = await StartAsync(engine, routing switch
-        {
-            "hashed" => Hashed,
-            "ordered" => Ordered,
-            "topics" => Ordered with { DynamicTopic = @".*\..*" },
-            _ => null,
-        }, tables);
+        await using var capture = await StartAsync(
+            engine,
+            routing switch
+            {
+                "hashed" => Hashed,
+                "ordered" => Ordered,
+                "topics" => Ordered with { DynamicTopic = @".*\..*" },
+                _ => null,
+            },
+            tables
+        );
         await capture.SyncAsync(Copy + "ALTER TABLE t RENAME _t_del");
         await capture.StopAsync();
         capture.Query("RENAME TABLE _t_gho TO t; DROP TABLE _t_del; INSERT INTO t VALUES (4)");
@@ -95,10 +104,12 @@ public sealed class CutOverTests
     public async Task Withheld_rename_does_not_remove_a_partition_that_has_taken_the_name()
     {
         await using var capture = await StartAsync(Engine.MariaDb, null, "@.t,@.marker", SnapshotMode.Initial);
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             ALTER TABLE a PARTITION BY LIST (id) (PARTITION p VALUES IN (7), PARTITION q VALUES IN (8));
             RENAME TABLE t TO _t_old; ALTER TABLE a CONVERT PARTITION p TO TABLE t
-            """);
+            """
+        );
         await capture.SyncAsync("DROP TABLE _t_old");
 
         Assert.Equal(["7"], await ReadAfterLastAsync(capture, "TRUNCATE"));
@@ -169,7 +180,12 @@ public sealed class CutOverTests
     {
         await using var capture = await StartAsync(Engine.MariaDb, Ordered);
         await capture.StopAsync();
-        var table = new StoredTable(capture.Schema, "t", TableStage.Pending) { KeyDefinition = "previous", AfterKey = "0:32", Rows = 2 };
+        var table = new StoredTable(capture.Schema, "t", TableStage.Pending)
+        {
+            KeyDefinition = "previous",
+            AfterKey = "0:32",
+            Rows = 2,
+        };
         var options = new Client.ProducerOptions { BootstrapServers = capture.Rig.Bootstrap };
         await using (var producer = new Client.Producer<string, byte[]>(options))
         {
@@ -198,14 +214,23 @@ public sealed class CutOverTests
 
     /// <summary>Returns the sorted IDs that are inserted into a table after its last message of a type.</summary>
     private static async Task<List<string>> ReadAfterLastAsync(LiveCapture capture, string type, string table = "t") =>
-    [
-        .. (await capture.ReadAsync()).Select(message => message.Value!).Where(value => $"{value["table"]}" == table)
-            .Reverse().TakeWhile(value => $"{value["type"]}" != type).Where(value => $"{value["type"]}" == "INSERT")
-            .Select(value => $"{value["data"]![0]!["id"]}").Order(),
-    ];
+        [
+            .. (await capture.ReadAsync())
+                .Select(message => message.Value!)
+                .Where(value => $"{value["table"]}" == table)
+                .Reverse()
+                .TakeWhile(value => $"{value["type"]}" != type)
+                .Where(value => $"{value["type"]}" == "INSERT")
+                .Select(value => $"{value["data"]![0]!["id"]}")
+                .Order(),
+        ];
 
     private static async Task<LiveCapture> StartAsync(
-        Engine engine, CanalRouting? routing, string tables = @"@\..*", SnapshotMode snapshot = SnapshotMode.Never)
+        Engine engine,
+        CanalRouting? routing,
+        string tables = @"@\..*",
+        SnapshotMode snapshot = SnapshotMode.Never
+    )
     {
         var capture = await LiveCapture.CreateAsync(engine, Tables);
         capture.Settings = capture.Settings with { Format = CaptureFormat.Canal, Canal = routing, Snapshot = snapshot };
@@ -220,14 +245,21 @@ public sealed class CutOverTests
     {
         var replica = $"replica_{capture.Schema}";
         var statements = (await capture.ReadAsync())
-            .OrderBy(message => message.Topic.Contains("__t_")).ThenByDescending(message => message.Partition)
-            .Select(message => message.Value!).Where(value => $"{value["table"]}" != "marker")
-            .Select(value => $"{value["type"]}" == "INSERT"
-                ? $"REPLACE INTO {value["table"]} (id) VALUES ({value["data"]![0]!["id"]})"
-                : $"{value["sql"]}".Replace(capture.Schema, replica));
+            .OrderBy(message => message.Topic.Contains("__t_"))
+            .ThenByDescending(message => message.Partition)
+            .Select(message => message.Value!)
+            .Where(value => $"{value["table"]}" != "marker")
+            .Select(value =>
+                $"{value["type"]}" == "INSERT"
+                    ? $"REPLACE INTO {value["table"]} (id) VALUES ({value["data"]![0]!["id"]})"
+                    : $"{value["sql"]}".Replace(capture.Schema, replica)
+            );
         capture.Query($"CREATE DATABASE {replica}; USE {replica}; {Tables} {string.Join(';', statements)}");
-        Assert.All(tables, table => Assert.Equal(
-            capture.Query($"SELECT id FROM {capture.Schema}.{table} ORDER BY id"),
-            capture.Query($"SELECT id FROM {replica}.{table} ORDER BY id")));
+        Assert.All(tables, table =>
+            Assert.Equal(
+                capture.Query($"SELECT id FROM {capture.Schema}.{table} ORDER BY id"),
+                capture.Query($"SELECT id FROM {replica}.{table} ORDER BY id")
+            )
+        );
     }
 }

@@ -17,12 +17,14 @@ public sealed class ExclusionTests
     {
         await using var capture = await CreateAsync(engine);
         await capture.StartAsync();
-        await capture.SyncAsync($"""
+        await capture.SyncAsync(
+            $"""
             CREATE TABLE _users_gho LIKE users; ALTER TABLE _users_gho CHANGE card pan varchar(9); INSERT INTO _users_gho SELECT * FROM users;
             RENAME TABLE users TO _users_del, _users_gho TO users; INSERT INTO users VALUES (2, 'b', '{Secret}');
             CREATE TABLE __users_new (id int PRIMARY KEY, name varchar(9), pan varchar(9)); INSERT INTO __users_new SELECT * FROM users;
             RENAME TABLE users TO _users_old, __users_new TO users; INSERT INTO users VALUES (3, 'c', '{Secret}')
-            """);
+            """
+        );
 
         await AssertHiddenAsync(capture, "users");
         Assert.DoesNotContain(await capture.ReadAsync(), message => message.Topic.Contains("_users"));
@@ -40,10 +42,12 @@ public sealed class ExclusionTests
         await capture.StopAsync();
 
         // The catalog never shows the column's second name.
-        capture.Query($"""
+        capture.Query(
+            $"""
             ALTER TABLE users RENAME TO clients; ALTER TABLE clients RENAME COLUMN pan TO brief;
             INSERT INTO clients VALUES (3, 'c', '{Secret}'); ALTER TABLE clients RENAME COLUMN brief TO number;
-            """);
+            """
+        );
         await capture.StartAsync();
         await AssertHiddenAsync(capture, "clients");
         await capture.StopAsync();
@@ -74,16 +78,22 @@ public sealed class ExclusionTests
     [Fact]
     public async Task Exclusion_covers_an_inheriting_table_and_a_detached_partition()
     {
-        await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Users + $"""
-            CREATE TABLE paid (id int PRIMARY KEY, name text, card text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF paid DEFAULT;
-            INSERT INTO paid VALUES (1, 'a', '{Secret}')
-            """);
+        await using var capture = await LiveCapture.CreateAsync(
+            Engine.PostgreSql,
+            Users
+                + $"""
+                CREATE TABLE paid (id int PRIMARY KEY, name text, card text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF paid DEFAULT;
+                INSERT INTO paid VALUES (1, 'a', '{Secret}')
+                """
+        );
         capture.Select(excludedColumns: "@.users.card,@.paid.card");
         await capture.StartAsync();
-        capture.Query($"""
+        capture.Query(
+            $"""
             ALTER TABLE paid DETACH PARTITION part; CREATE TABLE child (PRIMARY KEY (id)) INHERITS (users);
             INSERT INTO child VALUES (5, 'e', '{Secret}')
-            """);
+            """
+        );
         await capture.Instance.Until(status => status.Snapshot is { TablesDone: 5, TablesPending: 0 });
 
         await AssertHiddenAsync(capture, "part");
@@ -106,7 +116,8 @@ public sealed class ExclusionTests
         capture.Select("@.marker,@.usres", "@.makrer");
         Assert.Equal(
             [$"{capture.Schema}.users?", $"{capture.Schema}.marker?"],
-            (await FindEntriesAsync(capture)).Where(finding => finding.IsError).Select(finding => finding.Problem.Split(' ')[^1]));
+            (await FindEntriesAsync(capture)).Where(finding => finding.IsError).Select(finding => finding.Problem.Split(' ')[^1])
+        );
 
         // These entries may be meant for later objects.
         capture.Select(@"@.marker,@.users,@.report,@\.future_.*", @"@\.tmp_.*", @".*\.password");
@@ -125,10 +136,13 @@ public sealed class ExclusionTests
     [Fact]
     public async Task Entry_for_a_partition_or_an_inheritance_parent_is_reported()
     {
-        await using var capture = await CreateAsync(Engine.PostgreSql, """
+        await using var capture = await CreateAsync(
+            Engine.PostgreSql,
+            """
             CREATE TABLE paid (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF paid DEFAULT;
             CREATE TABLE child (PRIMARY KEY (id)) INHERITS (users)
-            """);
+            """
+        );
         capture.Select("@.part,@.users");
         var findings = await capture.CheckAsync();
         Assert.Contains(findings, finding => finding.IsError && finding.Problem.EndsWith("write public.paid"));
@@ -145,8 +159,10 @@ public sealed class ExclusionTests
     {
         await using var capture = await CreateAsync(Engine.PostgreSql, $"CREATE PUBLICATION theirs FOR TABLE marker, {published}");
         var user = capture.Settings.Name;
-        capture.Query($"CREATE ROLE {user} LOGIN REPLICATION PASSWORD '{capture.Settings.Source.Password}'; "
-            + $"GRANT SELECT ON marker TO {user}; GRANT SELECT (id) ON users TO {user}");
+        capture.Query(
+            $"CREATE ROLE {user} LOGIN REPLICATION PASSWORD '{capture.Settings.Source.Password}'; "
+                + $"GRANT SELECT ON marker TO {user}; GRANT SELECT (id) ON users TO {user}"
+        );
         capture.Settings = capture.Settings with { Source = capture.Settings.Source with { User = user, Publication = "theirs" } };
         capture.Select(excludedColumns: excluded);
 

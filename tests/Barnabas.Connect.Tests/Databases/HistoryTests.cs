@@ -19,8 +19,9 @@ public sealed class HistoryTests
         await using var capture = await LiveCapture.CreateAsync(server, Table);
         await capture.StartAsync();
         server.Query("SET GLOBAL rpl_semi_sync_master_timeout=100000000, rpl_semi_sync_master_enabled=ON");
-        var waiting = Task.Run(() => capture.Query(
-            "BEGIN; UPDATE t SET v='new' WHERE id=1; DELETE FROM t WHERE id=2; INSERT INTO t VALUES (3, 'new'); COMMIT"));
+        var waiting = Task.Run(() =>
+            capture.Query("BEGIN; UPDATE t SET v='new' WHERE id=1; DELETE FROM t WHERE id=2; INSERT INTO t VALUES (3, 'new'); COMMIT")
+        );
         await capture.UntilAsync(messages => messages.Exists(message => message.Key == """{"id":3}"""));
 
         await capture.RequestSnapshotAsync("t");
@@ -100,9 +101,11 @@ public sealed class HistoryTests
         // The stored file is that of the former primary.
         var file = System.Text.Encoding.UTF8.GetBytes($"{Guid.Empty} other.000007");
         var checkpoint = start with { State = new Dictionary<string, byte[]>(start.State) { ["binlog"] = file } };
-        void RunWithoutGtids(string sql) => database.Run(
-            $"SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=OFF_PERMISSIVE; {sql}; "
-            + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON");
+        void RunWithoutGtids(string sql) =>
+            database.Run(
+                $"SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=OFF_PERMISSIVE; {sql}; "
+                    + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON"
+            );
         RunWithoutGtids("SELECT 1");
         await (await database.Source.ConnectAsync(checkpoint, default)).DisposeAsync();
 
@@ -166,7 +169,8 @@ public sealed class HistoryTests
 
         // A partition looks like this while the state topic has received its marker first.
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = capture.Rig.Bootstrap, TransactionalId = "open" });
+            new ProducerOptions { BootstrapServers = capture.Rig.Bootstrap, TransactionalId = "open" }
+        );
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "{}", "{}");
         Assert.DoesNotContain(await capture.CheckAsync(), finding => finding.Problem.Contains("lacks the record"));
@@ -255,7 +259,8 @@ public sealed class HistoryTests
         await capture.Rig.Admin.Topics.DeleteAsync(topic);
         await capture.Rig.CreateTopic(topic, 1, "cleanup.policy", "compact");
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = capture.Rig.Bootstrap, TransactionalId = "mirror" });
+            new ProducerOptions { BootstrapServers = capture.Rig.Bootstrap, TransactionalId = "mirror" }
+        );
         await using var transaction = await producer.BeginTransactionAsync();
         foreach (var record in records.Where(record => isAborted && record.Topic == topic))
         {

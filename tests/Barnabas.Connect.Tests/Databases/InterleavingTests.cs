@@ -43,10 +43,12 @@ public sealed class InterleavingTests
     public async Task Changes_of_a_table_without_a_key_do_not_wait_for_its_snapshot(Engine engine)
     {
         await using var capture = await StartSnapshotAsync(engine, "");
-        capture.Query($"""
+        capture.Query(
+            $"""
             UPDATE big SET v = 1 WHERE id IN (1, {Rows}); INSERT INTO big VALUES ({Rows - 1}, 0); DELETE FROM big WHERE id = {Rows - 1};
             UPDATE big SET v = 2 WHERE id = {Rows}
-            """);
+            """
+        );
         await FinishAsync(capture);
 
         Assert.Matches("^[^t]*u( r)+$", await capture.ReadOperationsAsync("big"));
@@ -68,7 +70,9 @@ public sealed class InterleavingTests
 
         // A start reads the last transaction of the binlog again, so that transaction must not contain the trigger.
         await using var capture = await LiveCapture.CreateAsync(
-            engine, $"CREATE TABLE big (id int PRIMARY KEY, v text); INSERT INTO big VALUES {rows}; INSERT INTO marker VALUES (0)");
+            engine,
+            $"CREATE TABLE big (id int PRIMARY KEY, v text); INSERT INTO big VALUES {rows}; INSERT INTO marker VALUES (0)"
+        );
         capture.Rig.Limits = capture.Rig.Limits with { StreamWaitMs = 20 };
         var source = capture.Settings.Source;
         await using var relay = new StallingRelay(source.Hosts[0].Port);
@@ -96,7 +100,8 @@ public sealed class InterleavingTests
         var capture = await LiveCapture.CreateAsync(
             engine,
             $"CREATE TABLE big (id int {key}, v int); INSERT INTO big VALUES {rows};"
-            + (engine == Engine.PostgreSql ? "ALTER TABLE big REPLICA IDENTITY FULL" : ""));
+                + (engine == Engine.PostgreSql ? "ALTER TABLE big REPLICA IDENTITY FULL" : "")
+        );
         capture.Rig.Limits = capture.Rig.Limits with { SplitAfterBytes = 1, StreamWaitMs = 20 };
         capture.Rig.Broker.Faults.Add(ApiKey.EndTxn, new RequestFault { Delay = TimeSpan.FromMilliseconds(100) }, int.MaxValue);
         await capture.Launch().Until(status => status is { Phase: CapturePhase.Snapshot, Snapshot.Rows: > 0 });

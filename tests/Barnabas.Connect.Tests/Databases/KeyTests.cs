@@ -28,10 +28,12 @@ public sealed class KeyTests
             await capture.StartAsync();
         }
 
-        await capture.SyncAsync($"""
+        await capture.SyncAsync(
+            $"""
             ALTER TABLE t DROP {(engine == Engine.PostgreSql ? "CONSTRAINT k" : "PRIMARY KEY")}, ADD PRIMARY KEY (id, day);
             UPDATE t SET v = 1 WHERE id = 1; DELETE FROM t WHERE id = 2
-            """);
+            """
+        );
         await capture.SyncAsync("UPDATE t SET v = 2");
 
         Assert.Contains($"The key of {capture.Schema}.t has a new definition", capture.Warnings);

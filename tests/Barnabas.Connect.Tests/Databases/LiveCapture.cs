@@ -52,20 +52,26 @@ internal sealed class LiveCapture : IAsyncDisposable
     /// <summary>The database of MySQL and MariaDB, or the schema of PostgreSQL.</summary>
     public string Schema { get; }
 
-    public CaptureSettings Settings { get => Rig.Settings; set => Rig.Settings = value; }
+    public CaptureSettings Settings
+    {
+        get => Rig.Settings;
+        set => Rig.Settings = value;
+    }
 
     /// <summary>The instance that was started last.</summary>
     public Instance Instance { get; private set; } = null!;
 
     public string Warnings => string.Join('\n', Instance.Warnings);
 
-    public ISource Source => Settings.Source.Kind == SourceKind.PostgreSql
-        ? SourceFactory.Create(Settings)
-        : new MySqlSource(Settings) { HeartbeatInterval = Polling.Limit };
+    public ISource Source =>
+        Settings.Source.Kind == SourceKind.PostgreSql
+            ? SourceFactory.Create(Settings)
+            : new MySqlSource(Settings) { HeartbeatInterval = Polling.Limit };
 
-    public static Task<LiveCapture> CreateAsync(Engine engine, string setup) => engine == Engine.PostgreSql
-        ? CreateAsync(PostgreSql.TestDatabase.SharedServer, setup)
-        : CreateAsync(MySqlServer.GetShared(engine == Engine.MariaDb ? MySqlFlavor.MariaDb : MySqlFlavor.MySql), setup);
+    public static Task<LiveCapture> CreateAsync(Engine engine, string setup) =>
+        engine == Engine.PostgreSql
+            ? CreateAsync(PostgreSql.TestDatabase.SharedServer, setup)
+            : CreateAsync(MySqlServer.GetShared(engine == Engine.MariaDb ? MySqlFlavor.MariaDb : MySqlFlavor.MySql), setup);
 
     public static async Task<LiveCapture> CreateAsync(MySqlServer server, string setup)
     {
@@ -84,10 +90,15 @@ internal sealed class LiveCapture : IAsyncDisposable
     public string GetTopic(string table) => $"{Settings.Name}.{Schema}.{table}";
 
     /// <summary>Sets the filter. Each <c>@</c> stands for the schema.</summary>
-    public void Select(string tables = @"@\..*", string? excludedTables = null, string? excludedColumns = null) => Settings = Settings with
-    {
-        Tables = new TableFilter(tables.Replace("@", Schema), excludedTables?.Replace("@", Schema), excludedColumns?.Replace("@", Schema)),
-    };
+    public void Select(string tables = @"@\..*", string? excludedTables = null, string? excludedColumns = null) =>
+        Settings = Settings with
+        {
+            Tables = new TableFilter(
+                tables.Replace("@", Schema),
+                excludedTables?.Replace("@", Schema),
+                excludedColumns?.Replace("@", Schema)
+            ),
+        };
 
     public Instance Launch() => Instance = Rig.Run(Source);
 
@@ -110,19 +121,25 @@ internal sealed class LiveCapture : IAsyncDisposable
     public Task PassMarkerAsync()
     {
         Query($"INSERT INTO marker VALUES ({++_markers})");
-        return UntilAsync(messages => messages.Exists(
-            message => $"{(message.Value?["after"] ?? message.Value?["data"]?[0])?["id"]}" == $"{_markers}"
-                && (string?)(message.Value!["source"] ?? message.Value)["table"] == "marker"));
+        return UntilAsync(messages =>
+            messages.Exists(message =>
+                $"{(message.Value?["after"] ?? message.Value?["data"]?[0])?["id"]}" == $"{_markers}"
+                && (string?)(message.Value!["source"] ?? message.Value)["table"] == "marker"
+            )
+        );
     }
 
     public async Task UntilAsync(Func<List<Message>, bool> condition)
     {
         var isMet = false;
-        await Polling.Until(() => isMet, async () =>
-        {
-            await (Instance.Running.IsFaulted ? Instance.Running : Task.Delay(10));
-            isMet = condition(await ReadAsync());
-        });
+        await Polling.Until(
+            () => isMet,
+            async () =>
+            {
+                await (Instance.Running.IsFaulted ? Instance.Running : Task.Delay(10));
+                isMet = condition(await ReadAsync());
+            }
+        );
     }
 
     public Task UntilWarnedAsync(string text) => Instance.Until(_ => Warnings.Contains(text));
@@ -131,12 +148,15 @@ internal sealed class LiveCapture : IAsyncDisposable
     public async Task UntilToleratedAsync(Func<string, bool> condition)
     {
         var isMet = false;
-        await Polling.Until(() => isMet, async () =>
-        {
-            await (Instance.Running.IsFaulted ? Instance.Running : Task.Delay(10));
-            var status = (await ControlAsync(control => control.DescribeAsync(default)))!.Status;
-            isMet = condition(string.Join('\n', status.ToleratedErrors ?? []));
-        });
+        await Polling.Until(
+            () => isMet,
+            async () =>
+            {
+                await (Instance.Running.IsFaulted ? Instance.Running : Task.Delay(10));
+                var status = (await ControlAsync(control => control.DescribeAsync(default)))!.Status;
+                isMet = condition(string.Join('\n', status.ToleratedErrors ?? []));
+            }
+        );
     }
 
     public async Task StopAsync()
@@ -197,8 +217,13 @@ internal sealed class LiveCapture : IAsyncDisposable
         }
     }
 
-    public Task<List<Message>> ReadAsync() => Rig.ReadAsync(record =>
-        new Message(record.Topic, record.Partition.Partition, record.Key, record.Value is null ? null : JsonNode.Parse(record.Value)));
+    public Task<List<Message>> ReadAsync() =>
+        Rig.ReadAsync(record => new Message(
+            record.Topic,
+            record.Partition.Partition,
+            record.Key,
+            record.Value is null ? null : JsonNode.Parse(record.Value)
+        ));
 
     public async Task<List<Message>> ReadAsync(string table) => (await ReadAsync()).FindAll(message => message.Topic == GetTopic(table));
 
@@ -228,7 +253,8 @@ internal sealed class LiveCapture : IAsyncDisposable
 
         Assert.Equal(
             Query($"SELECT {string.Join(", ", columns)} FROM {table}").Order(),
-            rows.Values.Select(row => string.Join('|', columns.Select(column => row[column]))).Order());
+            rows.Values.Select(row => string.Join('|', columns.Select(column => row[column]))).Order()
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -241,6 +267,8 @@ internal sealed class LiveCapture : IAsyncDisposable
     {
         CaptureReport? report = null;
         await Polling.Until(
-            () => report?.Instances == 0, async () => report = await ControlAsync(control => control.DescribeAsync(default)));
+            () => report?.Instances == 0,
+            async () => report = await ControlAsync(control => control.DescribeAsync(default))
+        );
     }
 }

@@ -14,16 +14,21 @@ public sealed class PrivilegeTests
     public async Task Pending_snapshot_of_an_unreadable_table_is_reported_and_waits_across_a_restart(Engine engine, string privilege)
     {
         await using var capture = await LiveCapture.CreateAsync(
-            engine, "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1), (2)");
+            engine,
+            "CREATE TABLE orders (id int PRIMARY KEY); INSERT INTO orders VALUES (1), (2)"
+        );
         var (user, source) = ($"reader_{capture.Settings.Name}", capture.Settings.Source);
-        capture.Query(engine == Engine.PostgreSql
-            ? $"CREATE ROLE {user} LOGIN REPLICATION PASSWORD '{source.Password}'; CREATE PUBLICATION theirs FOR ALL TABLES"
-            : $"CREATE USER {user} IDENTIFIED BY '{source.Password}'; "
-                + $"GRANT REPLICATION SLAVE, REPLICATION CLIENT, RELOAD ON *.* TO {user}");
+        capture.Query(
+            engine == Engine.PostgreSql
+                ? $"CREATE ROLE {user} LOGIN REPLICATION PASSWORD '{source.Password}'; CREATE PUBLICATION theirs FOR ALL TABLES"
+                : $"CREATE USER {user} IDENTIFIED BY '{source.Password}'; "
+                    + $"GRANT REPLICATION SLAVE, REPLICATION CLIENT, RELOAD ON *.* TO {user}"
+        );
         capture.Query($"GRANT SELECT ON marker TO {user}; GRANT SELECT ON orders TO {user}; GRANT {privilege} TO {user}");
         capture.Settings = capture.Settings with
         {
-            Snapshot = SnapshotMode.Once, Source = source with { User = user, Publication = engine == Engine.PostgreSql ? "theirs" : null },
+            Snapshot = SnapshotMode.Once,
+            Source = source with { User = user, Publication = engine == Engine.PostgreSql ? "theirs" : null },
         };
         await capture.StartAsync();
         await capture.StopAsync();

@@ -34,10 +34,12 @@ public sealed class RenameTests
     {
         await using var capture = await StartAsync(engine);
         await capture.StopAsync();
-        capture.Query($"""
+        capture.Query(
+            $"""
             CREATE TABLE _users_new {Columns.Replace("card", "pan")}; INSERT INTO _users_new SELECT * FROM users; DROP TABLE users;
             ALTER TABLE _users_new RENAME TO users; INSERT INTO users VALUES (2, 'b', {Secret})
-            """);
+            """
+        );
         Assert.Matches($"'{capture.Schema}.users.card' of columns.exclude.*users.pan", await capture.FailAsync());
         Assert.Contains("users.pan", await capture.FailAsync());
 
@@ -51,10 +53,11 @@ public sealed class RenameTests
     [InlineData(Engine.PostgreSql)]
     public async Task Further_excluded_column_does_not_hide_a_rename(Engine engine)
     {
-        static string Replace(string added) => $"""
-            CREATE TABLE _users_new (id int PRIMARY KEY, name text, pan text, {added});
-            INSERT INTO _users_new (id, name, pan) VALUES (1, 'a', {Secret}); DROP TABLE users; ALTER TABLE _users_new RENAME TO users
-            """;
+        static string Replace(string added) =>
+            $"""
+                CREATE TABLE _users_new (id int PRIMARY KEY, name text, pan text, {added});
+                INSERT INTO _users_new (id, name, pan) VALUES (1, 'a', {Secret}); DROP TABLE users; ALTER TABLE _users_new RENAME TO users
+                """;
         await using var capture = await StartAsync(engine);
         await capture.StopAsync();
         capture.Select(excludedColumns: @".*\.(card|cvv)");
@@ -80,10 +83,12 @@ public sealed class RenameTests
         capture.Select(excludedColumns: @"@\.unseen\.card,.*\.cvv");
         await capture.StartAsync();
         await capture.StopAsync();
-        capture.Query($"""
+        capture.Query(
+            $"""
             BEGIN; CREATE TABLE unseen (id serial PRIMARY KEY, name text NOT NULL DEFAULT '', card text DEFAULT '');
             INSERT INTO unseen VALUES (2, 'b', {Secret}); ALTER TABLE unseen RENAME card TO pan; ALTER TABLE unseen ADD cvv text; COMMIT
-            """);
+            """
+        );
         Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("be in public.unseen.pan."));
         Assert.Contains("be in public.unseen.pan.", await capture.FailAsync());
 
@@ -108,10 +113,12 @@ public sealed class RenameTests
     public async Task Migration_that_drops_an_excluded_column_and_adds_another_does_not_stop_the_capture()
     {
         await using var capture = await StartAsync(Engine.MariaDb);
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE TABLE _users_gho LIKE users; ALTER TABLE _users_gho DROP card, ADD city int;
             INSERT INTO _users_gho SELECT id, name, 7 FROM users; RENAME TABLE users TO _users_del, _users_gho TO users
-            """);
+            """
+        );
 
         await capture.AssertReplayAsync("users", "id", "city");
     }
@@ -131,10 +138,14 @@ public sealed class RenameTests
     }
 
     [Theory]
-    [InlineData($"ALTER TABLE users RENAME TO first; CREATE TABLE users {Columns}; INSERT INTO users VALUES (2, 'b', {Secret}); "
-        + $"ALTER TABLE users RENAME TO unseen; CREATE TABLE users {Columns}")]
-    [InlineData($"CREATE TABLE unseen (PRIMARY KEY (id)) INHERITS (users); INSERT INTO unseen VALUES (2, 'b', {Secret}); "
-        + "ALTER TABLE unseen NO INHERIT users")]
+    [InlineData(
+        $"ALTER TABLE users RENAME TO first; CREATE TABLE users {Columns}; INSERT INTO users VALUES (2, 'b', {Secret}); "
+            + $"ALTER TABLE users RENAME TO unseen; CREATE TABLE users {Columns}"
+    )]
+    [InlineData(
+        $"CREATE TABLE unseen (PRIMARY KEY (id)) INHERITS (users); INSERT INTO unseen VALUES (2, 'b', {Secret}); "
+            + "ALTER TABLE unseen NO INHERIT users"
+    )]
     public async Task Table_that_loses_its_excluded_name_between_two_listings_stops_the_capture(string sql)
     {
         await using var capture = await StartAsync(Engine.PostgreSql);
@@ -157,10 +168,12 @@ public sealed class RenameTests
         capture.Select(excludedColumns: entries);
         await capture.StartAsync();
         await capture.StopAsync();
-        capture.Query($"""
+        capture.Query(
+            $"""
             CREATE TABLE unseen {columns}; INSERT INTO unseen VALUES (2, 'b', {Secret});
             CREATE TABLE alike (id int PRIMARY KEY, name varchar(9), role varchar(9) DEFAULT ''); CREATE TABLE grown (id int PRIMARY KEY)
-            """);
+            """
+        );
         capture.Query("ALTER TABLE unseen RENAME card TO pan; ALTER TABLE grown ADD name varchar(9), ADD age int");
         Assert.Contains(await capture.CheckAsync(), finding => finding.IsError && finding.Problem.Contains("now be in public.unseen.pan"));
         Assert.Contains("now be in public.unseen.pan", await capture.FailAsync());
@@ -173,20 +186,26 @@ public sealed class RenameTests
     [Fact]
     public async Task Exclusion_follows_the_renamed_columns_of_partitions_and_of_tables_that_are_not_captured()
     {
-        await using var capture = await LiveCapture.CreateAsync(Engine.PostgreSql, Users + $"""
-            CREATE TABLE paid {Columns} PARTITION BY LIST (id); CREATE TABLE part PARTITION OF paid DEFAULT;
-            INSERT INTO paid VALUES (1, 'a', {Secret}); CREATE SCHEMA staging;
-            CREATE TABLE staging.loaded {Columns}; INSERT INTO staging.loaded VALUES (1, 'a', {Secret})
-            """);
+        await using var capture = await LiveCapture.CreateAsync(
+            Engine.PostgreSql,
+            Users
+                + $"""
+                CREATE TABLE paid {Columns} PARTITION BY LIST (id); CREATE TABLE part PARTITION OF paid DEFAULT;
+                INSERT INTO paid VALUES (1, 'a', {Secret}); CREATE SCHEMA staging;
+                CREATE TABLE staging.loaded {Columns}; INSERT INTO staging.loaded VALUES (1, 'a', {Secret})
+                """
+        );
         capture.Select(excludedColumns: "@.users.card,@.paid.card,staging.loaded.card");
         await capture.StartAsync();
         await capture.StopAsync();
-        capture.Query($"""
+        capture.Query(
+            $"""
             ALTER TABLE paid DETACH PARTITION part; ALTER TABLE part RENAME card TO pan; ALTER TABLE staging.loaded SET SCHEMA public;
             ALTER TABLE users RENAME card TO brief; ALTER TABLE users ADD card text; INSERT INTO users VALUES (2, 'b', {Secret});
             ALTER TABLE users RENAME brief TO pan; CREATE TABLE child (PRIMARY KEY (id)) INHERITS (users);
             INSERT INTO child VALUES (5, 'e', {Secret})
-            """);
+            """
+        );
         await capture.StartAsync();
 
         await AssertHiddenAsync(capture, "part");

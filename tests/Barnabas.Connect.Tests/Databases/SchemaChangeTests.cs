@@ -27,7 +27,15 @@ public sealed class SchemaChangeTests
     public async Task Snapshot_in_the_Canal_format_truncates_only_in_the_single_partition_of_a_table(Engine engine, string hash, int count)
     {
         await using var capture = await CreatePartitionedAsync(engine);
-        UseCanal(capture, new CanalRouting { Topic = "rows", PartitionsNum = 6, PartitionHash = hash });
+        UseCanal(
+            capture,
+            new CanalRouting
+            {
+                Topic = "rows",
+                PartitionsNum = 6,
+                PartitionHash = hash,
+            }
+        );
         await capture.StartAsync();
         DropOldPartition(capture, engine);
         await capture.UntilAsync(messages => Find(messages, "INSERT", "orders").Count == 8);
@@ -73,7 +81,8 @@ public sealed class SchemaChangeTests
         messages = await capture.ReadAsync();
         Assert.Equal(
             ["CREATE", "CREATE", "RENAME", "ERASE"],
-            messages.Select(message => $"{message.Value!["type"]}").Where(type => type is not ("INSERT" or "TRUNCATE")));
+            messages.Select(message => $"{message.Value!["type"]}").Where(type => type is not ("INSERT" or "TRUNCATE"))
+        );
     }
 
     [Theory]
@@ -81,13 +90,16 @@ public sealed class SchemaChangeTests
     public async Task Snapshot_once_reads_a_table_that_is_swapped_in(Engine engine)
     {
         await using var capture = await LiveCapture.CreateAsync(
-            engine, Orders + "CREATE TABLE orders_new (id int PRIMARY KEY); INSERT INTO orders_new VALUES (7)");
+            engine,
+            Orders + "CREATE TABLE orders_new (id int PRIMARY KEY); INSERT INTO orders_new VALUES (7)"
+        );
         capture.Settings = capture.Settings with { Snapshot = SnapshotMode.Once };
         await capture.StartAsync();
         await capture.SyncAsync("ALTER TABLE orders RENAME TO orders_old; ALTER TABLE orders_new RENAME TO orders");
 
-        await capture.UntilAsync(
-            messages => messages.Exists(item => item.Topic == capture.GetTopic("orders") && item.Key == """{"id":7}"""));
+        await capture.UntilAsync(messages =>
+            messages.Exists(item => item.Topic == capture.GetTopic("orders") && item.Key == """{"id":7}""")
+        );
         await capture.AssertReplayAsync("orders", "id");
     }
 
@@ -96,32 +108,39 @@ public sealed class SchemaChangeTests
     public async Task Consumers_of_the_Canal_format_receive_the_DDL_of_a_working_table_and_then_the_rows_of_the_new_table(Engine engine)
     {
         await using var capture = await LiveCapture.CreateAsync(
-            engine, "CREATE TABLE users (id int PRIMARY KEY, card int); INSERT INTO users VALUES (1, 4111)");
+            engine,
+            "CREATE TABLE users (id int PRIMARY KEY, card int); INSERT INTO users VALUES (1, 4111)"
+        );
         UseCanal(capture, new CanalRouting { Topic = "rows" });
         capture.Settings = capture.Settings with { Snapshot = SnapshotMode.Never };
         capture.Select(excludedColumns: "@.users.card");
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE TABLE _users_gho LIKE users; ALTER TABLE _users_gho CHANGE card pan int; INSERT INTO _users_gho SELECT * FROM users;
             RENAME TABLE users TO _users_del, _users_gho TO users; DROP TABLE _users_del
-            """);
+            """
+        );
 
         var messages = (await capture.ReadAsync()).ConvertAll(message => message.Value!);
         var texts = messages.ConvertAll(value => $"{value["type"]} {value["table"]}{value["data"]?.ToJsonString()}");
         Assert.Single(texts, "ERASE _users_del");
         Assert.Equal(
             ["CREATE _users_gho", "ALTER _users_gho", "RENAME _users_del", """INSERT users[{"id":"1"}]"""],
-            texts.Where(text => !text.Contains("marker") && !text.StartsWith("ERASE")));
+            texts.Where(text => !text.Contains("marker") && !text.StartsWith("ERASE"))
+        );
         Assert.Equal(2, capture.Instance.Status.Snapshot.TablesDone);
         Assert.Contains("although snapshot is never", capture.Warnings);
         await capture.StopAsync();
 
         capture.Select(excludedTables: @".*\._.*_(gho|del)", excludedColumns: "@.users.card");
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE TABLE _users_gho LIKE users; INSERT INTO _users_gho SELECT * FROM users;
             RENAME TABLE users TO _users_del, _users_gho TO users
-            """);
+            """
+        );
         Assert.Contains("changed without row events, and snapshot is never", capture.Warnings);
         Assert.Single(await capture.ReadAsync(), message => $"{message.Value!["type"]} {message.Value["table"]}" == "INSERT users");
     }
@@ -132,15 +151,27 @@ public sealed class SchemaChangeTests
     public async Task Consumer_that_reads_the_partition_of_DDL_last_keeps_its_rows_in_an_online_schema_change(string hash)
     {
         await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Orders);
-        UseCanal(capture, new CanalRouting { Topic = "rows", PartitionsNum = 6, PartitionHash = hash });
+        UseCanal(
+            capture,
+            new CanalRouting
+            {
+                Topic = "rows",
+                PartitionsNum = 6,
+                PartitionHash = hash,
+            }
+        );
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE TABLE _orders_gho LIKE orders; INSERT INTO _orders_gho SELECT * FROM orders;
             RENAME TABLE orders TO _orders_del, _orders_gho TO orders; DROP TABLE _orders_del
-            """);
+            """
+        );
 
         var messages = await capture.ReadAsync();
-        var kept = messages.OrderByDescending(message => message.Partition).Reverse()
+        var kept = messages
+            .OrderByDescending(message => message.Partition)
+            .Reverse()
             .TakeWhile(message => $"{message.Value!["type"]}" is not ("RENAME" or "TRUNCATE"));
         Assert.Equal(["1", "2"], Find([.. kept], "INSERT", "orders").Select(row => $"{row.Value!["data"]![0]!["id"]}").Distinct().Order());
         Assert.DoesNotContain(messages, message => $"{message.Value}".Contains("_orders_"));
@@ -153,12 +184,14 @@ public sealed class SchemaChangeTests
         await using var capture = await LiveCapture.CreateAsync(Engine.MariaDb, Orders);
         capture.Select(excludedTables: "@.orders");
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE TABLE _orders_gho LIKE orders; ALTER TABLE _orders_gho ADD v int;
             RENAME TABLE orders TO _orders_20260102030405_del, _orders_gho TO orders; CREATE TABLE __orders_new LIKE orders;
             RENAME TABLE __orders_new TO lhmn_orders, lhmn_orders TO lhma_2026_01_02_03_04_05_678_orders;
             CREATE TABLE __osc_new_orders LIKE orders
-            """);
+            """
+        );
 
         Assert.All(await capture.ReadAsync(), message => Assert.Equal(capture.GetTopic("marker"), message.Topic));
     }
@@ -181,14 +214,20 @@ public sealed class SchemaChangeTests
     [MemberData(nameof(LiveCapture.BinlogEngines), MemberType = typeof(LiveCapture))]
     public async Task Cascade_and_reorganization_that_change_rows_without_events_are_detected(Engine engine)
     {
-        await using var capture = await LiveCapture.CreateAsync(engine, Partitioned + """
-            CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY)
-            """);
+        await using var capture = await LiveCapture.CreateAsync(
+            engine,
+            Partitioned
+                + """
+                CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY)
+                """
+        );
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             ALTER TABLE child ADD FOREIGN KEY (id) REFERENCES parent (id) ON DELETE CASCADE;
             ALTER TABLE orders REORGANIZE PARTITION new INTO (PARTITION new VALUES IN (3, 4))
-            """);
+            """
+        );
 
         await capture.AssertReplayAsync("orders", "id");
         await capture.UntilWarnedAsync("child has a foreign key with ON DELETE CASCADE");
@@ -200,9 +239,11 @@ public sealed class SchemaChangeTests
     {
         await using var capture = await LiveCapture.CreateAsync(engine, "CREATE VIEW report AS SELECT 1; CREATE VIEW early AS SELECT 2");
         await capture.StartAsync();
-        await capture.SyncAsync("""
+        await capture.SyncAsync(
+            """
             CREATE VIEW view_tmp AS SELECT 3; RENAME TABLE report TO report_old, view_tmp TO report; DROP VIEW report_old;
-            """ + (engine == Engine.MariaDb ? "CREATE SEQUENCE s; RENAME TABLE s TO s2; DROP TABLE s2; CREATE SEQUENCE s" : ""));
+            """ + (engine == Engine.MariaDb ? "CREATE SEQUENCE s; RENAME TABLE s TO s2; DROP TABLE s2; CREATE SEQUENCE s" : "")
+        );
         await capture.StopAsync();
         capture.Query("RENAME TABLE report TO report_old, early TO report; DROP VIEW report_old");
         await capture.StartAsync();

@@ -44,7 +44,9 @@ internal sealed class StallingRelay : IAsyncDisposable
         client.NoDelay = true;
         await server.ConnectAsync(IPAddress.Loopback, serverPort, _stop.Token);
         await Task.WhenAny(
-            client.GetStream().CopyToAsync(server.GetStream(), _stop.Token), RespondAsync(server.GetStream(), client.GetStream()));
+            client.GetStream().CopyToAsync(server.GetStream(), _stop.Token),
+            RespondAsync(server.GetStream(), client.GetStream())
+        );
     }
 
     private async Task RespondAsync(NetworkStream server, NetworkStream client)

@@ -47,7 +47,8 @@ public sealed class DebeziumComparisonTests
         maria.Query($"CREATE DATABASE shop CHARACTER SET utf8mb4 COLLATE utf8mb4_bin; USE shop; {DebeziumScenarios.MariaDbTables}");
         postgres.Query(DebeziumScenarios.PostgreSqlTables);
         postgres.Query("CREATE PUBLICATION debezium FOR ALL TABLES");
-        await using PipelineRig ours = await PipelineRig.StartAsync(), theirs = await PipelineRig.StartAsync();
+        await using PipelineRig ours = await PipelineRig.StartAsync(),
+            theirs = await PipelineRig.StartAsync();
         foreach (var rig in new[] { ours, theirs })
         {
             await rig.CreateTopic("maria.shop.pairs", 7);
@@ -55,8 +56,10 @@ public sealed class DebeziumComparisonTests
         }
 
         var mariaSource = SourceUrl.Parse(maria.Url, null) with { Password = MySqlServer.Password };
-        var postgresSource = SourceUrl.Parse($"postgresql://{PostgreSqlServer.User}@127.0.0.1:{postgres.Port}/postgres", null)
-            with { Password = PostgreSqlServer.Password };
+        var postgresSource = SourceUrl.Parse($"postgresql://{PostgreSqlServer.User}@127.0.0.1:{postgres.Port}/postgres", null) with
+        {
+            Password = PostgreSqlServer.Password,
+        };
         CaptureSettings[] captures =
         [
             Create("maria", mariaSource, @"shop\..*", DecimalHandling.Precise),
@@ -65,11 +68,14 @@ public sealed class DebeziumComparisonTests
             Create("double", postgresSource, "public.numbers", DecimalHandling.Double),
         ];
         using var worker = new DebeziumWorker(theirs.Bootstrap, captures.Select(ToConnector));
-        Instance[] instances = [.. captures.Select(settings =>
-        {
-            ours.Settings = settings;
-            return ours.Run(settings.Source == mariaSource ? new MySqlSource(settings) : new PostgreSqlSource(settings));
-        })];
+        Instance[] instances =
+        [
+            .. captures.Select(settings =>
+            {
+                ours.Settings = settings;
+                return ours.Run(settings.Source == mariaSource ? new MySqlSource(settings) : new PostgreSqlSource(settings));
+            }),
+        ];
 
         await CatchUp(status => status.Totals.SnapshotRows, 3, 6, 3, 3);
         maria.Query(DebeziumScenarios.MariaDbChanges, "shop");
@@ -85,7 +91,13 @@ public sealed class DebeziumComparisonTests
         Assert.Empty(Array.FindAll(Deliberate, known => !differences.Exists(line => Regex.IsMatch(line, known.Pattern))));
 
         CaptureSettings Create(string name, SourceSettings source, string tables, DecimalHandling decimals) =>
-            ours.Settings with { Name = name, Source = source, Tables = new TableFilter(tables), DecimalHandling = decimals };
+            ours.Settings with
+            {
+                Name = name,
+                Source = source,
+                Tables = new TableFilter(tables),
+                DecimalHandling = decimals,
+            };
 
         async Task<(List<Record> Theirs, List<Record> Ours)> CatchUp(Func<CaptureStatus, long> count, params int[] counts)
         {
@@ -113,39 +125,51 @@ public sealed class DebeziumComparisonTests
     }
 
     private static string[] ToConnector(CaptureSettings settings) =>
-    [
-        $"name={settings.Name}", $"topic.prefix={settings.Name}", "database.hostname=127.0.0.1",
-        $"database.port={settings.Source.Hosts[0].Port}", $"database.user={settings.Source.User}",
-        $"database.password={settings.Source.Password}", $"decimal.handling.mode={settings.DecimalHandling}", "skipped.operations=none",
-        $"table.include.list={settings.Tables.Included[0].Text.Replace(@"\", @"\\", StringComparison.Ordinal)}", "poll.interval.ms=50",
-        .. settings.Source.Kind == SourceKind.PostgreSql
-            ? (string[])
-            [
-                "connector.class=io.debezium.connector.postgresql.PostgresConnector", "plugin.name=pgoutput", "database.dbname=postgres",
-                $"slot.name=debezium_{settings.Name}", "publication.name=debezium",
-            ]
-            :
-            [
-                "connector.class=io.debezium.connector.mariadb.MariaDbConnector", "database.server.id=1", "database.ssl.mode=disable",
-                "schema.history.internal=io.debezium.relational.history.MemorySchemaHistory",
-            ],
-    ];
+        [
+            $"name={settings.Name}",
+            $"topic.prefix={settings.Name}",
+            "database.hostname=127.0.0.1",
+            $"database.port={settings.Source.Hosts[0].Port}",
+            $"database.user={settings.Source.User}",
+            $"database.password={settings.Source.Password}",
+            $"decimal.handling.mode={settings.DecimalHandling}",
+            "skipped.operations=none",
+            $"table.include.list={settings.Tables.Included[0].Text.Replace(@"\", @"\\", StringComparison.Ordinal)}",
+            "poll.interval.ms=50",
+            .. settings.Source.Kind == SourceKind.PostgreSql
+                ? (string[])
+                    [
+                        "connector.class=io.debezium.connector.postgresql.PostgresConnector",
+                        "plugin.name=pgoutput",
+                        "database.dbname=postgres",
+                        $"slot.name=debezium_{settings.Name}",
+                        "publication.name=debezium",
+                    ]
+                :
+                [
+                    "connector.class=io.debezium.connector.mariadb.MariaDbConnector",
+                    "database.server.id=1",
+                    "database.ssl.mode=disable",
+                    "schema.history.internal=io.debezium.relational.history.MemorySchemaHistory",
+                ],
+        ];
 
     // Debezium also publishes the DDL of a snapshot. The sort is stable, and so keeps the order within a partition.
     private static async Task<List<Record>> ReadAsync(PipelineRig rig) =>
-    [
-        .. (await rig.ReadAsync(record => new Record(record.Topic, GetFields(record))))
-            .Where(record => record.Topic != "maria" || record.Fields["value.source.snapshot"] == "\"false\"")
-            .OrderBy(record => record.Topic, StringComparer.Ordinal).ThenBy(record => record.Fields["partition"], StringComparer.Ordinal),
-    ];
+        [
+            .. (await rig.ReadAsync(record => new Record(record.Topic, GetFields(record))))
+                .Where(record => record.Topic != "maria" || record.Fields["value.source.snapshot"] == "\"false\"")
+                .OrderBy(record => record.Topic, StringComparer.Ordinal)
+                .ThenBy(record => record.Fields["partition"], StringComparer.Ordinal),
+        ];
 
     private static IEnumerable<string> Compare(Record theirs, Record ours)
     {
         var (left, right) = (theirs.Fields, ours.Fields);
         return from name in left.Keys.Union(right.Keys)
-               let texts = (left.GetValueOrDefault(name, "missing"), right.GetValueOrDefault(name, "missing"))
-               where texts.Item1 != texts.Item2
-               select $"{ours.Topic} {right.GetValueOrDefault("value.op", "-").Trim('"')} {name}: {texts.Item1} | {texts.Item2}";
+            let texts = (left.GetValueOrDefault(name, "missing"), right.GetValueOrDefault(name, "missing"))
+            where texts.Item1 != texts.Item2
+            select $"{ours.Topic} {right.GetValueOrDefault("value.op", "-").Trim('"')} {name}: {texts.Item1} | {texts.Item2}";
     }
 
     private static Dictionary<string, string> GetFields(ConsumeRecord<string?, string?> record)

@@ -14,7 +14,14 @@ internal sealed class EncoderRig(CaptureSettings settings) : IRecordWriter
 {
     public static readonly CaptureSettings Debezium = new()
     {
-        Name = "shop", Tables = new TableFilter(".*"), Source = new SourceSettings { Kind = SourceKind.MariaDb, Hosts = [], User = "" },
+        Name = "shop",
+        Tables = new TableFilter(".*"),
+        Source = new SourceSettings
+        {
+            Kind = SourceKind.MariaDb,
+            Hosts = [],
+            User = "",
+        },
     };
 
     public static readonly CaptureSettings Canal = Debezium with { Format = CaptureFormat.Canal };
@@ -32,11 +39,19 @@ internal sealed class EncoderRig(CaptureSettings settings) : IRecordWriter
 
     public long NowUs => 1_798_263_824_943_120;
 
-    public static Change Create(ChangeKind kind, Table table, object?[]? before = null, object?[]? after = null) => new()
-    {
-        Kind = kind, Table = table, Before = CreateRow(before), After = CreateRow(after), TimestampUs = 1_798_263_824_000_000,
-        ServerId = 1, Gtid = "0-1-29", File = "binlog.000001", FilePosition = 8239,
-    };
+    public static Change Create(ChangeKind kind, Table table, object?[]? before = null, object?[]? after = null) =>
+        new()
+        {
+            Kind = kind,
+            Table = table,
+            Before = CreateRow(before),
+            After = CreateRow(after),
+            TimestampUs = 1_798_263_824_000_000,
+            ServerId = 1,
+            Gtid = "0-1-29",
+            File = "binlog.000001",
+            FilePosition = 8239,
+        };
 
     public static Change Insert(Table table, params object?[] row) => Create(ChangeKind.Insert, table, after: row);
 
@@ -50,9 +65,15 @@ internal sealed class EncoderRig(CaptureSettings settings) : IRecordWriter
     }
 
     public void Write(
-        int partition, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, ReadOnlySpan<byte> headerName, ReadOnlySpan<byte> headerValue) =>
-        _records?.Add(new Encoded(
-            partition, ToText(key), ToText(value), headerName.IsEmpty ? null : $"{ToText(headerName)}={ToText(headerValue)}"));
+        int partition,
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> value,
+        ReadOnlySpan<byte> headerName,
+        ReadOnlySpan<byte> headerValue
+    ) =>
+        _records?.Add(
+            new Encoded(partition, ToText(key), ToText(value), headerName.IsEmpty ? null : $"{ToText(headerName)}={ToText(headerValue)}")
+        );
 
     private static string? ToText(ReadOnlySpan<byte> bytes) => bytes.IsEmpty ? null : Strict.GetString(bytes);
 

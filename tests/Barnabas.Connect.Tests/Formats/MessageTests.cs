@@ -39,16 +39,23 @@ public sealed class MessageTests
                 new(from, """{"id":1}""", null, """__debezium.newkey={"id":2}"""),
                 new Encoded(to, """{"id":2}""", """["c",null,{"id":2,"status":"b"}]""", """__debezium.oldkey={"id":1}"""),
             ],
-            records.Select(record => record with { Value = Pick(record, "op", "before", "after") }));
+            records.Select(record => record with { Value = Pick(record, "op", "before", "after") })
+        );
     }
 
     [Fact]
     public void Key_change_in_the_Canal_format_is_split_only_if_the_partition_changes()
     {
-        var rig = new EncoderRig(Canal with { Canal = new CanalRouting { PartitionsNum = 6, PartitionHash = "shop.orders:id" } });
+        var rig = new EncoderRig(
+            Canal with
+            {
+                Canal = new CanalRouting { PartitionsNum = 6, PartitionHash = "shop.orders:id" },
+            }
+        );
         var moved = rig.Encode(Create(ChangeKind.Update, Orders, [42, "a"], [43, "a"]));
-        var stayed = new EncoderRig(Canal with { Canal = new CanalRouting { Topic = "all" } })
-            .Encode(Create(ChangeKind.Update, Orders, [42, "a"], [43, "a"]));
+        var stayed = new EncoderRig(Canal with { Canal = new CanalRouting { Topic = "all" } }).Encode(
+            Create(ChangeKind.Update, Orders, [42, "a"], [43, "a"])
+        );
 
         Assert.Equal(
             [
@@ -56,7 +63,8 @@ public sealed class MessageTests
                 new(5, null, """["INSERT",8,[{"id":"43","status":"a"}],null]""", """__debezium.oldkey={"id":42}"""),
                 new Encoded(0, null, """["UPDATE",7,[{"id":"43","status":"a"}],[{"id":"42"}]]""", null),
             ],
-            moved.Concat(stayed).Select(record => record with { Value = Pick(record, "type", "id", "data", "old") }));
+            moved.Concat(stayed).Select(record => record with { Value = Pick(record, "type", "id", "data", "old") })
+        );
     }
 
     [Fact]
@@ -73,16 +81,23 @@ public sealed class MessageTests
     [Theory]
     [InlineData(false, null)]
     [InlineData(true, "{}")]
-    public void Truncation_goes_to_every_partition(bool isCompacted, string? key) => Assert.Equal(
-        Enumerable.Range(0, 6).Select(partition => new Encoded(partition, key, """["t",null,null]""", null)),
-        new EncoderRig(Debezium).Encode(Create(ChangeKind.Truncate, NoColumns), isCompacted: isCompacted)
-            .Select(record => record with { Value = Pick(record, "op", "before", "after") }));
+    public void Truncation_goes_to_every_partition(bool isCompacted, string? key) =>
+        Assert.Equal(
+            Enumerable.Range(0, 6).Select(partition => new Encoded(partition, key, """["t",null,null]""", null)),
+            new EncoderRig(Debezium)
+                .Encode(Create(ChangeKind.Truncate, NoColumns), isCompacted: isCompacted)
+                .Select(record => record with { Value = Pick(record, "op", "before", "after") })
+        );
 
     [Fact]
-    public void Truncation_without_text_gets_a_quoted_statement_in_the_Canal_format() => Assert.Equal(
-        "TRUNCATE TABLE `a``b`.`c`",
-        (string?)JsonNode.Parse(
-            Assert.Single(new EncoderRig(Canal).Encode(Create(ChangeKind.Truncate, new Table(new("a`b", "c"), [], [])))).Value!)!["sql"]);
+    public void Truncation_without_text_gets_a_quoted_statement_in_the_Canal_format() =>
+        Assert.Equal(
+            "TRUNCATE TABLE `a``b`.`c`",
+            (string?)
+                JsonNode.Parse(
+                    Assert.Single(new EncoderRig(Canal).Encode(Create(ChangeKind.Truncate, new Table(new("a`b", "c"), [], [])))).Value!
+                )!["sql"]
+        );
 
     [Fact]
     public void Every_kind_of_DDL_has_its_Canal_type_and_goes_to_the_topic_of_the_capture()
@@ -111,7 +126,8 @@ public sealed class MessageTests
         Assert.Equal(("""{"id":1}""", """[{"status":"a"},{"status":"b"}]"""), (record.Key, Pick(record, "before", "after")));
         Assert.Equal(
             """[[{"status":"b"}],[{"status":"a"}],{"status":12},{"status":"varchar(16)"}]""",
-            Pick(new EncoderRig(Canal).Encode(change)[0], "data", "old", "sqlType", "mysqlType"));
+            Pick(new EncoderRig(Canal).Encode(change)[0], "data", "old", "sqlType", "mysqlType")
+        );
     }
 
     [Fact]
@@ -130,9 +146,9 @@ public sealed class MessageTests
     public void Names_are_escaped_and_the_key_is_in_key_order()
     {
         var table = new Table(new TableName("a\"", "b\\"), [Id with { Name = "\"\n" }, Status], [1, 0]);
-        var record =
-            new EncoderRig(Debezium with { Source = Debezium.Source with { Kind = SourceKind.MySql } }).Encode(
-                Insert(table, 1, "😀😀x"))[0];
+        var record = new EncoderRig(Debezium with { Source = Debezium.Source with { Kind = SourceKind.MySql } }).Encode(
+            Insert(table, 1, "😀😀x")
+        )[0];
         var source = JsonNode.Parse(record.Value!)!["source"]!;
         var flat = JsonNode.Parse(new EncoderRig(Canal).Encode(Insert(table, 1, "x"))[0].Value!)!;
 
@@ -141,7 +157,8 @@ public sealed class MessageTests
         Assert.Equal("a\" b\\ \"\n", $"{flat["database"]} {flat["table"]} {flat["pkNames"]![0]}");
     }
 
-    private static string? Pick(Encoded record, params string[] names) => record.Value is null
-        ? null
-        : $"[{string.Join(',', names.Select(name => JsonNode.Parse(record.Value)![name]?.ToJsonString() ?? "null"))}]";
+    private static string? Pick(Encoded record, params string[] names) =>
+        record.Value is null
+            ? null
+            : $"[{string.Join(',', names.Select(name => JsonNode.Parse(record.Value)![name]?.ToJsonString() ?? "null"))}]";
 }

@@ -25,7 +25,6 @@ public sealed class ValueTests
         (Integer(2), -32768, "-32768", "-32768", 5),
         (Integer(8), long.MinValue, "-9223372036854775808", "-9223372036854775808", -5),
         (Integer(4), null, "null", null, 4),
-
         // https://github.com/osheroff/mysql-binlog-connector-java/issues/29
         (Integer(1, isUnsigned: true), 127, "127", "127", -6),
         (Integer(1, isUnsigned: true), 128, "128", "128", 5),
@@ -47,8 +46,16 @@ public sealed class ValueTests
         (Of(ColumnType.Binary), new byte[] { 0, 0x7F, 0x80, 0xFF }, "\"AH+A/w==\"", "\0\u007F\u0080ÿ", 2004),
         (Of(ColumnType.Json), """{"a": 1}""", "\"{\\\"a\\\": 1}\"", """{"a": 1}""", 12),
         (Of(ColumnType.Uuid), $"{Guid.AllBitsSet}", $"\"{Guid.AllBitsSet}\"", $"{Guid.AllBitsSet}", 12),
-        (Of(ColumnType.Geometry) with { TypeText = "point" }, Point,
-            """{"x":1.0,"y":2.5,"wkb":"AQEAAAAAAAAAAADwPwAAAAAAAARA","srid":4326}""", Encoding.Latin1.GetString(Point), 2004),
+        (
+            Of(ColumnType.Geometry) with
+            {
+                TypeText = "point",
+            },
+            Point,
+            """{"x":1.0,"y":2.5,"wkb":"AQEAAAAAAAAAAADwPwAAAAAAAARA","srid":4326}""",
+            Encoding.Latin1.GetString(Point),
+            2004
+        ),
         (Of(ColumnType.Date), new CivilTime(1969, 12, 31, 0), "-1", "1969-12-31", 91),
         (Of(ColumnType.Date), new CivilTime(-43, 3, 15, 0), "-735160", "-0043-03-15", 91),
         (Of(ColumnType.DateTime, 3), Noon, "1709208000120", "2024-02-29 12:00:00.120", 93),
@@ -58,19 +65,16 @@ public sealed class ValueTests
         (Of(ColumnType.Timestamp), new CivilTime(294276, 12, 31, 0), "\"+294276-12-31T00:00:00Z\"", "294276-12-31 00:00:00", 93),
         (Of(ColumnType.Timestamp), new CivilTime(-4712, 1, 1, 0), "\"-4712-01-01T00:00:00Z\"", "-4712-01-01 00:00:00", 93),
         (Of(ColumnType.Timestamp), ValueKind.NegativeInfinity, "\"-infinity\"", "-infinity", 93),
-
         // https://github.com/zendesk/maxwell/issues/928
         (Of(ColumnType.Timestamp), default(CivilTime), "null", "0000-00-00 00:00:00", 93),
         (Of(ColumnType.Date), default(CivilTime), "null", "0000-00-00", 91),
         (Of(ColumnType.DateTime), new CivilTime(2024, 0, 5, 0), "null", "2024-00-05 00:00:00", 93),
-
         // https://github.com/osheroff/mysql-binlog-connector-java/issues/154
         (Of(ColumnType.Time, 1), -1_500_000, "-1500000", "-00:00:01.5", 92),
         (Of(ColumnType.Time), -3_020_399_000_000, "-3020399000000", "-838:59:59", 92),
         (Of(ColumnType.TimeWithZone, 6), 3_600_500_000L, "\"01:00:00.5Z\"", "01:00:00.500000+00", 92),
         (Of(ColumnType.Year), 0, "0", "0000", 12),
         (Of(ColumnType.Interval), new Interval(1, -1, 5), "2543400000005", "2543400000005", 12),
-
         // https://github.com/alibaba/canal/issues/1008
         (Of(ColumnType.Enum) with { Labels = ["a", "b"] }, 2, "\"b\"", "2", 4),
         (Of(ColumnType.Enum) with { Labels = ["a", "b"] }, 0, "\"\"", "0", 4),
@@ -80,9 +84,16 @@ public sealed class ValueTests
         (Of(ColumnType.Bit) with { Length = 10 }, 513, "\"AQI=\"", "513", -7),
         (Of(ColumnType.Bit) with { Length = 64 }, -1, "\"//////////8=\"", "18446744073709551615", -7),
         (Of(ColumnType.BitString), "1000000001", "\"AQI=\"", "1000000001", 12),
-        (Of(ColumnType.Array) with { Element = Status }, new object[] { new object?[] { "a", null }, Array.Empty<object>() },
-            """[["a",null],[]]""", """[["a",null],[]]""", 12),
-
+        (
+            Of(ColumnType.Array) with
+            {
+                Element = Status,
+            },
+            new object[] { new object?[] { "a", null }, Array.Empty<object>() },
+            """[["a",null],[]]""",
+            """[["a",null],[]]""",
+            12
+        ),
         // https://github.com/airbytehq/airbyte/issues/30518
         (Status, ValueKind.Unavailable, $"\"{Placeholder}\"", Placeholder, 12),
         (Of(ColumnType.Binary), ValueKind.Unavailable, "\"X19kZWJleml1bV91bmF2YWlsYWJsZV92YWx1ZQ==\"", Placeholder, 2004),
@@ -137,9 +148,8 @@ public sealed class ValueTests
         var random = new Random(32);
         for (var i = 0; i < 2000; i++)
         {
-            var number = i % 2 == 0
-                ? BitConverter.Int64BitsToDouble(random.NextInt64(0x7FF0L << 48))
-                : random.Next() / Math.Pow(10, i % 15);
+            var number =
+                i % 2 == 0 ? BitConverter.Int64BitsToDouble(random.NextInt64(0x7FF0L << 48)) : random.Next() / Math.Pow(10, i % 15);
             Assert.Equal(number, JsonElement.Parse(ToJava(number)).GetDouble());
             var text = string.Concat(Enumerable.Range(0, i % 200).Select(_ => (char)random.Next(i % 2 == 0 ? 0x80 : 0xD800)));
             Assert.Equal(text, JsonElement.Parse(JsonText.Quote(text)).GetString());
@@ -154,13 +164,23 @@ public sealed class ValueTests
     [InlineData(true, 0, 0, 0, 0, "0000-00-00 00:00:00", "null")]
     [InlineData(false, 2024, 3, 10, 2, "2024-03-10 02:00:00", "1710036000000")]
     public void Time_zone_moves_only_a_timestamp_in_the_Canal_format(
-        bool isTimestamp, int year, int month, int day, int hour, string canal, string debezium)
+        bool isTimestamp,
+        int year,
+        int month,
+        int day,
+        int hour,
+        string canal,
+        string debezium
+    )
     {
         var two = DateTime.MinValue.AddHours(2);
         var summer = TimeZoneInfo.AdjustmentRule.CreateAdjustmentRule(
-            DateTime.MinValue, DateTime.MaxValue.Date, TimeSpan.FromHours(1),
+            DateTime.MinValue,
+            DateTime.MaxValue.Date,
+            TimeSpan.FromHours(1),
             TimeZoneInfo.TransitionTime.CreateFloatingDateRule(two, 3, 2, DayOfWeek.Sunday),
-            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(two, 11, 1, DayOfWeek.Sunday));
+            TimeZoneInfo.TransitionTime.CreateFloatingDateRule(two, 11, 1, DayOfWeek.Sunday)
+        );
         var zone = TimeZoneInfo.CreateCustomTimeZone("Eastern", TimeSpan.FromHours(-5), "", "", "", [summer]);
         var column = Of(isTimestamp ? ColumnType.Timestamp : ColumnType.DateTime);
         var value = new CivilTime(year, month, day, hour * 3_600_000_000L);
@@ -182,22 +202,30 @@ public sealed class ValueTests
         var topic = new TopicLayout("topic", 6, IsCompacted: false);
 
         // The first calls fill caches, and the runtime may allocate while it compiles.
-        var bytes = Enumerable.Range(0, 20).Min(_ =>
-        {
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            rig.Encoder.Encode(change, topic, keyOnly: false, rig);
-            return GC.GetAllocatedBytesForCurrentThread() - before;
-        });
+        var bytes = Enumerable
+            .Range(0, 20)
+            .Min(_ =>
+            {
+                var before = GC.GetAllocatedBytesForCurrentThread();
+                rig.Encoder.Encode(change, topic, keyOnly: false, rig);
+                return GC.GetAllocatedBytesForCurrentThread() - before;
+            });
         Assert.Equal(0, bytes);
     }
 
     private static Column Of(ColumnType type, int? scale = 0) => new("v", type) { Scale = scale };
 
     private static Column Integer(int bytes, bool isUnsigned = false) =>
-        Of(ColumnType.Integer) with { Length = bytes, IsUnsigned = isUnsigned };
+        Of(ColumnType.Integer) with
+        {
+            Length = bytes,
+            IsUnsigned = isUnsigned,
+        };
 
-    private static JsonElement Render(CaptureSettings settings, Column column, object? value) => JsonElement.Parse(
-        new EncoderRig(settings).Encode(Insert(new Table(Orders.Name, [column with { Name = "v" }], []), [value]))[0].Value!);
+    private static JsonElement Render(CaptureSettings settings, Column column, object? value) =>
+        JsonElement.Parse(
+            new EncoderRig(settings).Encode(Insert(new Table(Orders.Name, [column with { Name = "v" }], []), [value]))[0].Value!
+        );
 
     private static string RenderDebezium(CaptureSettings settings, Column column, object? value) =>
         Render(settings, column, value).GetProperty("after").GetProperty("v").GetRawText();

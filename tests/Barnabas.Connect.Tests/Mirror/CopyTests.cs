@@ -24,8 +24,15 @@ public sealed class CopyTests
         await rig.East.CreateAsync("orders", 3, "retention.ms=-1", "max.message.bytes=5000");
         var time = DateTimeOffset.FromUnixTimeMilliseconds(1_000_000_000_123);
         await rig.East.SendAsync(
-            new("orders", "k", "v") { Partition = 2, Timestamp = time, Headers = [new("h", [1, 2]), new("h", null), new("", [])] },
-            new("orders", null, "") { Partition = 2 }, new("orders", "", null) { Partition = 0 });
+            new("orders", "k", "v")
+            {
+                Partition = 2,
+                Timestamp = time,
+                Headers = [new("h", [1, 2]), new("h", null), new("", [])],
+            },
+            new("orders", null, "") { Partition = 2 },
+            new("orders", "", null) { Partition = 0 }
+        );
         await rig.East.WriteAsync("orders", [new string('x', 2455)], 1);
         await rig.CopyAsync(4);
 
@@ -33,16 +40,20 @@ public sealed class CopyTests
         Assert.Equal(originals.Select(each => Describe(each, each.Headers)), copies.Select(each => Describe(each, each.Headers[..^1])));
         var id = (await rig.West.Admin.Topics.DescribeAsync("orders")).Id;
         Assert.Equal(
-            originals.Select(each => new[] { $"{each.Offset}", $"{id}", rig.East.Broker.ClusterId }), copies.Select(each => each.Origin));
-        Assert.Contains(
-            await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")),
-            each => each is { Name: "retention.ms", Value: "-1" });
+            originals.Select(each => new[] { $"{each.Offset}", $"{id}", rig.East.Broker.ClusterId }),
+            copies.Select(each => each.Origin)
+        );
+        Assert.Contains(await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")), each =>
+            each is { Name: "retention.ms", Value: "-1" }
+        );
         Assert.DoesNotContain(await rig.East.Admin.Topics.ListAsync(), topic => topic.Name.StartsWith("_mirror", StringComparison.Ordinal));
 
         static string Describe(Stored record, KeyValuePair<string, byte[]?>[] headers) =>
             $"{record.Partition} {record.Key ?? "null"} {record.Value ?? "null"} {record.TimestampMs} "
-            + string.Join(',', headers.Select(
-                header => $"{header.Key}={(header.Value is { } value ? Convert.ToHexString(value) : "null")}"));
+            + string.Join(
+                ',',
+                headers.Select(header => $"{header.Key}={(header.Value is { } value ? Convert.ToHexString(value) : "null")}")
+            );
     }
 
     [Fact]
@@ -79,10 +90,13 @@ public sealed class CopyTests
     {
         await using var rig = await MirrorRig.StartAsync();
         await Task.WhenAll(new[] { "orders", "Orders", "pay.test", "other", "_capture.pay" }.Select(name => rig.East.CreateAsync(name)));
-        var mirror = rig.Run(MirrorRig.GetSettings(rig.East, rig.West) with
-        {
-            Prefix = "east.", Topics = new NameFilter("topics", "orders,.*pay.*,ord*", ".*test"),
-        });
+        var mirror = rig.Run(
+            MirrorRig.GetSettings(rig.East, rig.West) with
+            {
+                Prefix = "east.",
+                Topics = new NameFilter("topics", "orders,.*pay.*,ord*", ".*test"),
+            }
+        );
         await mirror.UntilMirroring("orders");
         await rig.East.CreateAsync("payments");
         await rig.East.WriteAsync("payments", ["p"]);
@@ -142,7 +156,9 @@ public sealed class CopyTests
         {
             var isCopied = false;
             await Polling.Until(
-                () => isCopied, async () => isCopied = (await rig.West.ReadAsync("orders")).Any(each => each.Value == $"{number}"));
+                () => isCopied,
+                async () => isCopied = (await rig.West.ReadAsync("orders")).Any(each => each.Value == $"{number}")
+            );
         }
     }
 
@@ -171,7 +187,8 @@ public sealed class CopyTests
             var accepts = !expected;
             return Polling.Until(
                 () => accepts == expected,
-                async () => accepts = await Xunit.Record.ExceptionAsync(() => rig.West.WriteAsync("_mirror.dr", ["probe"])) is null);
+                async () => accepts = await Xunit.Record.ExceptionAsync(() => rig.West.WriteAsync("_mirror.dr", ["probe"])) is null
+            );
         }
     }
 
@@ -183,7 +200,16 @@ public sealed class CopyTests
         await rig.East.WriteAsync("orders", ["1"]);
         var clients = new KafkaClients(ConnectorKind.Mirror, "dr", MirrorRig.GetSettings(rig.East, rig.West).Target);
         await using var former = await TransactionWriter.StartAsync(clients, default);
-        former.Send("orders", 0, new SerializedRecord { Key = OptionalBytes.Null, Value = "1"u8, TimestampMs = WallClock.NowMs });
+        former.Send(
+            "orders",
+            0,
+            new SerializedRecord
+            {
+                Key = OptionalBytes.Null,
+                Value = "1"u8,
+                TimestampMs = WallClock.NowMs,
+            }
+        );
         await former.FlushAsync();
 
         await rig.CopyAsync(1);
@@ -205,7 +231,8 @@ public sealed class CopyTests
         // The time behind includes the time that the failed call has waited.
         await Polling.Until(
             () => stored is { Phase: MirrorPhase.Retrying, Topics: [{ BehindMs: > 0 }] },
-            async () => stored = (await rig.Control.DescribeAsync(default))!.Status);
+            async () => stored = (await rig.Control.DescribeAsync(default))!.Status
+        );
         Assert.StartsWith("A request to the source failed", stored!.LastError);
         var topic = Assert.Single(stored.GetTopics(stored.MeasuredMs + 60_000));
         Assert.Equal((MirrorPhase.Retrying, null), (topic.Phase, topic.Lag));

@@ -141,17 +141,26 @@ public sealed class FailureTests
     {
         await using var rig = await MirrorRig.StartAsync();
         await rig.East.CreateAsync(
-            "users", 1, "cleanup.policy=compact", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0", "segment.ms=1");
+            "users",
+            1,
+            "cleanup.policy=compact",
+            "delete.retention.ms=0",
+            "min.cleanable.dirty.ratio=0",
+            "segment.ms=1"
+        );
         await rig.East.WriteAsync("users", ["a"]);
         await rig.CopyAsync(1);
         await rig.West.ConfigureAsync("users", "min.compaction.lag.ms", "3600000");
         await rig.East.SendAsync(new ProduceRecord<string?, string?>("users", "a", null));
         var (filler, isCleaned) = (0, false);
-        await Polling.Until(() => isCleaned, async () =>
-        {
-            await rig.East.WriteAsync("users", [$"{filler++}"]);
-            isCleaned = (await rig.East.ReadAsync("users")).All(record => record.Key != "a");
-        });
+        await Polling.Until(
+            () => isCleaned,
+            async () =>
+            {
+                await rig.East.WriteAsync("users", [$"{filler++}"]);
+                isCleaned = (await rig.East.ReadAsync("users")).All(record => record.Key != "a");
+            }
+        );
 
         var mirror = rig.Run();
         await mirror.UntilFailed("users", "behind for longer than delete.retention.ms");
@@ -198,8 +207,11 @@ public sealed class FailureTests
         var strict = KeyValuePair.Create("log.message.timestamp.before.max.ms", "3600000");
         await using var rig = new MirrorRig(await StartAsync(null, lenient), await StartAsync(null, strict));
         var large = new string('x', 2_000_000);
-        await using (var producer = new Producer<string?, string?>(
-            new ProducerOptions { BootstrapServers = rig.East.Bootstrap, Compression = Protocol.Records.CompressionType.Gzip }))
+        await using (
+            var producer = new Producer<string?, string?>(
+                new ProducerOptions { BootstrapServers = rig.East.Bootstrap, Compression = Protocol.Records.CompressionType.Gzip }
+            )
+        )
         {
             await producer.SendAsync("large", null, "before");
             await producer.SendAsync("large", null, large);
@@ -208,7 +220,8 @@ public sealed class FailureTests
 
         await rig.East.SendAsync(
             new("times", "k", "future") { Timestamp = DateTimeOffset.UtcNow.AddDays(2) },
-            new("times", "k", "past") { Timestamp = DateTimeOffset.UtcNow.AddDays(-2) });
+            new("times", "k", "past") { Timestamp = DateTimeOffset.UtcNow.AddDays(-2) }
+        );
         await rig.East.SendAsync(new("users", null, "keyless"), new("users", "k", "keyed"));
         await rig.East.ConfigureAsync("users", "cleanup.policy", "compact");
         var mirror = rig.Run();
@@ -231,18 +244,32 @@ public sealed class FailureTests
     {
         await using var source = await Broker.EmbeddedCluster.StartAsync();
         await using var admin = new Admin(new AdminOptions { BootstrapServers = source.BootstrapServers });
-        await admin.Topics.CreateAsync(new NewTopic("orders") { ReplicaAssignment = [[1], [2]] });
+        await admin.Topics.CreateAsync(
+            new NewTopic("orders")
+            {
+                ReplicaAssignment =
+                [
+                    [1],
+                    [2],
+                ],
+            }
+        );
         await using var rig = await MirrorRig.StartAsync();
         rig.Limits = rig.Limits with { SourceTimeoutMs = 2000 };
-        var mirror = rig.Run(MirrorRig.GetSettings(rig.East, rig.West) with
-        {
-            Source = new Dictionary<string, string> { ["bootstrap.servers"] = source.BootstrapServers },
-            Groups = new("groups", null),
-        });
+        var mirror = rig.Run(
+            MirrorRig.GetSettings(rig.East, rig.West) with
+            {
+                Source = new Dictionary<string, string> { ["bootstrap.servers"] = source.BootstrapServers },
+                Groups = new("groups", null),
+            }
+        );
         await mirror.UntilMirroring("orders");
         await source.StopAsync(2);
-        await mirror.Until(status => status.Phase == MirrorPhase.Mirroring && mirror.Find("orders") is
-            { Phase: MirrorPhase.Retrying, Lag: null, BehindMs: > 0, Note: "partition 1 of the source has no available leader" });
+        await mirror.Until(status =>
+            status.Phase == MirrorPhase.Mirroring
+            && mirror.Find("orders")
+                is { Phase: MirrorPhase.Retrying, Lag: null, BehindMs: > 0, Note: "partition 1 of the source has no available leader" }
+        );
         await source.RestartAsync(2);
         await mirror.UntilMirroring("orders");
     }
@@ -333,9 +360,9 @@ public sealed class FailureTests
         await rig.East.WriteAsync("orders", Numbers(10, 10));
         await mirror.UntilCopied(30);
         Assert.Equal(Numbers(0, 20), (await rig.West.ReadAsync("orders")).Select(record => record.Value));
-        Assert.Contains(
-            await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")),
-            each => each is { Name: "retention.ms", Value: "-1" });
+        Assert.Contains(await rig.West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders")), each =>
+            each is { Name: "retention.ms", Value: "-1" }
+        );
     }
 
     [Fact]
@@ -351,8 +378,13 @@ public sealed class FailureTests
         await mirror.UntilCopied(11);
         await mirror.StopAsync();
         await rig.West.DisposeAsync();
-        foreach (var file in Directory.GetFiles(folder.Live, "*", SearchOption.AllDirectories)
-            .Where(file => Path.GetFileName(Path.GetDirectoryName(file)) == "orders-0" && Path.GetFileName(file) != "partition.metadata"))
+        foreach (
+            var file in Directory
+                .GetFiles(folder.Live, "*", SearchOption.AllDirectories)
+                .Where(file =>
+                    Path.GetFileName(Path.GetDirectoryName(file)) == "orders-0" && Path.GetFileName(file) != "partition.metadata"
+                )
+        )
         {
             File.Delete(file);
         }

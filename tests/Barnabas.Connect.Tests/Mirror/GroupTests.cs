@@ -45,8 +45,11 @@ public sealed class GroupTests
         var random = new Random(1);
         long[] origins =
         [
-            .. offsets.SelectMany(offset => new[] { offset - 2, offset - 1, offset, offset + 1 }).Where(offset => offset >= 0)
-                .Concat(Enumerable.Range(0, 30).Select(_ => random.NextInt64(copies[^1].OriginOffset))).Distinct(),
+            .. offsets
+                .SelectMany(offset => new[] { offset - 2, offset - 1, offset, offset + 1 })
+                .Where(offset => offset >= 0)
+                .Concat(Enumerable.Range(0, 30).Select(_ => random.NextInt64(copies[^1].OriginOffset)))
+                .Distinct(),
         ];
         await Task.WhenAll(origins.Select(origin => rig.East.CommitAsync($"g{origin}", "orders", origin, metadata: "note")));
         await mirror.UntilMirroring("orders");
@@ -55,7 +58,8 @@ public sealed class GroupTests
         {
             Assert.Equal(
                 (origin, new GroupOffset(copies.First(copy => copy.OriginOffset >= origin).Offset, "note")),
-                (origin, await rig.West.FindOffsetAsync($"g{origin}", "orders")));
+                (origin, await rig.West.FindOffsetAsync($"g{origin}", "orders"))
+            );
         }
 
         // An aborted transaction is what a crashed instance leaves behind.
@@ -131,10 +135,15 @@ public sealed class GroupTests
         await using var rig = await MirrorRig.StartAsync();
         await rig.East.WriteAsync("orders", Numbers(0, 5));
         await rig.CopyAsync(5);
-        await using var member = new Consumer<string?, string?>(new ConsumerOptions
-        {
-            BootstrapServers = rig.West.Bootstrap, GroupId = "billing", EnableAutoCommit = false, OffsetReset = OffsetReset.Earliest,
-        });
+        await using var member = new Consumer<string?, string?>(
+            new ConsumerOptions
+            {
+                BootstrapServers = rig.West.Bootstrap,
+                GroupId = "billing",
+                EnableAutoCommit = false,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         member.Subscribe("orders");
         await member.ReadAsync().FirstAsync().AsTask().WaitAsync(Polling.Limit);
         await rig.East.CommitAsync("billing", "orders", 4);
@@ -158,7 +167,8 @@ public sealed class GroupTests
         await rig.East.CommitAsync("billing", "orders", 3);
         await mirror.UntilGroupsSynced();
         Assert.Null(await rig.West.FindOffsetAsync("billing", "orders"));
-        await mirror.Until(
-            _ => mirror.Find("orders")!.Note == "group offsets are not translated, because the target topic has other writers");
+        await mirror.Until(_ =>
+            mirror.Find("orders")!.Note == "group offsets are not translated, because the target topic has other writers"
+        );
     }
 }

@@ -25,7 +25,8 @@ public sealed class LoopTests
         var headers = (await rig.West.ReadAsync("orders"))[0].Headers;
         await rig.West.SendAsync(
             new("invoices", null, "invoice") { Headers = headers },
-            new("invoices", null, "odd") { Headers = [new("barnabas.origin", null)] });
+            new("invoices", null, "odd") { Headers = [new("barnabas.origin", null)] }
+        );
         await rig.Run(rig.West, rig.East).UntilCopied(2);
         Assert.All(await rig.East.ReadAsync("invoices"), record => Assert.Equal([rig.West.Broker.ClusterId], record.Origin[2..]));
     }

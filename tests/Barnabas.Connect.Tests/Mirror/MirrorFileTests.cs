@@ -28,13 +28,16 @@ public sealed class MirrorFileTests : IDisposable
     public void Each_cluster_has_separate_credentials()
     {
         File.WriteAllText(_folder.At("east.password"), "sesame\r\n");
-        var settings = Load(Minimal + """
-            topics=a
-            source.security.protocol=SASL_PLAINTEXT
-            source.sasl.mechanism=SCRAM-SHA-512
-            source.sasl.username=mirror
-            source.sasl.password=${file:east.password}
-            """);
+        var settings = Load(
+            Minimal
+                + """
+                topics=a
+                source.security.protocol=SASL_PLAINTEXT
+                source.sasl.mechanism=SCRAM-SHA-512
+                source.sasl.username=mirror
+                source.sasl.password=${file:east.password}
+                """
+        );
         Assert.Equal("sesame", settings.Source["sasl.password"]);
         Assert.Equal(["bootstrap.servers"], settings.Target.Keys);
         Assert.True(settings.Groups.IsEmpty);

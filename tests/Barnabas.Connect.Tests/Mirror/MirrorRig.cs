@@ -46,8 +46,12 @@ internal sealed class MirrorInstance
         Until(status => status.Phase == MirrorPhase.Mirroring && Find(topic) is { Phase: MirrorPhase.Mirroring, Lag: 0 });
 
     /// <summary>Waits until a topic has failed with a reason that contains a text.</summary>
-    public Task UntilFailed(string topic, string reason) => Until(status => status.Phase == MirrorPhase.Mirroring
-        && Find(topic) is { Phase: MirrorPhase.Failed, Note: { } note } && note.Contains(reason, StringComparison.Ordinal));
+    public Task UntilFailed(string topic, string reason) =>
+        Until(status =>
+            status.Phase == MirrorPhase.Mirroring
+            && Find(topic) is { Phase: MirrorPhase.Failed, Note: { } note }
+            && note.Contains(reason, StringComparison.Ordinal)
+        );
 
     /// <summary>Waits for a complete translation of group offsets that begins after this call.</summary>
     public Task UntilGroupsSynced()
@@ -74,11 +78,19 @@ internal sealed class MirrorRig(TestCluster east, TestCluster west) : IAsyncDisp
 
     public TestCluster West { get; set; } = west;
 
-    public MirrorLimits Limits { get; set; } = new()
-    {
-        IdleIntervalMs = 10, DiscoveryIntervalMs = 20, GroupIntervalMs = 10, MinBackoffMs = 5, MaxBackoffMs = 20, TopicRetryMs = 200,
-        ShutdownMs = 30_000, StallMs = 600_000, SourceTimeoutMs = 60_000,
-    };
+    public MirrorLimits Limits { get; set; } =
+        new()
+        {
+            IdleIntervalMs = 10,
+            DiscoveryIntervalMs = 20,
+            GroupIntervalMs = 10,
+            MinBackoffMs = 5,
+            MaxBackoffMs = 20,
+            TopicRetryMs = 200,
+            ShutdownMs = 30_000,
+            StallMs = 600_000,
+            SourceTimeoutMs = 60_000,
+        };
 
     public MirrorControl Control => new(West.Admin, new KafkaClients(ConnectorKind.Mirror, "dr", GetClientSettings(West)));
 
@@ -88,11 +100,16 @@ internal sealed class MirrorRig(TestCluster east, TestCluster west) : IAsyncDisp
         return new MirrorRig(clusters[0], clusters[1]);
     }
 
-    public static MirrorSettings GetSettings(TestCluster source, TestCluster target) => new()
-    {
-        Name = "dr", Source = GetClientSettings(source), Target = GetClientSettings(target), CommitIntervalMs = 5,
-        Topics = new NameFilter("topics", ".*"), Groups = new NameFilter("groups", ".*"),
-    };
+    public static MirrorSettings GetSettings(TestCluster source, TestCluster target) =>
+        new()
+        {
+            Name = "dr",
+            Source = GetClientSettings(source),
+            Target = GetClientSettings(target),
+            CommitIntervalMs = 5,
+            Topics = new NameFilter("topics", ".*"),
+            Groups = new NameFilter("groups", ".*"),
+        };
 
     /// <summary>Starts an instance of the mirror from east to west.</summary>
     public MirrorInstance Run() => Run(GetSettings(East, West));
@@ -125,9 +142,15 @@ internal sealed class MirrorRig(TestCluster east, TestCluster west) : IAsyncDisp
     }
 
     // The long session keeps an instance in its group while the machine stalls.
-    private static Dictionary<string, string> GetClientSettings(TestCluster cluster) => new()
-    {
-        ["bootstrap.servers"] = cluster.Bootstrap, ["heartbeat.interval.ms"] = "50", ["session.timeout.ms"] = "45000",
-        ["retry.backoff.ms"] = "5", ["reconnect.backoff.ms"] = "5", ["retry.backoff.max.ms"] = "50", ["fetch.max.wait.ms"] = "20",
-    };
+    private static Dictionary<string, string> GetClientSettings(TestCluster cluster) =>
+        new()
+        {
+            ["bootstrap.servers"] = cluster.Bootstrap,
+            ["heartbeat.interval.ms"] = "50",
+            ["session.timeout.ms"] = "45000",
+            ["retry.backoff.ms"] = "5",
+            ["reconnect.backoff.ms"] = "5",
+            ["retry.backoff.max.ms"] = "50",
+            ["fetch.max.wait.ms"] = "20",
+        };
 }

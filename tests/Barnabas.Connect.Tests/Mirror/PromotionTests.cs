@@ -22,7 +22,8 @@ public sealed class PromotionTests
         await mirrors.SetAsync(
             "standby",
             new Dictionary<string, string?> { ["bootstrap.servers"] = rig.West.Bootstrap, [MirrorKeys.Topics] = "orders,_mirror.dr" },
-            default);
+            default
+        );
         await WaitUntilMirroredAsync(["orders", "_mirror.dr"]);
         if (promotedFirst is not null)
         {
@@ -52,8 +53,13 @@ public sealed class PromotionTests
             foreach (var topic in topics)
             {
                 var isEqual = false;
-                await Polling.Until(() => isEqual, async Task () => isEqual = (await standby.Admin.Topics.ListAsync())
-                    .Any(each => each.Name == topic) && await standby.GetEndAsync(topic) == await rig.West.GetEndAsync(topic));
+                await Polling.Until(
+                    () => isEqual,
+                    async Task () =>
+                        isEqual =
+                            (await standby.Admin.Topics.ListAsync()).Any(each => each.Name == topic)
+                            && await standby.GetEndAsync(topic) == await rig.West.GetEndAsync(topic)
+                );
             }
         }
     }

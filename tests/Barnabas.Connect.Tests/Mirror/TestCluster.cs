@@ -10,7 +10,13 @@ namespace Barnabas.Connect.Tests.Mirror;
 
 /// <summary>A committed record.</summary>
 internal sealed record Stored(
-    int Partition, long Offset, string? Key, string? Value, long TimestampMs, KeyValuePair<string, byte[]?>[] Headers)
+    int Partition,
+    long Offset,
+    string? Key,
+    string? Value,
+    long TimestampMs,
+    KeyValuePair<string, byte[]?>[] Headers
+)
 {
     /// <summary>The parts of the origin header.</summary>
     public string[] Origin => Encoding.ASCII.GetString(Assert.Single(Headers, header => header.Key == "barnabas.origin").Value!).Split(',');
@@ -34,30 +40,47 @@ internal sealed class TestCluster : IAsyncDisposable
     public Admin Admin { get; }
 
     public static async Task<TestCluster> StartAsync(string? folder = null, params KeyValuePair<string, string>[] config) =>
-        new(await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            DataDirectory = folder,
-            Config = new Dictionary<string, string>(config)
-            {
-                ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1", ["num.partitions"] = "1",
-                ["log.cleaner.backoff.ms"] = "20", ["group.initial.rebalance.delay.ms"] = "0",
-            },
-        }));
+        new(
+            await EmbeddedBroker.StartAsync(
+                new EmbeddedBrokerOptions
+                {
+                    DataDirectory = folder,
+                    Config = new Dictionary<string, string>(config)
+                    {
+                        ["offsets.topic.num.partitions"] = "1",
+                        ["transaction.state.log.num.partitions"] = "1",
+                        ["num.partitions"] = "1",
+                        ["log.cleaner.backoff.ms"] = "20",
+                        ["group.initial.rebalance.delay.ms"] = "0",
+                    },
+                }
+            )
+        );
 
     public static IEnumerable<string> Numbers(int first, int count) => Enumerable.Range(first, count).Select(number => $"{number}");
 
     /// <summary>Creates a topic with settings such as <c>cleanup.policy=compact</c>.</summary>
-    public Task CreateAsync(string topic, int partitions = 1, params string[] configs) => Admin.Topics.CreateAsync(
-        new NewTopic(topic, partitions)
-        {
-            Configs = configs.Select(each => each.Split('=')).ToDictionary(each => each[0], each => each[1]),
-        });
+    public Task CreateAsync(string topic, int partitions = 1, params string[] configs) =>
+        Admin.Topics.CreateAsync(
+            new NewTopic(topic, partitions)
+            {
+                Configs = configs.Select(each => each.Split('=')).ToDictionary(each => each[0], each => each[1]),
+            }
+        );
 
     public Task ConfigureAsync(string topic, string key, string value) =>
         Admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { [key] = value });
 
     public Producer<string?, string?> CreateProducer(string? transactionalId = null) =>
-        new(new ProducerOptions { BootstrapServers = Bootstrap, TransactionalId = transactionalId, RetryBackoffMs = 5, BatchBytes = 8192 });
+        new(
+            new ProducerOptions
+            {
+                BootstrapServers = Bootstrap,
+                TransactionalId = transactionalId,
+                RetryBackoffMs = 5,
+                BatchBytes = 8192,
+            }
+        );
 
     /// <summary>Writes records whose keys equal their values.</summary>
     public Task WriteAsync(string topic, IEnumerable<string> values, int partition = 0) =>
@@ -85,7 +108,9 @@ internal sealed class TestCluster : IAsyncDisposable
 
     public Task CommitAsync(string group, string topic, long offset, int partition = 0, string metadata = "") =>
         Admin.Groups.SetOffsetsAsync(
-            group, new Dictionary<TopicPartition, GroupOffset> { [new(topic, partition)] = new(offset, metadata) });
+            group,
+            new Dictionary<TopicPartition, GroupOffset> { [new(topic, partition)] = new(offset, metadata) }
+        );
 
     public async Task<GroupOffset?> FindOffsetAsync(string group, string topic, int partition = 0) =>
         (await Admin.Groups.GetOffsetsAsync(group)).GetValueOrDefault(new(topic, partition));
@@ -94,11 +119,14 @@ internal sealed class TestCluster : IAsyncDisposable
     public async Task<List<Stored>> ReadAsync(string topic)
     {
         TopicPartition[] partitions =
-            [.. (await Admin.Topics.DescribeAsync(topic)).Partitions.Select(each => new TopicPartition(topic, each.Partition))];
+        [
+            .. (await Admin.Topics.DescribeAsync(topic)).Partitions.Select(each => new TopicPartition(topic, each.Partition)),
+        ];
         var ends = await Admin.Topics.GetEndOffsetsAsync(partitions);
         ConcurrentQueue<Stored> records = [];
-        var consumer =
-            new Consumer<string?, string?>(new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest });
+        var consumer = new Consumer<string?, string?>(
+            new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest }
+        );
         consumer.Assign(partitions);
         var reading = Task.Run(async () =>
         {
@@ -109,7 +137,8 @@ internal sealed class TestCluster : IAsyncDisposable
         });
         await Polling.Until(
             () => partitions.All(partition => (consumer.GetPosition(partition) ?? 0) >= ends[partition]),
-            () => reading.IsFaulted ? reading : Task.Delay(3));
+            () => reading.IsFaulted ? reading : Task.Delay(3)
+        );
         await consumer.DisposeAsync();
         await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return [.. records.OrderBy(record => (record.Partition, record.Offset))];

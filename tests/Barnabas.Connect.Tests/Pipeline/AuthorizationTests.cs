@@ -22,10 +22,13 @@ public sealed class AuthorizationTests
     private static readonly Acl[] Documented =
     [
         .. from line in File.ReadLines(Checkout.At("docs/capture/operations.md"))
-           from resource in Resources
-           where line.StartsWith($"| {resource.Key}", StringComparison.Ordinal)
-           from operation in Regex.Matches(line.Split('|')[2], @"[A-Z]\w+")
-           select resource.Value with { Operation = Enum.Parse<AclOperation>(operation.Value) },
+        from resource in Resources
+        where line.StartsWith($"| {resource.Key}", StringComparison.Ordinal)
+        from operation in Regex.Matches(line.Split('|')[2], @"[A-Z]\w+")
+        select resource.Value with
+        {
+            Operation = Enum.Parse<AclOperation>(operation.Value),
+        },
     ];
 
     public static TheoryData<string> Permissions => [.. Documented.Select(Describe)];
@@ -49,12 +52,13 @@ public sealed class AuthorizationTests
     {
         await using var rig = await PipelineRig.StartAsync(
             new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-            new("allow.everyone.if.no.acl.found", "true"));
+            new("allow.everyone.if.no.acl.found", "true")
+        );
 
         // The ACLs of another user end the default access to every resource.
-        await rig.Admin.Acls.AddAsync(
-        [
-            .. granted, new(AclResource.Cluster, Acl.ClusterName, "User:other", AclOperation.All),
+        await rig.Admin.Acls.AddAsync([
+            .. granted,
+            new(AclResource.Cluster, Acl.ClusterName, "User:other", AclOperation.All),
             .. Resources.Values.Select(acl => new Acl(acl.Resource, "*", "User:other", AclOperation.All)).Distinct(),
         ]);
         var database = new ScriptedDatabase("a");

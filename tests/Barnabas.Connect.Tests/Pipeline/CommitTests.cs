@@ -73,9 +73,8 @@ public sealed class CommitTests
         await using var rig = await PipelineRig.StartAsync();
         rig.Limits = rig.Limits with { SplitAfterBytes = 4000 };
         var capture = await rig.RunCaughtUp(_database);
-        _database.BeforeStep = (step, cancellationToken) => step.Id == 70
-            ? Task.Delay(Timeout.Infinite, cancellationToken)
-            : Task.CompletedTask;
+        _database.BeforeStep = (step, cancellationToken) =>
+            step.Id == 70 ? Task.Delay(Timeout.Infinite, cancellationToken) : Task.CompletedTask;
         _database.Commit([.. Enumerable.Range(1, 100).Select(id => Insert(id % 3 == 0 ? "a" : "b", id))]);
         await capture.Until(status => status.Sequence > 40);
         await capture.StopAsync();
@@ -94,9 +93,8 @@ public sealed class CommitTests
         await using var rig = await PipelineRig.StartAsync();
         rig.Limits = rig.Limits with { SplitAfterMs = 50 };
         var capture = await rig.RunCaughtUp(_database);
-        _database.BeforeStep = (step, cancellationToken) => step.Id == 3
-            ? Task.Delay(Timeout.Infinite, cancellationToken)
-            : Task.CompletedTask;
+        _database.BeforeStep = (step, cancellationToken) =>
+            step.Id == 3 ? Task.Delay(Timeout.Infinite, cancellationToken) : Task.CompletedTask;
         _database.Commit(Inserts("a", 1, 3));
         await capture.Until(status => status.Sequence == 2);
         Assert.Equal("c1 c2", await rig.ReadTextAsync());
@@ -188,7 +186,8 @@ public sealed class CommitTests
         var capture = await rig.RunCaughtUp(_database);
         Assert.Equal(
             [(1, "v", false), (2, "v", false), (3, "v", false), (4, null, true)],
-            (await rig.ReadAsync()).Select(record => (record.Id, record.Text, record.IsOversized)));
+            (await rig.ReadAsync()).Select(record => (record.Id, record.Text, record.IsOversized))
+        );
         Assert.Equal(1, capture.Status.Totals.Oversized);
     }
 
@@ -196,7 +195,15 @@ public sealed class CommitTests
     public async Task Topic_with_too_few_partitions_stops_the_capture()
     {
         await using var rig = await PipelineRig.StartAsync();
-        rig.Settings = rig.Settings with { Canal = new CanalRouting { Topic = "all", PartitionsNum = 3, PartitionHash = @".*\..*:id" } };
+        rig.Settings = rig.Settings with
+        {
+            Canal = new CanalRouting
+            {
+                Topic = "all",
+                PartitionsNum = 3,
+                PartitionHash = @".*\..*:id",
+            },
+        };
         await rig.CreateTopic("all", 2);
         _database.Load("a", 1);
         Assert.StartsWith("The topic all has 2 partitions, but the routing needs 3.", await rig.Run(_database).UntilFailed());
@@ -224,14 +231,15 @@ public sealed class CommitTests
         Assert.Contains("Allow Create, Write and DescribeConfigs", await rig.Run(_database).UntilFailed());
     }
 
-    private void FailOnceBefore(int id) => _database.BeforeStep = (step, _) =>
-    {
-        if (step.Id != id)
+    private void FailOnceBefore(int id) =>
+        _database.BeforeStep = (step, _) =>
         {
-            return Task.CompletedTask;
-        }
+            if (step.Id != id)
+            {
+                return Task.CompletedTask;
+            }
 
-        _database.BeforeStep = null;
-        throw new SourceUnavailableException("the connection broke");
-    };
+            _database.BeforeStep = null;
+            throw new SourceUnavailableException("the connection broke");
+        };
 }

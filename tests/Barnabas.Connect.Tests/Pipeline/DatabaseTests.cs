@@ -42,8 +42,10 @@ public sealed class DatabaseTests
         await capture.Until(status => status.Commits > 0);
         for (var round = 1; round <= 4; round++)
         {
-            query($"UPDATE a SET value = 'v{round}' WHERE id % 3 = {round % 3}; DELETE FROM a WHERE id % 50 = {round}; "
-                + $"UPDATE a SET id = -id WHERE id = {390 + round}; INSERT INTO log VALUES (0, 'v{round}')");
+            query(
+                $"UPDATE a SET value = 'v{round}' WHERE id % 3 = {round % 3}; DELETE FROM a WHERE id % 50 = {round}; "
+                    + $"UPDATE a SET id = -id WHERE id = {390 + round}; INSERT INTO log VALUES (0, 'v{round}')"
+            );
             if (round == 2)
             {
                 await capture.StopAsync();
@@ -55,18 +57,22 @@ public sealed class DatabaseTests
         await capture.Until(status => status is { Phase: CapturePhase.Streaming, Snapshot.TablesDone: 3 });
         query("INSERT INTO a VALUES (1000, 'last')");
         List<Published> records = [];
-        await Polling.Until(() => records.Exists(record => record.Text == "last"), async () =>
-        {
-            // A commit between the partitions' end offsets would look like a gap, so the sequence is checked after the stop.
-            records = await rig.ReadUncheckedAsync();
-        });
+        await Polling.Until(
+            () => records.Exists(record => record.Text == "last"),
+            async () =>
+            {
+                // A commit between the partitions' end offsets would look like a gap, so the sequence is checked after the stop.
+                records = await rig.ReadUncheckedAsync();
+            }
+        );
         await capture.StopAsync();
         records = await rig.ReadAsync();
         foreach (var table in (string[])["a", "log", "added"])
         {
             Assert.Equal(
                 query($"SELECT CONCAT(id, ' ', value) FROM {table}").Order(),
-                PipelineRig.Replay(records, table).Select(row => $"{row.Key} {row.Value}").Order());
+                PipelineRig.Replay(records, table).Select(row => $"{row.Key} {row.Value}").Order()
+            );
         }
     }
 }

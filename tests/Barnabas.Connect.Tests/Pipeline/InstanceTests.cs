@@ -70,8 +70,10 @@ public sealed class InstanceTests
             var writer = await TransactionWriter.StartAsync(clients, default);
             writer.SetState("key", [1]);
             var isOpen = false;
-            await Polling.Until(() => isOpen, async () =>
-                isOpen = (await rig.Admin.Transactions.DescribeAsync(clients.GroupId)).Partitions.Contains(state));
+            await Polling.Until(
+                () => isOpen,
+                async () => isOpen = (await rig.Admin.Transactions.DescribeAsync(clients.GroupId)).Partitions.Contains(state)
+            );
             return writer;
         }
 
@@ -100,11 +102,14 @@ public sealed class InstanceTests
 
         // To a reader, this transaction looks like a predecessor's commit whose marker is not written yet.
         await using var producer = new Producer<string?, byte[]?>(
-            new ProducerOptions { BootstrapServers = rig.Bootstrap, TransactionalId = "predecessor" });
+            new ProducerOptions { BootstrapServers = rig.Bootstrap, TransactionalId = "predecessor" }
+        );
         await using var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(
-            "_capture.shop", StateRecords.CheckpointKey,
-            StateRecords.Write(new StoredCheckpoint(_database.LastCheckpoint!.Identity, "1", 0)));
+            "_capture.shop",
+            StateRecords.CheckpointKey,
+            StateRecords.Write(new StoredCheckpoint(_database.LastCheckpoint!.Identity, "1", 0))
+        );
         var capture = rig.Run(_database);
 
         // The pause is an input of the test: it lets an instance that does not wait read the older checkpoint.
@@ -250,7 +255,11 @@ public sealed class InstanceTests
             if (round % 6 == 0)
             {
                 RequestFault[] faults =
-                    [new() { LosesResponse = true }, new() { DropsConnection = true }, new() { Error = ErrorCode.UnknownServerError }];
+                [
+                    new() { LosesResponse = true },
+                    new() { DropsConnection = true },
+                    new() { Error = ErrorCode.UnknownServerError },
+                ];
                 rig.Broker.Faults.Add(random.Next(2) == 0 ? ApiKey.Produce : ApiKey.EndTxn, faults[random.Next(faults.Length)]);
                 await capture.Until(status => status.Position == $"{_database.End}");
             }

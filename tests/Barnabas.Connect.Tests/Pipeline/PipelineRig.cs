@@ -59,8 +59,7 @@ internal sealed class Instance
     public Task UntilCaughtUp(ScriptedDatabase database) =>
         Until(status => status.Phase == CapturePhase.Streaming && status.Position == $"{database.End}");
 
-    public async Task<string> UntilFailed() =>
-        (await Assert.ThrowsAsync<ConnectException>(() => Running.WaitAsync(Polling.Limit))).Message;
+    public async Task<string> UntilFailed() => (await Assert.ThrowsAsync<ConnectException>(() => Running.WaitAsync(Polling.Limit))).Message;
 
     public async Task StopAsync()
     {
@@ -82,14 +81,23 @@ internal sealed class PipelineRig : IAsyncDisposable
         Bootstrap = bootstrap;
         Settings = new CaptureSettings
         {
-            Name = "shop", Tables = new TableFilter(".*"),
-            Source = new SourceSettings { Kind = SourceKind.MariaDb, Hosts = [], User = "" },
+            Name = "shop",
+            Tables = new TableFilter(".*"),
+            Source = new SourceSettings
+            {
+                Kind = SourceKind.MariaDb,
+                Hosts = [],
+                User = "",
+            },
 
             // The long session keeps an instance in its group while the machine stalls.
             Kafka = new Dictionary<string, string>
             {
-                ["bootstrap.servers"] = bootstrap, ["heartbeat.interval.ms"] = "50", ["session.timeout.ms"] = "45000",
-                ["retry.backoff.ms"] = "5", ["reconnect.backoff.ms"] = "5",
+                ["bootstrap.servers"] = bootstrap,
+                ["heartbeat.interval.ms"] = "50",
+                ["session.timeout.ms"] = "45000",
+                ["retry.backoff.ms"] = "5",
+                ["reconnect.backoff.ms"] = "5",
             },
         };
         Control = new CaptureControl(Settings);
@@ -105,22 +113,36 @@ internal sealed class PipelineRig : IAsyncDisposable
 
     public CaptureSettings Settings { get; set; }
 
-    public PipelineLimits Limits { get; set; } = new()
-    {
-        CommitIntervalMs = 10, IdleIntervalMs = 20, DiscoveryIntervalMs = 20, MinBackoffMs = 5, MaxBackoffMs = 20, SplitAfterMs = 600_000,
-        ViewLifetimeMs = 600_000, StatusIntervalMs = 600_000, ShutdownMs = 30_000, StallMs = 600_000,
-        ViewWaitMs = 600_000, StreamWaitMs = 600_000,
-    };
+    public PipelineLimits Limits { get; set; } =
+        new()
+        {
+            CommitIntervalMs = 10,
+            IdleIntervalMs = 20,
+            DiscoveryIntervalMs = 20,
+            MinBackoffMs = 5,
+            MaxBackoffMs = 20,
+            SplitAfterMs = 600_000,
+            ViewLifetimeMs = 600_000,
+            StatusIntervalMs = 600_000,
+            ShutdownMs = 30_000,
+            StallMs = 600_000,
+            ViewWaitMs = 600_000,
+            StreamWaitMs = 600_000,
+        };
 
     public static async Task<PipelineRig> StartAsync(params KeyValuePair<string, string>[] config)
     {
-        var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>(config)
+        var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1", ["num.partitions"] = "1",
-            },
-        });
+                Config = new Dictionary<string, string>(config)
+                {
+                    ["offsets.topic.num.partitions"] = "1",
+                    ["transaction.state.log.num.partitions"] = "1",
+                    ["num.partitions"] = "1",
+                },
+            }
+        );
         return new PipelineRig(broker.BootstrapServers, broker);
     }
 
@@ -193,14 +215,15 @@ internal sealed class PipelineRig : IAsyncDisposable
         TopicPartition[] partitions =
         [
             .. from topic in await Admin.Topics.ListAsync()
-               where !topic.Name.StartsWith('_')
-               from partition in topic.Partitions
-               select new TopicPartition(topic.Name, partition.Partition),
+            where !topic.Name.StartsWith('_')
+            from partition in topic.Partitions
+            select new TopicPartition(topic.Name, partition.Partition),
         ];
         var ends = await Admin.Topics.GetEndOffsetsAsync(partitions);
         ConcurrentQueue<T> records = [];
         var consumer = new Consumer<string?, string?>(
-            new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest });
+            new ConsumerOptions { BootstrapServers = Bootstrap, OffsetReset = OffsetReset.Earliest }
+        );
         consumer.Assign(partitions);
         var reading = Task.Run(async () =>
         {
@@ -211,7 +234,8 @@ internal sealed class PipelineRig : IAsyncDisposable
         });
         await Polling.Until(
             () => partitions.All(partition => (consumer.GetPosition(partition) ?? 0) >= ends[partition]),
-            () => reading.IsFaulted ? reading : Task.Delay(3));
+            () => reading.IsFaulted ? reading : Task.Delay(3)
+        );
         await consumer.DisposeAsync();
         await reading.ContinueWith(_ => { }, TaskScheduler.Default);
         return [.. records];
@@ -238,8 +262,12 @@ internal sealed class PipelineRig : IAsyncDisposable
         var headers = record.Headers.ToArray().ToDictionary();
         var value = record.Value is null ? null : JsonNode.Parse(record.Value);
         return new Published(
-            record.Topic, record.Partition.Partition,
+            record.Topic,
+            record.Partition.Partition,
             long.Parse(Encoding.ASCII.GetString(headers["barnabas.seq"]!), CultureInfo.InvariantCulture),
-            value is null ? "-" : (string?)value["op"] ?? "ddl", value, headers.ContainsKey("barnabas.oversize"));
+            value is null ? "-" : (string?)value["op"] ?? "ddl",
+            value,
+            headers.ContainsKey("barnabas.oversize")
+        );
     }
 }

@@ -63,30 +63,37 @@ internal sealed class ScriptedDatabase : ISource
     public IReadOnlyDictionary<int, string> this[string table] => _contents.Tables[table];
 
     /// <summary>Creates or replaces a table without a trace in the log.</summary>
-    public void Load(string table, int rows) => Change(contents => contents with
-    {
-        Tables = contents.Tables.SetItem(table, Enumerable.Range(1, rows).ToImmutableSortedDictionary(id => id, _ => "old")),
-    });
+    public void Load(string table, int rows) =>
+        Change(contents =>
+            contents with
+            {
+                Tables = contents.Tables.SetItem(table, Enumerable.Range(1, rows).ToImmutableSortedDictionary(id => id, _ => "old")),
+            }
+        );
 
     public void Drop(string table) => Change(contents => contents with { Tables = contents.Tables.Remove(table) });
 
-    public void Commit(params Step[] steps) => Change(contents =>
-    {
-        var tables = contents.Tables;
-        foreach (var step in steps.Where(step => step.Call is null))
+    public void Commit(params Step[] steps) =>
+        Change(contents =>
         {
-            var rows = tables.GetValueOrDefault(step.Table) ?? ImmutableSortedDictionary<int, string>.Empty;
-            tables = tables.SetItem(step.Table, step.Kind switch
+            var tables = contents.Tables;
+            foreach (var step in steps.Where(step => step.Call is null))
             {
-                ChangeKind.Delete => rows.Remove(step.Id),
-                ChangeKind.Truncate => rows.Clear(),
-                ChangeKind.Ddl => rows,
-                _ => rows.SetItem(step.Id, step.Value),
-            });
-        }
+                var rows = tables.GetValueOrDefault(step.Table) ?? ImmutableSortedDictionary<int, string>.Empty;
+                tables = tables.SetItem(
+                    step.Table,
+                    step.Kind switch
+                    {
+                        ChangeKind.Delete => rows.Remove(step.Id),
+                        ChangeKind.Truncate => rows.Clear(),
+                        ChangeKind.Ddl => rows,
+                        _ => rows.SetItem(step.Id, step.Value),
+                    }
+                );
+            }
 
-        return new Contents(contents.Log.Add(steps), tables);
-    });
+            return new Contents(contents.Log.Add(steps), tables);
+        });
 
     public ISource WithState(IReadOnlyDictionary<string, byte[]> state) => this;
 
@@ -108,7 +115,10 @@ internal sealed class ScriptedDatabase : ISource
     public Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken) => ResetAsync(null, null, cancellationToken);
 
     public async Task<SourceCheckpoint> ResetAsync(
-        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken)
+        SourcePosition? position,
+        IReadOnlyDictionary<string, byte[]>? state,
+        CancellationToken cancellationToken
+    )
     {
         await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
         return new SourceCheckpoint("scripted", position ?? new Count(End), new Dictionary<string, byte[]>());
@@ -124,17 +134,25 @@ internal sealed class ScriptedDatabase : ISource
     }
 
     public async Task<IReadOnlyList<string>> DeleteAsync(
-        bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken)
+        bool execute,
+        IReadOnlyDictionary<string, byte[]>? state,
+        CancellationToken cancellationToken
+    )
     {
         await (BeforeObjectsChange?.Invoke() ?? Task.CompletedTask);
         IsDeleted |= execute;
         return ["slot"];
     }
 
-    private static Table Describe(string name) => new(
-        new TableName("db", name),
-        [new Column("id", ColumnType.Integer) { Length = 4, TypeText = "int" }, new Column("value", ColumnType.Text) { TypeText = "text" }],
-        name.StartsWith("log", StringComparison.Ordinal) ? [] : [0]);
+    private static Table Describe(string name) =>
+        new(
+            new TableName("db", name),
+            [
+                new Column("id", ColumnType.Integer) { Length = 4, TypeText = "int" },
+                new Column("value", ColumnType.Text) { TypeText = "text" },
+            ],
+            name.StartsWith("log", StringComparison.Ordinal) ? [] : [0]
+        );
 
     private static Row CreateRow(int id, string value)
     {
@@ -177,8 +195,9 @@ internal sealed class ScriptedDatabase : ISource
             database.ListObjectsAsync(cancellationToken);
 
         public Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
-            IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
-            Task.FromResult<IReadOnlyDictionary<TableName, Finding>>(ImmutableDictionary<TableName, Finding>.Empty);
+            IReadOnlyList<TableName> tables,
+            CancellationToken cancellationToken
+        ) => Task.FromResult<IReadOnlyDictionary<TableName, Finding>>(ImmutableDictionary<TableName, Finding>.Empty);
 
         public async Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken)
         {
@@ -228,14 +247,18 @@ internal sealed class ScriptedDatabase : ISource
 
         public ValueTask DisposeAsync() => default;
 
-        private static Change ToChange(Step step) => new()
-        {
-            Kind = step.Kind, Table = Describe(step.Table), TimestampUs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1000,
-            Before = step.Kind is ChangeKind.Update or ChangeKind.Delete ? CreateRow(step.Id, "before") : null,
-            After = step.Kind is ChangeKind.Update or ChangeKind.Insert ? CreateRow(step.Id, step.Value) : null,
-            Ddl = DdlKind.CreateTable, Sql = step.Kind == ChangeKind.Ddl ? step.Value : null,
-            MayHaveExisted = step.Value.Contains("if not exists", StringComparison.Ordinal),
-        };
+        private static Change ToChange(Step step) =>
+            new()
+            {
+                Kind = step.Kind,
+                Table = Describe(step.Table),
+                TimestampUs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() * 1000,
+                Before = step.Kind is ChangeKind.Update or ChangeKind.Delete ? CreateRow(step.Id, "before") : null,
+                After = step.Kind is ChangeKind.Update or ChangeKind.Insert ? CreateRow(step.Id, step.Value) : null,
+                Ddl = DdlKind.CreateTable,
+                Sql = step.Kind == ChangeKind.Ddl ? step.Value : null,
+                MayHaveExisted = step.Value.Contains("if not exists", StringComparison.Ordinal),
+            };
     }
 
     private sealed class View(ScriptedDatabase database, Contents contents) : ISnapshotView
@@ -245,9 +268,11 @@ internal sealed class ScriptedDatabase : ISource
         public Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancellationToken)
         {
             var after = afterKey is null ? int.MinValue : int.Parse(afterKey, CultureInfo.InvariantCulture);
-            return Task.FromResult<ISnapshotReader?>(contents.Tables.TryGetValue(table.Name, out var rows)
-                ? new Reader(database, table.Name, rows.Where(row => row.Key > after).GetEnumerator(), rows.Count)
-                : null);
+            return Task.FromResult<ISnapshotReader?>(
+                contents.Tables.TryGetValue(table.Name, out var rows)
+                    ? new Reader(database, table.Name, rows.Where(row => row.Key > after).GetEnumerator(), rows.Count)
+                    : null
+            );
         }
 
         public ValueTask DisposeAsync()

@@ -269,14 +269,15 @@ public sealed class SnapshotTests
         Assert.Equal(expected, Enumerable.Range(0, 50).Select(hash => counts.Get((ulong)hash << 58)));
     }
 
-    private void FailOnceBefore(int row) => _database.BeforeRow = (id, _) =>
-    {
-        if (id != row)
+    private void FailOnceBefore(int row) =>
+        _database.BeforeRow = (id, _) =>
         {
-            return Task.CompletedTask;
-        }
+            if (id != row)
+            {
+                return Task.CompletedTask;
+            }
 
-        _database.BeforeRow = null;
-        throw new SourceUnavailableException("the connection broke");
-    };
+            _database.BeforeRow = null;
+            throw new SourceUnavailableException("the connection broke");
+        };
 }

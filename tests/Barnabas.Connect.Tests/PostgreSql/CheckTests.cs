@@ -13,7 +13,8 @@ public sealed class CheckTests
     [Fact]
     public async Task SQL_of_the_findings_prepares_a_user_without_privileges()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE SCHEMA "S"; CREATE TABLE "S".hidden (id int PRIMARY KEY); INSERT INTO "S".hidden VALUES (1);
             ALTER TABLE "S".hidden ENABLE ROW LEVEL SECURITY;
             CREATE TABLE keyless (id int); CREATE UNLOGGED TABLE unlogged (id int PRIMARY KEY);
@@ -22,7 +23,8 @@ public sealed class CheckTests
             ALTER TABLE part REPLICA IDENTITY NOTHING;
             CREATE TABLE large (id int PRIMARY KEY, v text); ALTER TABLE large ALTER v SET STORAGE EXTERNAL;
             INSERT INTO large VALUES (1, repeat('x', 9000))
-            """);
+            """
+        );
         database.Server.Query("VACUUM large", database.Name);
         database.Settings = database.Settings with { Tables = new TableFilter(".*") };
         database.UseNewUser();
@@ -31,11 +33,20 @@ public sealed class CheckTests
         Assert.Empty(database.Query("SELECT pubname FROM pg_publication"));
         Assert.All(
             [
-                "lacks the REPLICATION", "cannot use schema S", "cannot read table public.keyless", "row-level security", "is unlogged",
-                "public.keyless has no replica identity", "public.nothing has no replica identity", "partition public.part does not",
-                "does not exist", "only the table's owner", "public.large has large (TOAST) values",
+                "lacks the REPLICATION",
+                "cannot use schema S",
+                "cannot read table public.keyless",
+                "row-level security",
+                "is unlogged",
+                "public.keyless has no replica identity",
+                "public.nothing has no replica identity",
+                "partition public.part does not",
+                "does not exist",
+                "only the table's owner",
+                "public.large has large (TOAST) values",
             ],
-            text => Assert.Contains(findings, finding => finding.Problem.Contains(text)));
+            text => Assert.Contains(findings, finding => finding.Problem.Contains(text))
+        );
         findings.ForEach(finding => database.Query(finding.Sql!));
 
         Assert.Empty(await CheckAsync(database));
@@ -49,9 +60,11 @@ public sealed class CheckTests
     [Fact]
     public async Task SQL_of_the_findings_repairs_an_existing_publication()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE PUBLICATION theirs WITH (publish = 'insert')
-            """);
+            """
+        );
         database.ChangeSource(source => source with { Publication = "theirs" });
 
         var findings = await CheckAsync(database);
@@ -64,10 +77,12 @@ public sealed class CheckTests
     [Fact]
     public async Task Tables_that_no_statement_can_fix_are_rejected()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE computed (a int, id int GENERATED ALWAYS AS (a) STORED PRIMARY KEY);
             CREATE TABLE parted (id int) PARTITION BY LIST (id); ALTER TABLE parted REPLICA IDENTITY FULL
-            """);
+            """
+        );
 
         var findings = await CheckAsync(database);
 
@@ -82,7 +97,8 @@ public sealed class CheckTests
         var source = database.Settings.Source;
         (SourceSettings Source, string Remedy)[] cases =
         [
-            (source with { Password = "wrong-password;='\"" }, "source.password"), (source with { Password = "" }, "source.password"),
+            (source with { Password = "wrong-password;='\"" }, "source.password"),
+            (source with { Password = "" }, "source.password"),
             (source with { Database = "missing" }, "Check the database"),
         ];
         foreach (var (wrong, remedy) in cases)
@@ -132,8 +148,10 @@ public sealed class CheckTests
         Assert.True(await ConnectsAsync(SourceTls.VerifyFull, trusted));
         await using var stream = await database.StartAsync();
         Assert.Equal(["Insert t (1)"], stream.Run("INSERT INTO t VALUES (1)"));
-        Assert.Equal(["t"], database.Query(
-            $"SELECT ssl FROM pg_stat_ssl JOIN pg_replication_slots ON active_pid = pid WHERE slot_name = '{database.Slot}'"));
+        Assert.Equal(
+            ["t"],
+            database.Query($"SELECT ssl FROM pg_stat_ssl JOIN pg_replication_slots ON active_pid = pid WHERE slot_name = '{database.Slot}'")
+        );
 
         async Task<bool> ConnectsAsync(SourceTls tls, string? caFile)
         {
@@ -161,7 +179,8 @@ public sealed class CheckTests
             var path = Install(name, keystore);
             Array.ForEach(
                 [$"ALTER SYSTEM SET ssl_cert_file = '{path}'", $"ALTER SYSTEM SET ssl_key_file = '{path}'", "ALTER SYSTEM SET ssl = on"],
-                sql => database.Server.Query(sql));
+                sql => database.Server.Query(sql)
+            );
             database.Query("SELECT pg_reload_conf()");
             Polling.Until(() => database.Query("SHOW ssl_cert_file")[0] == path);
         }
@@ -169,8 +188,9 @@ public sealed class CheckTests
 
     /// <summary>Returns the findings without the advice on settings of the shared server.</summary>
     private static async Task<List<Finding>> CheckAsync(TestDatabase database) =>
-    [
-        .. (await database.Source.CheckAsync(default))
-            .Where(finding => !finding.Problem.StartsWith("max_slot_wal_keep_size") && !finding.Problem.StartsWith("PostgreSQL")),
-    ];
+        [
+            .. (await database.Source.CheckAsync(default)).Where(finding =>
+                !finding.Problem.StartsWith("max_slot_wal_keep_size") && !finding.Problem.StartsWith("PostgreSQL")
+            ),
+        ];
 }

@@ -30,10 +30,12 @@ public sealed class PublicationTests
     {
         using var database = new TestDatabase($"{Table}; INSERT INTO t VALUES (1)");
         await using var stream = await database.StartAsync();
-        database.Query("""
+        database.Query(
+            """
             CREATE TABLE keyless AS SELECT 1 id; ALTER TABLE t DROP CONSTRAINT t_pkey;
             CREATE TABLE deferred (id int PRIMARY KEY DEFERRABLE); INSERT INTO deferred VALUES (1)
-            """);
+            """
+        );
 
         Assert.Empty(await stream.ListAsync());
         Assert.Empty(stream.Run("UPDATE keyless SET id = 2; UPDATE t SET id = 2; UPDATE deferred SET id = 2"));
@@ -70,10 +72,12 @@ public sealed class PublicationTests
     [Trait("Category", "Slow")]
     public async Task Change_of_partitions_that_PostgreSQL_does_not_publish_causes_a_snapshot_or_a_warning()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE SCHEMA s;
             CREATE TABLE s.a PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1)
-            """);
+            """
+        );
         var checkpoint = await database.Source.InitializeAsync(default);
         database.Query("DROP TABLE s.a");
         await using var stream = await TestStream.StartAsync(database, checkpoint);
@@ -90,15 +94,21 @@ public sealed class PublicationTests
         await AssertEffect("", "A partition of public.t was dropped or detached", "Snapshot t");
         await AssertEffect(
             "CREATE TABLE s.b PARTITION OF t FOR VALUES FROM (10) TO (20); INSERT INTO t VALUES (11);"
-            + "CREATE TABLE s.c (LIKE t); ALTER TABLE t ATTACH PARTITION s.c FOR VALUES FROM (20) TO (30)",
-            null, "Insert t (11, null)");
+                + "CREATE TABLE s.c (LIKE t); ALTER TABLE t ATTACH PARTITION s.c FOR VALUES FROM (20) TO (30)",
+            null,
+            "Insert t (11, null)"
+        );
         await AssertEffect(
             "CREATE TABLE s.d (LIKE t); INSERT INTO s.d VALUES (31); ALTER TABLE t ATTACH PARTITION s.d FOR VALUES FROM (30) TO (40)",
-            "Partition s.d was attached to public.t", "Snapshot t");
+            "Partition s.d was attached to public.t",
+            "Snapshot t"
+        );
         await AssertEffect(
             "CREATE TABLE s.e (LIKE t) PARTITION BY RANGE (id); CREATE TABLE s.f PARTITION OF s.e DEFAULT; INSERT INTO s.e VALUES (41);"
-            + "ALTER TABLE t ATTACH PARTITION s.e FOR VALUES FROM (40) TO (50)",
-            "Partition s.f was attached to public.t", "Snapshot t");
+                + "ALTER TABLE t ATTACH PARTITION s.e FOR VALUES FROM (40) TO (50)",
+            "Partition s.f was attached to public.t",
+            "Snapshot t"
+        );
         await AssertEffect("TRUNCATE s.b", $"run: barnabas capture snapshot {database.Name} public.t");
         await AssertEffect("ALTER TABLE t DETACH PARTITION s.d", "dropped or detached", "Snapshot t");
 
@@ -153,7 +163,8 @@ public sealed class PublicationTests
         Assert.Empty(await database.Source.DeleteAsync(true, null, default));
         Assert.Equal(
             [$"replication slot {database.Slot}"],
-            await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, stream.Checkpoint.State, default)));
+            await TestStream.RetryAsync(() => database.Source.DeleteAsync(true, stream.Checkpoint.State, default))
+        );
         Assert.Equal(["theirs|t"], database.Query("SELECT pubname, tablename FROM pg_publication_tables"));
     }
 
@@ -166,8 +177,11 @@ public sealed class PublicationTests
 
         Assert.Equal(objects, await database.Source.DeleteAsync(execute: false, null, default));
         Assert.Equal(objects, await database.Source.DeleteAsync(execute: true, null, default));
-        Assert.Empty(database.Query(
-            $"SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots WHERE slot_name = '{database.Slot}'"));
+        Assert.Empty(
+            database.Query(
+                $"SELECT pubname FROM pg_publication UNION SELECT slot_name FROM pg_replication_slots WHERE slot_name = '{database.Slot}'"
+            )
+        );
         database.Query($"CREATE PUBLICATION {database.Slot}");
         Assert.Empty(await database.Source.DeleteAsync(execute: true, null, default));
         await Assert.ThrowsAsync<ConnectException>(() => database.Source.InitializeAsync(default));

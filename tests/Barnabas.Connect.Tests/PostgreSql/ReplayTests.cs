@@ -34,8 +34,10 @@ public sealed class ReplayTests
             await instance.Until(status => status.Sequence > sequence);
             if (index % 2 == 0)
             {
-                database.Query("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() "
-                    + "AND application_name LIKE 'barnabas%'");
+                database.Query(
+                    "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() "
+                        + "AND application_name LIKE 'barnabas%'"
+                );
             }
             else
             {

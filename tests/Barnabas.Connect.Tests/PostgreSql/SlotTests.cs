@@ -189,7 +189,9 @@ public sealed class SlotTests
         Assert.All([problem, $"{checkpoint.Position}", "reset FILE --to snapshot"], text => Assert.Contains(text, failure.Message));
     }
 
-    private static string ReadSlot(TestDatabase database, string value, bool waitForValue = false) => Polling.Retry(
-        () => database.Query($"SELECT {value} FROM pg_replication_slots s WHERE slot_name = '{database.Slot}'").FirstOrDefault(""),
-        result => waitForValue && result == "");
+    private static string ReadSlot(TestDatabase database, string value, bool waitForValue = false) =>
+        Polling.Retry(
+            () => database.Query($"SELECT {value} FROM pg_replication_slots s WHERE slot_name = '{database.Slot}'").FirstOrDefault(""),
+            result => waitForValue && result == ""
+        );
 }

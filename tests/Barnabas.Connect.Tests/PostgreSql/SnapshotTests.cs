@@ -60,14 +60,18 @@ public sealed class SnapshotTests
     [Theory]
     [InlineData("b, a", "a int, b text", @"(2, 'a'), (1, E'b\t\\'), (2, E'b\t\\'), (1, 'c''')")]
     [InlineData(
-        "a, b", "a bytea, b timestamptz", @"('\x00', 'infinity'), ('\x5c', '0044-03-15 BC'), ('\x5c', '2024-01-01'), ('\xff', 'epoch')")]
+        "a, b",
+        "a bytea, b timestamptz",
+        @"('\x00', 'infinity'), ('\x5c', '0044-03-15 BC'), ('\x5c', '2024-01-01'), ('\xff', 'epoch')"
+    )]
     [InlineData("a, b", "a text[], b float8", """('{"\""}', 0.3), ('{"\""}', 0.30000000000000004), ('{"\""}', 'NaN'), ('{b}', 0)""")]
     [InlineData("a", "a citext", "('a'), ('B'), ('c'), ('D')")]
     [InlineData("a, b", "a citext, b int", "('a', 1), ('B', 1), ('b', 2), ('C', 0)")]
     public async Task Reading_resumes_after_each_stored_key(string key, string columns, string rows)
     {
         using var database = new TestDatabase(
-            $"CREATE EXTENSION citext; CREATE TABLE t ({columns}, PRIMARY KEY ({key})); INSERT INTO t VALUES {rows}");
+            $"CREATE EXTENSION citext; CREATE TABLE t ({columns}, PRIMARY KEY ({key})); INSERT INTO t VALUES {rows}"
+        );
         await using var stream = await database.StartAsync();
         await using var view = await stream.OpenViewAsync(T);
         List<(string Key, string Row)> all = [];
@@ -89,9 +93,11 @@ public sealed class SnapshotTests
     [Fact]
     public async Task Abandoned_reader_releases_its_locks_and_a_changed_key_restarts_the_table()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (id int PRIMARY KEY, v text); INSERT INTO t SELECT i, repeat('x', 1000000) FROM generate_series(1, 30) i
-            """);
+            """
+        );
         await using var stream = await database.StartAsync();
         string key;
         await using (var view = await stream.OpenViewAsync(T))
@@ -129,8 +135,14 @@ public sealed class SnapshotTests
         Assert.Equal(["Read t (1, '2')"], await snapshot);
 
         // On a slow host an attempt times out, and the next one waits for the rewrite itself.
-        void WaitForBlocked(string type) => Polling.Until(() => !stream.Warnings.IsEmpty || database.Query(
-            $"SELECT 1 FROM pg_locks WHERE locktype = '{type}' AND NOT granted AND cardinality(pg_blocking_pids(pid)) > 0") is not []);
+        void WaitForBlocked(string type) =>
+            Polling.Until(() =>
+                !stream.Warnings.IsEmpty
+                || database.Query(
+                    $"SELECT 1 FROM pg_locks WHERE locktype = '{type}' AND NOT granted AND cardinality(pg_blocking_pids(pid)) > 0"
+                )
+                    is not []
+            );
     }
 
     [Fact]

@@ -21,7 +21,9 @@ public sealed class StreamTests
         Assert.Equal(
             ["Insert t (1, 'a')", "Update t (1, 'b')", "Update t (1, absent) (2, 'b')", "Delete t (2, absent)"],
             first.Run(
-                "INSERT INTO t VALUES (1, 'a'); INSERT INTO other.t VALUES (1); UPDATE t SET v = 'b'; UPDATE t SET id = 2; DELETE FROM t"));
+                "INSERT INTO t VALUES (1, 'a'); INSERT INTO other.t VALUES (1); UPDATE t SET v = 'b'; UPDATE t SET id = 2; DELETE FROM t"
+            )
+        );
         Assert.Empty(first.Run("BEGIN; INSERT INTO t VALUES (7); PREPARE TRANSACTION 'undone'"));
         Assert.Empty(first.Run("BEGIN; INSERT INTO t VALUES (6); PREPARE TRANSACTION 'done'"));
         await first.DisposeAsync();
@@ -60,10 +62,13 @@ public sealed class StreamTests
     {
         using var database = new TestDatabase(
             "CREATE DOMAIN amount AS int; CREATE TABLE t (a int, b amount, c int, PRIMARY KEY (b, a)); "
-                + "ALTER TABLE t REPLICA IDENTITY FULL");
+                + "ALTER TABLE t REPLICA IDENTITY FULL"
+        );
         var checkpoint = await database.Source.InitializeAsync(default);
-        database.Query("INSERT INTO t VALUES (1, 2, 3); ALTER TABLE t ADD d text DEFAULT 'x', DROP c; UPDATE t SET d = 'y';"
-            + "ALTER TABLE t ALTER a TYPE numeric(3, 1); DELETE FROM t");
+        database.Query(
+            "INSERT INTO t VALUES (1, 2, 3); ALTER TABLE t ADD d text DEFAULT 'x', DROP c; UPDATE t SET d = 'y';"
+                + "ALTER TABLE t ALTER a TYPE numeric(3, 1); DELETE FROM t"
+        );
         database.Query("DROP TABLE t; DROP DOMAIN amount");
         await using var stream = await TestStream.StartAsync(database, checkpoint);
 
@@ -74,10 +79,12 @@ public sealed class StreamTests
     [Fact]
     public async Task Index_of_the_replica_identity_is_the_key()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (id int PRIMARY KEY, a int NOT NULL, b int NOT NULL); CREATE UNIQUE INDEX i ON t (b, a) INCLUDE (id);
             ALTER TABLE t REPLICA IDENTITY USING INDEX i; INSERT INTO t VALUES (1, 2, 3)
-            """);
+            """
+        );
         await using var stream = await database.StartAsync();
 
         Assert.Equal(["Delete t (absent, 2, 3)"], stream.Run("DELETE FROM t"));
@@ -94,7 +101,9 @@ public sealed class StreamTests
         await using var stream = await database.StartAsync();
 
         Assert.Equal(
-            ["Update t (1, unavailable)", "Update t (1, absent) (2, unavailable)"], stream.Run("UPDATE t SET id = 1; UPDATE t SET id = 2"));
+            ["Update t (1, unavailable)", "Update t (1, absent) (2, unavailable)"],
+            stream.Run("UPDATE t SET id = 1; UPDATE t SET id = 2")
+        );
         var fix = Assert.Single(stream.Warnings).Split("; run: ")[1];
         Assert.Equal([$"Update t (2, '{large}') (3, '{large}')"], stream.Run($"{fix}; UPDATE t SET id = 3"));
         Assert.Equal([$"Read t (3, '{large}')"], await stream.SnapshotAsync("t"));
@@ -103,11 +112,13 @@ public sealed class StreamTests
     [Fact]
     public async Task Partitions_appear_as_their_table_and_children_as_themselves()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (id int PRIMARY KEY, v text) PARTITION BY RANGE (id); CREATE TABLE low (v text, id int NOT NULL);
             ALTER TABLE t ATTACH PARTITION low FOR VALUES FROM (0) TO (10);
             CREATE TABLE parent (id int PRIMARY KEY); CREATE SCHEMA other; CREATE TABLE other.child () INHERITS (parent)
-            """);
+            """
+        );
         await using var stream = await database.StartAsync();
 
         Assert.Equal(["parent", "t"], await stream.ListAsync());
@@ -115,7 +126,9 @@ public sealed class StreamTests
             ["Insert t (1, 'a')", "Insert t (2, 'b')", "Delete t (1, absent)", "Insert t (11, 'a')"],
             stream.Run(
                 "INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE TABLE high PARTITION OF t DEFAULT; UPDATE t SET id = 11 WHERE id = 1;"
-                + "INSERT INTO other.child VALUES (1); UPDATE other.child SET id = 2"));
+                    + "INSERT INTO other.child VALUES (1); UPDATE other.child SET id = 2"
+            )
+        );
         Assert.Equal(["Read t (2, 'b')", "Read t (11, 'a')"], await stream.SnapshotAsync("t"));
         Assert.Empty(await stream.SnapshotAsync("parent"));
     }
@@ -123,10 +136,12 @@ public sealed class StreamTests
     [Fact]
     public async Task TOAST_value_is_not_null_if_a_partition_logs_less_than_its_table()
     {
-        using var database = new TestDatabase($"""
+        using var database = new TestDatabase(
+            $"""
             {Table} PARTITION BY RANGE (id); ALTER TABLE t REPLICA IDENTITY FULL; CREATE TABLE p PARTITION OF t DEFAULT;
             ALTER TABLE p ALTER v SET STORAGE EXTERNAL; INSERT INTO t VALUES (1, repeat('x', 9000))
-            """);
+            """
+        );
         await using var stream = await database.StartAsync();
         await stream.ListAsync();
 
@@ -137,10 +152,12 @@ public sealed class StreamTests
     [Fact]
     public async Task Dropped_generated_and_excluded_columns_are_the_same_in_stream_and_snapshot()
     {
-        using var database = new TestDatabase("""
+        using var database = new TestDatabase(
+            """
             CREATE TABLE t (gone int, id int PRIMARY KEY, secret text, twice int GENERATED ALWAYS AS (2 * id) STORED);
             ALTER TABLE t DROP gone; CREATE TABLE bare (); ALTER TABLE bare REPLICA IDENTITY FULL
-            """);
+            """
+        );
         database.Settings = database.Settings with { Tables = new TableFilter(@"public\..*", null, "public.t.secret,public.t.id") };
         await using var stream = await database.StartAsync();
         var row = database.MajorVersion >= 18 ? "(1, absent, 2)" : "(1, absent)";
@@ -155,10 +172,12 @@ public sealed class StreamTests
     {
         var name = new TableName("a\"; DROP TABLE t; --", "B'\\ @x $1 $$ /*.\t订");
         var (table, column) = (SqlText.Quote(name), SqlText.Quote(name.Name));
-        using var database = new TestDatabase($"""
+        using var database = new TestDatabase(
+            $"""
             CREATE SCHEMA {SqlText.Quote(name.Schema)}; CREATE DOMAIN {column} AS text;
             CREATE TABLE {table} ({column} {column} PRIMARY KEY); CREATE PUBLICATION {column} FOR TABLE {table}
-            """);
+            """
+        );
         foreach (var publication in new[] { null, name.Name })
         {
             database.Settings = database.Settings with { Tables = new TableFilter(".*") };
@@ -183,8 +202,18 @@ public sealed class StreamTests
     public void Derived_names_are_valid_and_distinct()
     {
         string[] names = ["shop", "Shop", "a-b", "a.b", "a_b", new('x', 200), new('x', 201)];
-        var source = new SourceSettings { Kind = SourceKind.PostgreSql, Hosts = [], User = "u" };
-        var settings = new CaptureSettings { Name = "shop", Source = source, Tables = new TableFilter("t") };
+        var source = new SourceSettings
+        {
+            Kind = SourceKind.PostgreSql,
+            Hosts = [],
+            User = "u",
+        };
+        var settings = new CaptureSettings
+        {
+            Name = "shop",
+            Source = source,
+            Tables = new TableFilter("t"),
+        };
         var objects = names.Select(name => new ObjectNames(settings with { Name = name })).ToList();
 
         Assert.Equal(["barnabas_shop", "barnabas_a_b_d44362d6"], [objects[0].Slot, objects[2].Slot]);

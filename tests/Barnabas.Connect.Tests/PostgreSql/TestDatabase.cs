@@ -14,8 +14,15 @@ internal sealed class TestDatabase : IDisposable
     /// </summary>
     public const string Collection = "PostgreSQL";
 
-    private static readonly Lazy<PostgreSqlServer> Shared = new(() => new PostgreSqlServer(
-        "wal_level=logical", "max_replication_slots=40", "max_wal_senders=40", "max_prepared_transactions=2", "autovacuum=off"));
+    private static readonly Lazy<PostgreSqlServer> Shared = new(() =>
+        new PostgreSqlServer(
+            "wal_level=logical",
+            "max_replication_slots=40",
+            "max_wal_senders=40",
+            "max_prepared_transactions=2",
+            "autovacuum=off"
+        )
+    );
 
     private static int _count;
 
@@ -28,7 +35,8 @@ internal sealed class TestDatabase : IDisposable
     public TestDatabase(string sql, string options = "", PostgreSqlServer? server = null)
     {
         Server = server ?? SharedServer;
-        _connectionString = $"Host=127.0.0.1;Port={Server.Port};Username={PostgreSqlServer.User};Password={PostgreSqlServer.Password};"
+        _connectionString =
+            $"Host=127.0.0.1;Port={Server.Port};Username={PostgreSqlServer.User};Password={PostgreSqlServer.Password};"
             + $"Timeout={Polling.Limit.TotalSeconds};Command Timeout=0;Pooling=false;GSS Encryption Mode=Disable;SSL Mode=Disable;"
             + $"Server Compatibility Mode=NoTypeLoading;Database={Name}";
         Server.Query($"CREATE DATABASE {Name} {options}");
@@ -77,10 +85,10 @@ internal sealed class TestDatabase : IDisposable
             while (reader.Read())
             {
                 rows.Add(
-                    string.Join('|', Enumerable.Range(0, reader.FieldCount).Select(i => reader.IsDBNull(i) ? "" : reader.GetString(i))));
+                    string.Join('|', Enumerable.Range(0, reader.FieldCount).Select(i => reader.IsDBNull(i) ? "" : reader.GetString(i)))
+                );
             }
-        }
-        while (reader.NextResult());
+        } while (reader.NextResult());
         return [.. rows];
     }
 
@@ -102,8 +110,10 @@ internal sealed class TestDatabase : IDisposable
 
     /// <summary>Drops the slots, which would hold back the other tests' WAL.</summary>
     public void Dispose() =>
-        Query($"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '{Name}' AND NOT active "
-            + "AND NOT temporary AND NOT pg_is_in_recovery()");
+        Query(
+            $"SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '{Name}' AND NOT active "
+                + "AND NOT temporary AND NOT pg_is_in_recovery()"
+        );
 
     /// <summary>A transaction that is rolled back unless it is committed. Owned by its test.</summary>
     internal sealed class OpenTransaction : IDisposable

@@ -50,9 +50,7 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
             {
                 return await call();
             }
-            catch (SourceUnavailableException) when (watch.Elapsed < Polling.Limit)
-            {
-            }
+            catch (SourceUnavailableException) when (watch.Elapsed < Polling.Limit) { }
         }
     }
 
@@ -107,15 +105,16 @@ internal sealed class TestStream : IChangeSink, IAsyncDisposable
     }
 
     /// <summary>Polls for a condition, and fails early with the stream's exception.</summary>
-    public void WaitUntil(Func<bool> condition) => Polling.Until(() =>
-    {
-        if (Running.IsCompleted)
+    public void WaitUntil(Func<bool> condition) =>
+        Polling.Until(() =>
         {
-            Running.GetAwaiter().GetResult();
-        }
+            if (Running.IsCompleted)
+            {
+                Running.GetAwaiter().GetResult();
+            }
 
-        return condition();
-    });
+            return condition();
+        });
 
     public async ValueTask DisposeAsync()
     {

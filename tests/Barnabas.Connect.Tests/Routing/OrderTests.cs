@@ -19,27 +19,45 @@ public sealed class OrderTests
     [InlineData("canal", true, ".*:$pk$", "key", 2, 8)]
     [InlineData("debezium", true, ".*:$pk$", "key", 2, 8)]
     public async Task Layout_keeps_its_order_through_key_changes(
-        string format, bool hasTopicPerTable, string? hash, string scope, int topics, int partitions)
+        string format,
+        bool hasTopicPerTable,
+        string? hash,
+        string scope,
+        int topics,
+        int partitions
+    )
     {
         var server = MySqlServer.GetShared(MySqlFlavor.MariaDb);
         var database = server.CreateDatabase();
         server.Query("CREATE TABLE a (id INT PRIMARY KEY, step INT); CREATE TABLE b LIKE a", database);
         await using var rig = await PipelineRig.StartAsync();
-        var instance = await StartAsync(rig, server, database, Enum.Parse<CaptureFormat>(format, ignoreCase: true), new CanalRouting
-        {
-            Topic = "rows", DynamicTopic = hasTopicPerTable ? @".*\..*" : null, PartitionsNum = hash is null ? 1 : 4, PartitionHash = hash,
-        });
+        var instance = await StartAsync(
+            rig,
+            server,
+            database,
+            Enum.Parse<CaptureFormat>(format, ignoreCase: true),
+            new CanalRouting
+            {
+                Topic = "rows",
+                DynamicTopic = hasTopicPerTable ? @".*\..*" : null,
+                PartitionsNum = hash is null ? 1 : 4,
+                PartitionHash = hash,
+            }
+        );
 
         var (statements, expected) = CreateHistory();
         server.Query(string.Join(";\n", statements), database);
         await instance.Until(status => status.Totals.Changes >= statements.Count);
 
-        var records =
-            (await rig.ReadAsync(record => (record.Topic, record.Partition, record.Value))).FindAll(record => record.Value is not null);
+        var records = (await rig.ReadAsync(record => (record.Topic, record.Partition, record.Value))).FindAll(record =>
+            record.Value is not null
+        );
         var seen = records.SelectMany(record => Parse(record.Value!).Select(effect => (record.Partition, Effect: effect))).ToList();
         Assert.Equal(expected.Count, seen.Count);
-        Assert.Equal((topics, partitions),
-            (records.DistinctBy(record => record.Topic).Count(), records.DistinctBy(record => record.Partition).Count()));
+        Assert.Equal(
+            (topics, partitions),
+            (records.DistinctBy(record => record.Topic).Count(), records.DistinctBy(record => record.Partition).Count())
+        );
         foreach (var history in expected.GroupBy(GetScope))
         {
             var actual = seen.FindAll(entry => GetScope(entry.Effect) == history.Key);
@@ -47,7 +65,10 @@ public sealed class OrderTests
             Assert.Equal(history, actual.Select(entry => entry.Effect));
         }
 
-        string GetScope(Effect effect) => scope == "all" ? "" : scope == "table" ? effect.Table : $"{effect.Table} {effect.Id}";
+        string GetScope(Effect effect) =>
+            scope == "all" ? ""
+            : scope == "table" ? effect.Table
+            : $"{effect.Table} {effect.Id}";
     }
 
     [PeerFact(Need.MariaDb)]
@@ -59,21 +80,31 @@ public sealed class OrderTests
         var instance = await StartAsync(rig, server, database, CaptureFormat.Canal, new CanalRouting { Topic = "rows" });
         server.Query(
             "CREATE TABLE a (id INT); INSERT INTO a VALUES (1); ALTER TABLE a ADD b INT; CREATE INDEX i ON a (b); DROP INDEX i ON a; "
-            + "TRUNCATE a; RENAME TABLE a TO b; DROP TABLE b",
-            database);
+                + "TRUNCATE a; RENAME TABLE a TO b; DROP TABLE b",
+            database
+        );
         await instance.Until(status => status.Totals.Changes >= 8);
 
         Assert.Equal(
             ["CREATE", "INSERT", "ALTER", "CINDEX", "DINDEX", "TRUNCATE", "RENAME", "ERASE"],
-            await rig.ReadAsync(record => $"{JsonNode.Parse(record.Value!)!["type"]}"));
+            await rig.ReadAsync(record => $"{JsonNode.Parse(record.Value!)!["type"]}")
+        );
     }
 
     private static async Task<Instance> StartAsync(
-        PipelineRig rig, MySqlServer server, string database, CaptureFormat format, CanalRouting routing)
+        PipelineRig rig,
+        MySqlServer server,
+        string database,
+        CaptureFormat format,
+        CanalRouting routing
+    )
     {
         rig.Settings = rig.Settings with
         {
-            Format = format, Canal = routing, Tables = new TableFilter($@"{database}\..*"), Snapshot = SnapshotMode.Never,
+            Format = format,
+            Canal = routing,
+            Tables = new TableFilter($@"{database}\..*"),
+            Snapshot = SnapshotMode.Never,
             Source = SourceUrl.Parse(server.Url, null) with { Password = MySqlServer.Password, ServerId = (uint)Ports.Take() },
         };
         var instance = rig.Run(new MySqlSource(rig.Settings));
@@ -128,7 +159,10 @@ public sealed class OrderTests
         }
 
         yield return new Effect(
-            table, ToInt(row["id"]), $"{message["type"] ?? message["op"]}" is "DELETE" or "d" ? null : ToInt(row["step"]));
+            table,
+            ToInt(row["id"]),
+            $"{message["type"] ?? message["op"]}" is "DELETE" or "d" ? null : ToInt(row["step"])
+        );
 
         static int ToInt(JsonNode? value) => (int)JsonNode.Parse($"{value}")!;
     }

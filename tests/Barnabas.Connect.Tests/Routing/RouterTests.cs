@@ -46,10 +46,20 @@ public sealed class RouterTests
     [InlineData("shop.orders:5", 3, 3)]
     [InlineData("x:2,SHOP_ORDERS:5,shop.*:7", 3, 5)]
     [InlineData("(?:shop)_.*:7", null, 7)]
-    public void Partition_count_matches_the_final_topic_name(string? counts, int? fallback, int expected) => Assert.Equal(
-        expected,
-        CreateRouter(new() { DynamicTopic = @".*\..*", DynamicTopicPartitionNum = counts, PartitionsNum = fallback })
-            .GetTopic(Orders.Name).Partitions);
+    public void Partition_count_matches_the_final_topic_name(string? counts, int? fallback, int expected) =>
+        Assert.Equal(
+            expected,
+            CreateRouter(
+                    new()
+                    {
+                        DynamicTopic = @".*\..*",
+                        DynamicTopicPartitionNum = counts,
+                        PartitionsNum = fallback,
+                    }
+                )
+                .GetTopic(Orders.Name)
+                .Partitions
+        );
 
     [Theory]
     [InlineData(@".*\..*:$pk$", "orders", "42", true, 4)]
@@ -64,7 +74,13 @@ public sealed class RouterTests
     [InlineData(null, "orders", "42", true, 1)]
     public void Partition_is_that_of_Canal_in_both_formats(string? hash, string name, string key, bool hashesDatabase, int partition)
     {
-        var routing = new CanalRouting { PartitionsNum = 6, Partition = 1, PartitionHash = hash, DatabaseHash = hashesDatabase };
+        var routing = new CanalRouting
+        {
+            PartitionsNum = 6,
+            Partition = 1,
+            PartitionHash = hash,
+            DatabaseHash = hashesDatabase,
+        };
         var table = new Table(new TableName("shop", name), [Status with { Name = "k" }, Status with { Name = "empty" }], [0]);
         foreach (var rig in new[] { Debezium, Canal }.Select(settings => new EncoderRig(settings with { Canal = routing })))
         {
@@ -81,7 +97,13 @@ public sealed class RouterTests
     [InlineData("shop.orders:id", new[] { 0, 1, 2, 3, 4, 5 }, 0)]
     public void Truncation_reaches_the_partitions_of_the_rows_but_is_DDL_in_the_Canal_format(string? hash, int[] rows, int ddl)
     {
-        var routing = new CanalRouting { Topic = "a.b", PartitionsNum = 6, Partition = 2, PartitionHash = hash };
+        var routing = new CanalRouting
+        {
+            Topic = "a.b",
+            PartitionsNum = 6,
+            Partition = 2,
+            PartitionHash = hash,
+        };
         var (debezium, canal) = (new EncoderRig(Debezium with { Canal = routing }), new EncoderRig(Canal with { Canal = routing }));
         var change = Create(ChangeKind.Truncate, new Table(Orders.Name, [], []));
         Assert.Equal(rows, debezium.Encode(change).Select(record => record.Partition));
@@ -95,7 +117,12 @@ public sealed class RouterTests
     [Fact]
     public void Changed_hash_column_outside_the_key_stays_one_update_in_the_new_partition()
     {
-        var rig = new EncoderRig(Debezium with { Canal = new() { PartitionsNum = 6, PartitionHash = "shop.orders:status" } });
+        var rig = new EncoderRig(
+            Debezium with
+            {
+                Canal = new() { PartitionsNum = 6, PartitionHash = "shop.orders:status" },
+            }
+        );
         Assert.Equal(5, Assert.Single(rig.Encode(Create(ChangeKind.Update, Orders, [1, "42"], [1, "43"]))).Partition);
     }
 
@@ -117,20 +144,26 @@ public sealed class RouterTests
     {
         CanalRouting[] invalid =
         [
-            new() { DynamicTopic = "t:" }, new() { DynamicTopic = ":shop" }, new() { DynamicTopic = "shop(" },
-            new() { DynamicTopicPartitionNum = "t" }, new() { DynamicTopicPartitionNum = "t:0" },
+            new() { DynamicTopic = "t:" },
+            new() { DynamicTopic = ":shop" },
+            new() { DynamicTopic = "shop(" },
+            new() { DynamicTopicPartitionNum = "t" },
+            new() { DynamicTopicPartitionNum = "t:0" },
             new() { DynamicTopicPartitionNum = "t:x" },
-            new() { PartitionHash = "shop.orders:" }, new() { PartitionHash = "shop.orders:a,b" }, new() { PartitionHash = ":id" },
+            new() { PartitionHash = "shop.orders:" },
+            new() { PartitionHash = "shop.orders:a,b" },
+            new() { PartitionHash = ":id" },
         ];
         Assert.All(invalid, routing =>
-            Assert.StartsWith("canal.mq.", Assert.Throws<ConnectException>(() => CreateRouter(routing)).Message, StringComparison.Ordinal));
+            Assert.StartsWith("canal.mq.", Assert.Throws<ConnectException>(() => CreateRouter(routing)).Message, StringComparison.Ordinal)
+        );
         Assert.Throws<ConnectException>(() => CreateRouter(new() { Topic = new string('x', 250) }).GetTopic(Orders.Name));
     }
 
     // A backtracking engine needs 2^64 steps.
     [Fact]
-    public void Nested_quantifier_matches_without_backtracking() => Assert.Equal(
-        "shop", CreateRouter(new() { DynamicTopic = @"db\.(a|aa?)+(a+)+b" }).GetTopic(new("db", new string('a', 64))).Name);
+    public void Nested_quantifier_matches_without_backtracking() =>
+        Assert.Equal("shop", CreateRouter(new() { DynamicTopic = @"db\.(a|aa?)+(a+)+b" }).GetTopic(new("db", new string('a', 64))).Name);
 
     [Fact]
     public void Check_warns_about_a_shared_topic_and_a_hash_outside_the_key()
@@ -139,7 +172,10 @@ public sealed class RouterTests
         var (routes, findings) = RouteCheck.Run(Debezium, tables);
         Assert.Equal(["by id", "by id", "all in partition 0"], routes.Select(route => route.Partitioning));
         Assert.StartsWith(
-            "shop.订单 and shop.用户 share the topic shop.shop.__", Assert.Single(findings).Problem, StringComparison.Ordinal);
+            "shop.订单 and shop.用户 share the topic shop.shop.__",
+            Assert.Single(findings).Problem,
+            StringComparison.Ordinal
+        );
 
         (routes, findings) = RouteCheck.Run(Debezium with { Canal = new() { PartitionHash = ".*:id^status" } }, tables);
         Assert.Equal("by id, status", Assert.Single(routes).Partitioning);
@@ -156,8 +192,10 @@ public sealed class RouterTests
             Table[] tables = [Orders, new(new("shop", "users"), [Id], [0]), new(new("audit", "log"), [Id], [0])];
             Assert.Equal(
                 ["shop_orders 6 by id", "shop_users 3 by id", "other 3 all in partition 0"],
-                RouteCheck.Run(SettingsFile.Load(file, _ => "secret"), tables).Routes
-                    .Select(route => $"{route.Topic.Name} {route.Topic.Partitions} {route.Partitioning}"));
+                RouteCheck
+                    .Run(SettingsFile.Load(file, _ => "secret"), tables)
+                    .Routes.Select(route => $"{route.Topic.Name} {route.Topic.Partitions} {route.Partitioning}")
+            );
         }
         finally
         {

@@ -27,7 +27,8 @@ public sealed class RowTests
     [Fact]
     public void Copied_nested_array_is_equal_until_an_element_differs()
     {
-        Row row = new(), copy = new();
+        Row row = new(),
+            copy = new();
         row.Reset(1);
         var inner = row.SetArray(row.SetArray(0, 1), 40);
         row.SetBytes(inner, new byte[5000]);

@@ -30,8 +30,10 @@ public static class AbortedReads
             if (send.Result == Outcome.Failed || (isCommitted && isAborted))
             {
                 var reason = send.Result == Outcome.Failed ? "failed to be sent" : $"belongs to the aborted transaction {send.Txn}";
-                yield return new Anomaly(nameof(AbortedReads),
-                    $"{reader} received {record.Value} at {record.Partition}@{record.Offset}, which {reason}");
+                yield return new Anomaly(
+                    nameof(AbortedReads),
+                    $"{reader} received {record.Value} at {record.Partition}@{record.Offset}, which {reason}"
+                );
             }
         }
     }

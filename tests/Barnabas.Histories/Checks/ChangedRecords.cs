@@ -16,9 +16,11 @@ public static class ChangedRecords
                 var now = history.GetLogFor(reader, record.Partition).At(record.Offset);
                 if (now != record.Value)
                 {
-                    yield return new Anomaly(nameof(ChangedRecords),
+                    yield return new Anomaly(
+                        nameof(ChangedRecords),
                         $"{poll.Who} read {record.Value} at {record.Partition}@{record.Offset} at {poll.To}, "
-                            + $"but the final log has {now ?? "nothing"}");
+                            + $"but the final log has {now ?? "nothing"}"
+                    );
                 }
             }
         }
@@ -27,8 +29,10 @@ public static class ChangedRecords
         {
             if (history.Sends.GetValueOrDefault(record.Value) is not { } send || send.Partition != record.Partition)
             {
-                yield return new Anomaly(nameof(ChangedRecords),
-                    $"{record.Value} is at {record.Partition}@{record.Offset}, but was never sent to that partition");
+                yield return new Anomaly(
+                    nameof(ChangedRecords),
+                    $"{record.Value} is at {record.Partition}@{record.Offset}, but was never sent to that partition"
+                );
             }
         }
     }

@@ -8,13 +8,19 @@ namespace Barnabas.Histories.Checks;
 /// <param name="Consumed">The positions of the records below those offsets, as TOPIC-PARTITION@OFFSET.</param>
 /// <param name="BySource">The readable copies, by the position of their source record.</param>
 internal sealed record Copies(
-    string Group, IReadOnlyDictionary<string, long> Committed, IReadOnlyList<string> Consumed,
-    IReadOnlyDictionary<string, List<ConsumedRecord>> BySource)
+    string Group,
+    IReadOnlyDictionary<string, long> Committed,
+    IReadOnlyList<string> Consumed,
+    IReadOnlyDictionary<string, List<ConsumedRecord>> BySource
+)
 {
     /// <summary>Returns the result of every group of copiers.</summary>
-    public static IEnumerable<Copies> From(History history) => history.Transactions.Values
-        .SelectMany(transaction => transaction.Offsets).Select(offsets => offsets.Group).Distinct()
-        .Select(group => From(history, group));
+    public static IEnumerable<Copies> From(History history) =>
+        history
+            .Transactions.Values.SelectMany(transaction => transaction.Offsets)
+            .Select(offsets => offsets.Group)
+            .Distinct()
+            .Select(group => From(history, group));
 
     private static Copies From(History history, string name)
     {
@@ -35,11 +41,12 @@ internal sealed record Copies(
     }
 
     /// <summary>Returns the copied positions that are at or after the committed offset.</summary>
-    public IEnumerable<string> GetUncommittedSources() => BySource.Keys.Where(position =>
-    {
-        var at = position.LastIndexOf('@');
-        return long.Parse(position[(at + 1)..]) >= Committed.GetValueOrDefault(position[..at]);
-    });
+    public IEnumerable<string> GetUncommittedSources() =>
+        BySource.Keys.Where(position =>
+        {
+            var at = position.LastIndexOf('@');
+            return long.Parse(position[(at + 1)..]) >= Committed.GetValueOrDefault(position[..at]);
+        });
 
     private static bool IsFromGroup(History history, Entry send, string group) => history.Clients[send.Who].Group == group;
 

@@ -16,18 +16,21 @@ public static class DirtyReads
         where send is { Txn.Length: > 0 }
         let commit = history.Transactions[send.Txn].Commit
         where commit is not null && poll.To < commit.From
-        select new Anomaly(nameof(DirtyReads),
-            $"{poll.Who} received {record.Value} of {send.Txn} at {poll.To}, before its commit was requested at {commit.From}");
+        select new Anomaly(
+            nameof(DirtyReads),
+            $"{poll.Who} received {record.Value} of {send.Txn} at {poll.To}, before its commit was requested at {commit.From}"
+        );
 
     private static IEnumerable<Anomaly> Offsets(History history)
     {
         var attempts = OffsetAttempts.From(history);
-        return
-            from read in history.GetEntries(Operation.Committed)
+        return from read in history.GetEntries(Operation.Committed)
             where read.Result == Outcome.Ok
             from at in read.Offsets
             where !attempts.MayBeCommitted(read.Group, at.Key, at.Value, read.To)
-            select new Anomaly(nameof(DirtyReads),
-                $"{read.Who} read the committed offset {at.Key}@{at.Value} of {read.Group} at {read.To}, before any client committed it");
+            select new Anomaly(
+                nameof(DirtyReads),
+                $"{read.Who} read the committed offset {at.Key}@{at.Value} of {read.Group} at {read.To}, before any client committed it"
+            );
     }
 }

@@ -9,6 +9,8 @@ public static class HangingTransactions
     public static IEnumerable<Anomaly> Find(History history) =>
         from log in history.ReadCommitted
         where log.Value.Position < log.Value.End
-        select new Anomaly(nameof(HangingTransactions),
-            $"read_committed consumers stop at {log.Key}@{log.Value.Position}, but the log ends at {log.Value.End}");
+        select new Anomaly(
+            nameof(HangingTransactions),
+            $"read_committed consumers stop at {log.Key}@{log.Value.Position}, but the log ends at {log.Value.End}"
+        );
 }

@@ -13,16 +13,21 @@ public static class LostWrites
         foreach (var send in history.Sends.Values.Where(send => send.Result == Outcome.Ok))
         {
             // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
-            var mustBeVisible = send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position
+            var mustBeVisible =
+                send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position
                 && (send.Txn.Length == 0 || history.Transactions[send.Txn].Fate == Fate.Committed);
-            if (!History.IsInFinalLog(history.ReadUncommitted, send)
-                || (mustBeVisible && !History.IsInFinalLog(history.ReadCommitted, send)))
+            if (
+                !History.IsInFinalLog(history.ReadUncommitted, send)
+                || (mustBeVisible && !History.IsInFinalLog(history.ReadCommitted, send))
+            )
             {
                 var found = History.GetLog(mustBeVisible ? history.ReadCommitted : history.ReadUncommitted, send.Partition).At(send.Offset)
                     ?? "nothing";
-                yield return new Anomaly(nameof(LostWrites),
+                yield return new Anomaly(
+                    nameof(LostWrites),
                     $"{send.Value} of {send.Who} was acknowledged at {send.To} for {send.Partition}@{send.Offset}, "
-                        + $"but the log has {found}");
+                        + $"but the log has {found}"
+                );
             }
         }
 

@@ -10,7 +10,9 @@ public static class NonMonotonicPolls
         from lines in history.ByClient
         from delivery in Deliveries.From(lines.Value)
         where delivery.Record.Offset < delivery.Position
-        select new Anomaly(nameof(NonMonotonicPolls),
+        select new Anomaly(
+            nameof(NonMonotonicPolls),
             $"{lines.Key} at position {delivery.Record.Partition}@{delivery.Position} received {delivery.Record.Offset} at "
-                + $"{delivery.Poll.To}");
+                + $"{delivery.Poll.To}"
+        );
 }

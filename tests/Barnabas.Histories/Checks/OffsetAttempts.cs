@@ -7,9 +7,7 @@ internal sealed class OffsetAttempts
 {
     private readonly Dictionary<(string Group, string Partition), List<(long From, long Offset)>> _attempts = [];
 
-    private OffsetAttempts()
-    {
-    }
+    private OffsetAttempts() { }
 
     /// <summary>Collects the attempts of a history. A transactional attempt counts from the transaction's commit request.</summary>
     public static OffsetAttempts From(History history)
@@ -36,8 +34,9 @@ internal sealed class OffsetAttempts
         _attempts.GetValueOrDefault((group, partition))?.Exists(each => each.Offset == offset && each.From < at) ?? false;
 
     /// <summary>Returns the highest offset that could have been committed by the given time, or 0.</summary>
-    public long GetHighest(string group, string partition, long at) => _attempts.GetValueOrDefault((group, partition))
-        ?.Where(each => each.From < at).Select(each => each.Offset).DefaultIfEmpty().Max() ?? 0;
+    public long GetHighest(string group, string partition, long at) =>
+        _attempts.GetValueOrDefault((group, partition))?.Where(each => each.From < at).Select(each => each.Offset).DefaultIfEmpty().Max()
+        ?? 0;
 
     private void Add(Entry entry, long from)
     {

@@ -12,9 +12,11 @@ public static class OffsetRegressions
     public static IEnumerable<Anomaly> Find(History history)
     {
         var stale = GetStaleCommits(history);
-        var committed = CommittedOffsets(history).Where(observation => !stale.Contains((observation.Subject, observation.Offset)))
+        var committed = CommittedOffsets(history)
+            .Where(observation => !stale.Contains((observation.Subject, observation.Offset)))
             .ToLookup(observation => observation.Subject);
-        return committed.SelectMany(FindDecreases)
+        return committed
+            .SelectMany(FindDecreases)
             .Concat(LogEnds(history).ToLookup(observation => observation.Subject).SelectMany(FindDecreases))
             .Concat(FindEarlyStarts(history, committed));
     }
@@ -50,19 +52,22 @@ public static class OffsetRegressions
     public static bool IsAfterStall(History history, Entry commit)
     {
         var client = history.Clients[commit.Who];
-        var polled = history.ByClient[commit.Who].Where(line => line.Op == Operation.Poll && line.To <= commit.From)
+        var polled = history
+            .ByClient[commit.Who]
+            .Where(line => line.Op == Operation.Poll && line.To <= commit.From)
             .Select(line => line.To);
         return client.Protocol == "consumer" && commit.From - polled.DefaultIfEmpty(client.To).Max() > client.PauseUs;
     }
 
     // Returns the offsets committed that way, so that reads of them are ignored too.
     private static HashSet<(string Subject, long Offset)> GetStaleCommits(History history) =>
-    [
-        .. from entry in history.Entries
-           where entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterStall(history, entry)
-           from at in entry.Offsets
-           select (Name(entry.Group, at.Key), at.Value),
-    ];
+        [
+            .. from entry in history.Entries
+            where
+                entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterStall(history, entry)
+            from at in entry.Offsets
+            select (Name(entry.Group, at.Key), at.Value),
+        ];
 
     /// <summary>
     /// A stalled member may be removed, rejoin in the background, and then receive the callback for its earlier assignment (see
@@ -72,10 +77,15 @@ public static class OffsetRegressions
     {
         var client = history.Clients[commit.Who];
         var lines = history.ByClient[commit.Who];
-        var assigned = lines.LastOrDefault(
-            line => line.Op == Operation.Assigned && line.From < commit.From && line.Partitions.Contains(partition));
-        var polled = assigned is null ? 0
-            : lines.Where(line => line.Op == Operation.Poll && line.To <= assigned.From).Select(line => line.To).DefaultIfEmpty(client.To)
+        var assigned = lines.LastOrDefault(line =>
+            line.Op == Operation.Assigned && line.From < commit.From && line.Partitions.Contains(partition)
+        );
+        var polled = assigned is null
+            ? 0
+            : lines
+                .Where(line => line.Op == Operation.Poll && line.To <= assigned.From)
+                .Select(line => line.To)
+                .DefaultIfEmpty(client.To)
                 .Max();
         return assigned is not null && client.Protocol == "consumer" && assigned.From - polled > client.PauseUs;
     }
@@ -109,8 +119,10 @@ public static class OffsetRegressions
 
             if (highest is not null && each.Offset < highest.Offset)
             {
-                yield return new Anomaly(nameof(OffsetRegressions),
-                    $"{each.Subject} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}");
+                yield return new Anomaly(
+                    nameof(OffsetRegressions),
+                    $"{each.Subject} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}"
+                );
             }
         }
     }
@@ -123,9 +135,11 @@ public static class OffsetRegressions
             var known = committed[name].Where(observation => observation.To < assigned).MaxBy(observation => observation.Offset);
             if (known is not null && first.Offset < known.Offset)
             {
-                yield return new Anomaly(nameof(OffsetRegressions),
+                yield return new Anomaly(
+                    nameof(OffsetRegressions),
                     $"{clientName} was assigned {first.Partition} at {assigned} and started at {first.Offset}; "
-                    + $"{name} was {known.Offset} at {known.To}");
+                        + $"{name} was {known.Offset} at {known.To}"
+                );
             }
         }
     }

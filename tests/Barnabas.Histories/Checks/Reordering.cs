@@ -20,9 +20,11 @@ public static class Reordering
 
                 if (last.TryGetValue(send.Who, out var before) && before.From > send.From)
                 {
-                    yield return new Anomaly(nameof(Reordering),
+                    yield return new Anomaly(
+                        nameof(Reordering),
                         $"{send.Value}, sent at {send.From}, is at {record.Partition}@{record.Offset}, after {before.Value}, "
-                            + $"sent at {before.From}");
+                            + $"sent at {before.From}"
+                    );
                 }
 
                 last[send.Who] = send;

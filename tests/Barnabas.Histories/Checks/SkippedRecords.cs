@@ -26,8 +26,10 @@ public static class SkippedRecords
                 var skipped = history.GetLogFor(client, partition).First(position, offset);
                 if (skipped >= 0)
                 {
-                    yield return new Anomaly(nameof(SkippedRecords),
-                        $"{clientName} at position {partition}@{position} received {offset} at {delivery.Poll.To}, skipping {skipped}");
+                    yield return new Anomaly(
+                        nameof(SkippedRecords),
+                        $"{clientName} at position {partition}@{position} received {offset} at {delivery.Poll.To}, skipping {skipped}"
+                    );
                 }
             }
         }

@@ -14,14 +14,17 @@ public static class TornTransactions
         foreach (var transaction in history.Transactions.Values)
         {
             // Records after a hanging transaction are not readable yet. That is reported as a separate anomaly.
-            var reached = transaction.Sends.Where(send => send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position)
+            var reached = transaction
+                .Sends.Where(send => send.Offset < History.GetLog(history.ReadCommitted, send.Partition).Position)
                 .ToList();
             var missing = reached.Where(send => !visible.Contains(send.Value)).ToList();
             if (missing.Count > 0 && missing.Count < reached.Count)
             {
-                yield return new Anomaly(nameof(TornTransactions),
+                yield return new Anomaly(
+                    nameof(TornTransactions),
                     $"of the {transaction.Sends.Count} records of {transaction.Id} ({transaction.Fate}) these cannot be read: "
-                    + string.Join(", ", missing.Select(send => $"{send.Value} of {send.Partition}")));
+                        + string.Join(", ", missing.Select(send => $"{send.Value} of {send.Partition}"))
+                );
             }
         }
 
@@ -30,7 +33,9 @@ public static class TornTransactions
             foreach (var position in copies.GetUncommittedSources())
             {
                 yield return new Anomaly(
-                    nameof(TornTransactions), $"{position} was copied, but {copies.Group} has not committed its offset");
+                    nameof(TornTransactions),
+                    $"{position} was copied, but {copies.Group} has not committed its offset"
+                );
             }
         }
     }

@@ -21,9 +21,11 @@ public static class TwoOwners
                 {
                     if (DescribeConflict(history, inOrder[i], later) is { } conflict)
                     {
-                        yield return new Anomaly(nameof(TwoOwners),
+                        yield return new Anomaly(
+                            nameof(TwoOwners),
                             $"{later.Partition} of {later.Group}: {later.Member} owned it from {later.From}, "
-                                + $"but {inOrder[i].Member} {conflict}");
+                                + $"but {inOrder[i].Member} {conflict}"
+                        );
                     }
                 }
             }
@@ -40,8 +42,13 @@ public static class TwoOwners
         // A static member that returns continues in its previous epoch.
         var instance = history.Clients[earlier.Member].Instance;
         var isSameMember = instance.Length > 0 && instance == history.Clients[later.Member].Instance;
-        if (!isSameMember && earlier.FirstEpoch > Entry.NoEpoch && later.FirstEpoch > Entry.NoEpoch
-            && earlier.FirstEpoch <= later.LastEpoch && later.FirstEpoch <= earlier.LastEpoch)
+        if (
+            !isSameMember
+            && earlier.FirstEpoch > Entry.NoEpoch
+            && later.FirstEpoch > Entry.NoEpoch
+            && earlier.FirstEpoch <= later.LastEpoch
+            && later.FirstEpoch <= earlier.LastEpoch
+        )
         {
             return $"owned it in epochs {earlier.FirstEpoch} to {earlier.LastEpoch}, overlapping {later.FirstEpoch} to {later.LastEpoch}";
         }
@@ -52,9 +59,14 @@ public static class TwoOwners
         }
 
         var lines = history.ByClient[earlier.Member];
-        var commit = lines.FirstOrDefault(entry => entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok
-            && entry.From > later.From && entry.From < earlier.To && entry.Offsets.ContainsKey(earlier.Partition)
-            && !OffsetRegressions.IsAfterStall(history, entry));
+        var commit = lines.FirstOrDefault(entry =>
+            entry.Op == Operation.CommitOffsets
+            && entry.Result == Outcome.Ok
+            && entry.From > later.From
+            && entry.From < earlier.To
+            && entry.Offsets.ContainsKey(earlier.Partition)
+            && !OffsetRegressions.IsAfterStall(history, entry)
+        );
         if (commit is not null)
         {
             return $"committed an offset for it at {commit.From}";
@@ -72,8 +84,10 @@ public static class TwoOwners
     /// assignment changes just then, the coordinator reassigns the partition immediately and revokes it slightly later, as Kafka's does.
     /// </summary>
     private static bool WasJustAssigned(Entry client, Ownership earlier, Ownership later) =>
-        client.Protocol == "consumer" && earlier.EndedBy == Operation.Revoked && earlier.To > later.From
-            && later.From - earlier.From < client.PauseUs;
+        client.Protocol == "consumer"
+        && earlier.EndedBy == Operation.Revoked
+        && earlier.To > later.From
+        && later.From - earlier.From < client.PauseUs;
 
     /// <summary>
     /// Whether the member polled often enough, from well before <paramref name="later"/> began until the revocation, that the coordinator
@@ -89,8 +103,12 @@ public static class TwoOwners
             return false;
         }
 
-        var alive = lines.Where(line => line.Op == Operation.Poll).SelectMany<Entry, long>(poll => [poll.From, poll.To])
-            .Where(point => point > since && point < earlier.To).Order().Append(earlier.To);
+        var alive = lines
+            .Where(line => line.Op == Operation.Poll)
+            .SelectMany<Entry, long>(poll => [poll.From, poll.To])
+            .Where(point => point > since && point < earlier.To)
+            .Order()
+            .Append(earlier.To);
         foreach (var point in alive)
         {
             if (point - at > client.PauseUs)

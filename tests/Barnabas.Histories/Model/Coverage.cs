@@ -31,8 +31,13 @@ public sealed class Coverage(History history)
         history.GetEntries(Operation.Poll).Where(poll => !history.Clients[poll.Who].Committed).Sum(poll => poll.Records.Count);
 
     /// <summary>The numbers of assigned, revoked and lost callbacks, separated by slashes.</summary>
-    public string Rebalances { get; } = string.Join('/', ((Operation[])[Operation.Assigned, Operation.Revoked, Operation.Lost])
-        .Select(kind => history.GetEntries(kind).Count(entry => entry.Partitions.Count > 0)));
+    public string Rebalances { get; } =
+        string.Join(
+            '/',
+            ((Operation[])[Operation.Assigned, Operation.Revoked, Operation.Lost]).Select(kind =>
+                history.GetEntries(kind).Count(entry => entry.Partitions.Count > 0)
+            )
+        );
 
     /// <summary>The number of periods in which a member owned a partition.</summary>
     public int Ownerships { get; } = history.Ownerships.Count;

@@ -9,7 +9,8 @@ namespace Barnabas.Histories.Model;
 public sealed record ConsumedRecord(
     [property: JsonPropertyName("p")] string Partition,
     [property: JsonPropertyName("o")] long Offset,
-    [property: JsonPropertyName("v")] string Value);
+    [property: JsonPropertyName("v")] string Value
+);
 
 /// <summary>One line of a history: one operation of one client, from its invocation to its result. Immutable.</summary>
 public sealed record Entry

@@ -10,7 +10,9 @@ public sealed class History
         Entries = [.. entries.OrderBy(entry => entry.To)];
         Clients = ByKey(GetEntries(Operation.Client), entry => entry.Who, "client");
         Sends = ByKey(GetEntries(Operation.Send), entry => entry.Value, "record");
-        ByClient = Entries.Where(entry => entry.Op != Operation.Client).GroupBy(entry => entry.Who)
+        ByClient = Entries
+            .Where(entry => entry.Op != Operation.Client)
+            .GroupBy(entry => entry.Who)
             .ToDictionary(group => group.Key, group => (IReadOnlyList<Entry>)[.. group]);
         foreach (var undeclared in ByClient.Keys.Where(clientName => !Clients.ContainsKey(clientName)))
         {
@@ -57,7 +59,7 @@ public sealed class History
     /// <exception cref="FormatException">The history has no final read of it.</exception>
     public static FinalLog GetLog(IReadOnlyDictionary<string, FinalLog> logs, string partition) =>
         logs.GetValueOrDefault(partition)
-            ?? throw new FormatException($"the history lacks a final read of {partition} at both isolation levels");
+        ?? throw new FormatException($"the history lacks a final read of {partition} at both isolation levels");
 
     /// <summary>Whether the final log has a record at its acknowledged offset.</summary>
     public static bool IsInFinalLog(IReadOnlyDictionary<string, FinalLog> logs, Entry send) =>
@@ -78,20 +80,30 @@ public sealed class History
     }
 
     private Dictionary<string, FinalLog> Logs(bool isCommitted) =>
-        GetEntries(Operation.Final).Where(entry => entry.Committed == isCommitted)
-        .ToDictionary(entry => entry.Partition, entry => new FinalLog(entry));
+        GetEntries(Operation.Final)
+            .Where(entry => entry.Committed == isCommitted)
+            .ToDictionary(entry => entry.Partition, entry => new FinalLog(entry));
 
     private Dictionary<string, Transaction> FindTransactions()
     {
-        var takeovers = GetEntries(Operation.Init).Where(entry => entry.Result == Outcome.Ok)
+        var takeovers = GetEntries(Operation.Init)
+            .Where(entry => entry.Result == Outcome.Ok)
             .ToLookup(entry => Clients[entry.Who].TransactionalId);
         var parts = Entries.Where(entry => entry.Txn.Length > 0).GroupBy(entry => entry.Txn);
-        return parts.ToDictionary(part => part.Key, part =>
-        {
-            var commit = part.FirstOrDefault(entry => entry.Op == Operation.Commit);
-            return new Transaction(part.Key, [.. part.Where(entry => entry.Op == Operation.Send)],
-                [.. part.Where(entry => entry.Op == Operation.Offsets)], commit, GetFate(commit, takeovers));
-        });
+        return parts.ToDictionary(
+            part => part.Key,
+            part =>
+            {
+                var commit = part.FirstOrDefault(entry => entry.Op == Operation.Commit);
+                return new Transaction(
+                    part.Key,
+                    [.. part.Where(entry => entry.Op == Operation.Send)],
+                    [.. part.Where(entry => entry.Op == Operation.Offsets)],
+                    commit,
+                    GetFate(commit, takeovers)
+                );
+            }
+        );
     }
 
     private Fate GetFate(Entry? commit, ILookup<string, Entry> takeovers)

@@ -10,4 +10,12 @@ namespace Barnabas.Histories.Model;
 /// <param name="FirstEpoch">The first epoch of known ownership, or <see cref="Entry.NoEpoch"/>.</param>
 /// <param name="LastEpoch">The last epoch of known ownership.</param>
 public sealed record Ownership(
-    string Member, string Group, string Partition, long From, long To, Operation? EndedBy, int FirstEpoch, int LastEpoch);
+    string Member,
+    string Group,
+    string Partition,
+    long From,
+    long To,
+    Operation? EndedBy,
+    int FirstEpoch,
+    int LastEpoch
+);

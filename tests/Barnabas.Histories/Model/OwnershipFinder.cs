@@ -48,8 +48,7 @@ internal sealed class OwnershipFinder(Entry client)
     /// and rejoin before the poll that runs the callback. The callback then belongs to the old membership but carries the new epoch, and
     /// the client uses those partitions until it next contacts the coordinator.
     /// </summary>
-    private bool IsFromEarlierMembership(Entry assigned) =>
-        client.Protocol == "consumer" && assigned.From - _polled > client.PauseUs;
+    private bool IsFromEarlierMembership(Entry assigned) => client.Protocol == "consumer" && assigned.From - _polled > client.PauseUs;
 
     private void Apply(Entry entry)
     {
@@ -60,7 +59,15 @@ internal sealed class OwnershipFinder(Entry client)
                 {
                     _confirmed.Remove(partition);
                     _open[partition] = new Ownership(
-                        client.Who, client.Group, partition, entry.From, long.MaxValue, null, Entry.NoEpoch, Entry.NoEpoch);
+                        client.Who,
+                        client.Group,
+                        partition,
+                        entry.From,
+                        long.MaxValue,
+                        null,
+                        Entry.NoEpoch,
+                        Entry.NoEpoch
+                    );
                 }
 
                 break;
@@ -78,7 +85,8 @@ internal sealed class OwnershipFinder(Entry client)
                 _closing = entry.From;
                 break;
 
-            case Operation.Revoked or Operation.Lost:
+            case Operation.Revoked
+            or Operation.Lost:
                 foreach (var partition in entry.Partitions)
                 {
                     // A partition assigned and revoked within one poll was never usable, and may belong to an earlier membership.

@@ -19,5 +19,4 @@ public enum Fate
 /// <param name="Offsets">The offsets that were added to it.</param>
 /// <param name="Commit">The commit request, if there was one.</param>
 /// <param name="Fate">The outcome that it must have.</param>
-public sealed record Transaction(
-    string Id, IReadOnlyList<Entry> Sends, IReadOnlyList<Entry> Offsets, Entry? Commit, Fate Fate);
+public sealed record Transaction(string Id, IReadOnlyList<Entry> Sends, IReadOnlyList<Entry> Offsets, Entry? Commit, Fate Fate);

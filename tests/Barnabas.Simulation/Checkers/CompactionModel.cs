@@ -88,13 +88,17 @@ internal sealed class CompactionModel(string name, long deleteRetentionMs)
             }
 
             Invariant.CompactionKeepsLatest.Require(
-                latest.IsTombstone, $"{name}: the latest record of {key}, at offset {latest.Offset}, was removed");
+                latest.IsTombstone,
+                $"{name}: the latest record of {key}, at offset {latest.Offset}, was removed"
+            );
             Invariant.CompactionKeepsLatest.Require(
                 !offsets.Exists(offset => offset >= start && offset < latest.Offset),
-                $"{name}: {key} was deleted at offset {latest.Offset} but reappeared at {string.Join(' ', offsets)}");
+                $"{name}: {key} was deleted at offset {latest.Offset} but reappeared at {string.Join(' ', offsets)}"
+            );
             Invariant.TombstoneRetention.Require(
                 nowMs - latest.SeenMs >= deleteRetentionMs,
-                $"{name}: the tombstone of {key} at offset {latest.Offset} was removed after {nowMs - latest.SeenMs} ms");
+                $"{name}: the tombstone of {key} at offset {latest.Offset} was removed after {nowMs - latest.SeenMs} ms"
+            );
         }
     }
 

@@ -23,7 +23,7 @@ internal static class CoordinatorReplayChecker
 
         var copy = new GroupCoordinator(live.Host.StateMachine.Config, new Loop("copy", host, clock), new Randomness(1));
         var replay = new PartitionReplay<GroupRecord>(replica, new GroupRecordCodec(), 1 << 20);
-        for (var offset = replica.View.LogStartOffset; ;)
+        for (var offset = replica.View.LogStartOffset; ; )
         {
             var chunk = replay.Read(offset);
             foreach (var (record, recordOffset) in chunk.Records)
@@ -41,6 +41,8 @@ internal static class CoordinatorReplayChecker
 
         var (actual, replayed) = (CoordinatorText.Format(live.Host.StateMachine), CoordinatorText.Format(copy));
         Invariant.CoordinatorMatchesLog.Require(
-            actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
+            actual == replayed,
+            $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}"
+        );
     }
 }

@@ -22,8 +22,12 @@ internal abstract class CoordinatorShadow
 /// <param name="codec">Decodes the coordinator's records.</param>
 /// <param name="format">Formats a coordinator's replicated state as text.</param>
 internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
-    Replica replica, PartitionHistory history, Func<TStateMachine> create, RecordCodec<TRecord> codec, Func<TStateMachine, string> format)
-    : CoordinatorShadow
+    Replica replica,
+    PartitionHistory history,
+    Func<TStateMachine> create,
+    RecordCodec<TRecord> codec,
+    Func<TStateMachine, string> format
+) : CoordinatorShadow
     where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
@@ -59,8 +63,10 @@ internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
             _epoch = replica.State.LeaderEpoch;
         }
 
-        if (ReplayNewRecords()
-            && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live)
+        if (
+            ReplayNewRecords()
+            && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live
+        )
         {
             Compare(live.Host.StateMachine);
         }
@@ -109,6 +115,8 @@ internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
     {
         var (actual, replayed) = (format(live), format(Replayed));
         Invariant.CoordinatorMatchesLog.Require(
-            actual == replayed, $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}");
+            actual == replayed,
+            $"{replica.Partition}: the coordinator's state is\n{actual}\nbut replaying its log gives\n{replayed}"
+        );
     }
 }

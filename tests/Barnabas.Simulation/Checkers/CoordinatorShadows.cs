@@ -9,6 +9,7 @@ using Barnabas.Log;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Runs;
+
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
@@ -51,9 +52,11 @@ internal sealed class CoordinatorShadows(SimWorld world)
     public bool HasAssigned(long producerId, short epoch) => _logs.Values.Any(log => log.HasAssigned(producerId, epoch));
 
     /// <summary>Verifies that a committed record backs an offset commit that a client saw acknowledged.</summary>
-    public void CheckCommitted(string group, string topic, int partition, long offset) => Invariant.AcknowledgedOffsetCommitted.Require(
-        !world.Scenario.TestsCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
-        $"{group}: offset {offset} of {topic}-{partition} was acknowledged, but its record is not committed");
+    public void CheckCommitted(string group, string topic, int partition, long offset) =>
+        Invariant.AcknowledgedOffsetCommitted.Require(
+            !world.Scenario.TestsCoordinators || _groupLogs.Values.Any(log => log.HasCommitted(group, topic, partition, offset)),
+            $"{group}: offset {offset} of {topic}-{partition} was acknowledged, but its record is not committed"
+        );
 
     /// <summary>Discards the shadows after the node has exited.</summary>
     public void OnNodeExited() => _shadows.Clear();
@@ -71,8 +74,11 @@ internal sealed class CoordinatorShadows(SimWorld world)
     /// <summary>Describes the transactions and groups that are still active. Empty if there are none.</summary>
     public string DescribeActive()
     {
-        var groups = _shadows.Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>()
-            .SelectMany(shadow => shadow.Replayed.Groups).Where(group => !group.IsEmpty).Select(group => group.Id);
+        var groups = _shadows
+            .Values.OfType<CoordinatorShadow<GroupCoordinator, GroupRecord>>()
+            .SelectMany(shadow => shadow.Replayed.Groups)
+            .Where(group => !group.IsEmpty)
+            .Select(group => group.Id);
         return string.Join(", ", _logs.Values.SelectMany(log => log.DescribeActive()).Concat(groups));
     }
 
@@ -117,8 +123,12 @@ internal sealed class CoordinatorShadows(SimWorld world)
         {
             var log = GetOrAddLog(_groupLogs, replica, () => new GroupLogModel(world.Faults));
             return new CoordinatorShadow<GroupCoordinator, GroupRecord>(
-                replica, history, () => new GroupCoordinator(new GroupConfig(), loop, new Randomness(1)), new GroupRecordCodec(),
-                CoordinatorText.Format)
+                replica,
+                history,
+                () => new GroupCoordinator(new GroupConfig(), loop, new Randomness(1)),
+                new GroupRecordCodec(),
+                CoordinatorText.Format
+            )
             {
                 Restarted = log.Restart,
                 RecordReplayed = log.Read,
@@ -128,8 +138,12 @@ internal sealed class CoordinatorShadows(SimWorld world)
 
         var transactions = GetOrAddLog(_logs, replica, () => new TransactionLogModel(world.Ledger));
         return new CoordinatorShadow<TransactionCoordinator, TransactionRecord>(
-            replica, history, () => new TransactionCoordinator(new TransactionConfig(), loop), new TransactionRecordCodec(),
-            CoordinatorText.Format)
+            replica,
+            history,
+            () => new TransactionCoordinator(new TransactionConfig(), loop),
+            new TransactionRecordCodec(),
+            CoordinatorText.Format
+        )
         {
             Restarted = transactions.Restart,
             RecordReplayed = transactions.Read,

@@ -21,8 +21,7 @@ internal static class CoordinatorText
         {
             // The previous epoch is not stored in the log.
             var value = transaction.Value with { LastEpoch = -1, Partitions = PartitionList.Empty };
-            text.AppendLine(
-                CultureInfo.InvariantCulture, $"{transaction.Id} {value} {string.Join(' ', transaction.Value.Partitions.All)}");
+            text.AppendLine(CultureInfo.InvariantCulture, $"{transaction.Id} {value} {string.Join(' ', transaction.Value.Partitions.All)}");
         }
 
         return text.ToString();
@@ -91,10 +90,12 @@ internal static class CoordinatorText
         {
             text.AppendLine(
                 CultureInfo.InvariantCulture,
-                $" {pattern} {string.Join(',', resolved.Topics)} {resolved.Version} {resolved.TimestampMs}");
+                $" {pattern} {string.Join(',', resolved.Topics)} {resolved.Version} {resolved.TimestampMs}"
+            );
         }
 
-        text.Append(string.Join(',', group.NamedTopics.Order(StringComparer.Ordinal))).Append('/')
+        text.Append(string.Join(',', group.NamedTopics.Order(StringComparer.Ordinal)))
+            .Append('/')
             .AppendLine(string.Join(',', group.MemberPatterns.Order(StringComparer.Ordinal)));
     }
 

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Simulation.Faults;
+
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>
@@ -92,7 +93,9 @@ internal sealed class GroupLogModel(FaultCounts counts)
     {
         var before = _epochs.GetValueOrDefault((group, member), -1);
         Invariant.EpochsMonotonic.Require(
-            epoch >= before, $"{group}: the epoch of {(member.Length > 0 ? member : "the group")} decreased from {before} to {epoch}");
+            epoch >= before,
+            $"{group}: the epoch of {(member.Length > 0 ? member : "the group")} decreased from {before} to {epoch}"
+        );
         _epochs[(group, member)] = epoch;
     }
 }

@@ -39,7 +39,8 @@ internal sealed class GroupModel(string name, Func<int> losses)
         LatestGeneration = Math.Max(LatestGeneration, generation);
         Invariant.SingleOwner.Require(
             _owners.TryAdd((generation, partition), owner) || _owners[(generation, partition)] == owner,
-            $"{name}: partition {partition} is assigned to both {_owners[(generation, partition)]} and {owner} in generation {generation}");
+            $"{name}: partition {partition} is assigned to both {_owners[(generation, partition)]} and {owner} in generation {generation}"
+        );
     }
 
     /// <summary>Verifies an acknowledged commit against the latest generation at the time it was sent.</summary>
@@ -49,7 +50,8 @@ internal sealed class GroupModel(string name, Func<int> losses)
         ResetAfterLoss();
         Invariant.StaleCommitRejected.Require(
             generation >= latestWhenSent || _losses > 0,
-            $"{name}: a commit of generation {generation} was accepted after generation {latestWhenSent} had assignments");
+            $"{name}: a commit of generation {generation} was accepted after generation {latestWhenSent} had assignments"
+        );
         _seen[partition] = Math.Max(_seen[partition], offset);
     }
 
@@ -59,10 +61,12 @@ internal sealed class GroupModel(string name, Func<int> losses)
         ResetAfterLoss();
         Invariant.FetchedOffsetValid.Require(
             offset <= _attempted[partition],
-            $"{name}: fetched offset {offset} of partition {partition}, but the highest commit sent was {_attempted[partition]}");
+            $"{name}: fetched offset {offset} of partition {partition}, but the highest commit sent was {_attempted[partition]}"
+        );
         Invariant.FetchedOffsetValid.Require(
             offset >= atLeast || losses() > lossesWhenSent,
-            $"{name}: fetched offset {offset} of partition {partition}, but {atLeast} was committed earlier");
+            $"{name}: fetched offset {offset} of partition {partition}, but {atLeast} was committed earlier"
+        );
         if (losses() == lossesWhenSent)
         {
             _seen[partition] = Math.Max(_seen[partition], offset);

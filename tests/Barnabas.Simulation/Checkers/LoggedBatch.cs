@@ -37,7 +37,9 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         {
             var isHeader = RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length;
             Invariant.WholeBatches.Require(
-                isHeader, $"{source}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch");
+                isHeader,
+                $"{source}: the {bytes.Length} bytes after {batches.Count} batches are not a whole batch"
+            );
             batches.Add(Read(bytes[..(int)header.SizeBytes], header));
             bytes = bytes[(int)header.SizeBytes..];
         }
@@ -47,17 +49,28 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
 
     /// <summary>Whether both batches hold the same records at the same offsets.</summary>
     public bool IsSame(LoggedBatch other) =>
-        BaseOffset == other.BaseOffset && LastOffset == other.LastOffset && LeaderEpoch == other.LeaderEpoch
-        && ProducerId == other.ProducerId && BaseSequence == other.BaseSequence && Values.AsSpan().SequenceEqual(other.Values);
+        BaseOffset == other.BaseOffset
+        && LastOffset == other.LastOffset
+        && LeaderEpoch == other.LeaderEpoch
+        && ProducerId == other.ProducerId
+        && BaseSequence == other.BaseSequence
+        && Values.AsSpan().SequenceEqual(other.Values);
 
     /// <summary>
     /// Whether compaction can turn <paramref name="original"/> into this batch. An empty batch may have lost its producer ID.
     /// </summary>
     public bool IsCompactedFrom(LoggedBatch original) =>
-        BaseOffset == original.BaseOffset && LastOffset == original.LastOffset && LeaderEpoch == original.LeaderEpoch
+        BaseOffset == original.BaseOffset
+        && LastOffset == original.LastOffset
+        && LeaderEpoch == original.LeaderEpoch
         && ((ProducerId == original.ProducerId && BaseSequence == original.BaseSequence) || (Offsets.Length == 0 && ProducerId < 0))
-        && Enumerable.Range(0, Offsets.Length).All(i => Array.IndexOf(original.Offsets, Offsets[i]) is var index and >= 0
-            && Keys[i] == original.Keys[index] && Values[i] == original.Values[index]);
+        && Enumerable
+            .Range(0, Offsets.Length)
+            .All(i =>
+                Array.IndexOf(original.Offsets, Offsets[i]) is var index and >= 0
+                && Keys[i] == original.Keys[index]
+                && Values[i] == original.Values[index]
+            );
 
     /// <inheritdoc/>
     public override string ToString() => $"[{BaseOffset}..{LastOffset} epoch {LeaderEpoch}: {string.Join(' ', Values)}]";
@@ -80,8 +93,13 @@ internal sealed record LoggedBatch(long BaseOffset, long LastOffset, int LeaderE
         }
 
         return new LoggedBatch(
-            header.BaseOffset, header.BaseOffset + header.LastOffsetDelta, header.PartitionLeaderEpoch, header.ProducerId,
-            header.BaseSequence, [.. values])
+            header.BaseOffset,
+            header.BaseOffset + header.LastOffsetDelta,
+            header.PartitionLeaderEpoch,
+            header.ProducerId,
+            header.BaseSequence,
+            [.. values]
+        )
         {
             ProducerEpoch = header.ProducerEpoch,
             Keys = [.. keys],

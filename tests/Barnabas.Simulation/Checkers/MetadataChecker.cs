@@ -23,7 +23,8 @@ internal sealed class MetadataChecker
 
         Invariant.MetadataDurable.Require(
             image.EndOffset > before.EndOffset,
-            $"metadata was published up to offset {before.EndOffset}, but recovered only up to {image.EndOffset}");
+            $"metadata was published up to offset {before.EndOffset}, but recovered only up to {image.EndOffset}"
+        );
         foreach (var topic in before.Topics.All)
         {
             var recovered = image.Topics.Find(topic.Id);
@@ -32,7 +33,8 @@ internal sealed class MetadataChecker
                     ? topics.Any(t => t.Id == topic.Id && t.IsDeleteRequested)
                     : Describe(recovered, image) == Describe(topic, before),
                 $"topic {topic.Name} was published as {Describe(topic, before)} but is now "
-                    + $"{(recovered is null ? "missing" : Describe(recovered, image))}");
+                    + $"{(recovered is null ? "missing" : Describe(recovered, image))}"
+            );
         }
     }
 
@@ -45,8 +47,10 @@ internal sealed class MetadataChecker
 
     private static string Describe(TopicImage topic, MetadataImage image)
     {
-        var flushes = image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name)).Entries
-            .FirstOrDefault(entry => entry.Key == "barnabas.flush.on.ack").Value;
+        var flushes = image
+            .Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name))
+            .Entries.FirstOrDefault(entry => entry.Key == "barnabas.flush.on.ack")
+            .Value;
         return $"{topic.Name}, {topic.Partitions.Length} partitions, barnabas.flush.on.ack={flushes}";
     }
 }

@@ -15,7 +15,8 @@ internal sealed class OwnershipModel(SimWorld world, string name)
 {
     private readonly List<OwnerClient> _members = [];
     private readonly Dictionary<(Uuid Topic, int Partition), (string Member, int Epoch)> _latestOwners = [];
-    private readonly Dictionary<(Uuid Topic, int Partition), long> _attempted = [], _seen = [];
+    private readonly Dictionary<(Uuid Topic, int Partition), long> _attempted = [],
+        _seen = [];
 
     public string Name => name;
 
@@ -37,7 +38,8 @@ internal sealed class OwnershipModel(SimWorld world, string name)
             var other = _members.Find(each => each != member && each.Owned.Contains(partition) && IsCurrentMember(group, each));
             Invariant.SingleOwner.Require(
                 other is null,
-                $"{name}: {partition} is owned by {member.Name} in epoch {member.Epoch} and by {other?.Name} in epoch {other?.Epoch}");
+                $"{name}: {partition} is owned by {member.Name} in epoch {member.Epoch} and by {other?.Name} in epoch {other?.Epoch}"
+            );
             _latestOwners[partition] = (member.MemberId, member.Epoch);
         }
     }
@@ -47,19 +49,24 @@ internal sealed class OwnershipModel(SimWorld world, string name)
         _latestOwners.GetValueOrDefault(partition, ("", -1));
 
     /// <summary>Returns the next offset to commit for a partition.</summary>
-    public long NextOffset((Uuid Topic, int Partition) partition) =>
-        _attempted[partition] = _attempted.GetValueOrDefault(partition) + 1;
+    public long NextOffset((Uuid Topic, int Partition) partition) => _attempted[partition] = _attempted.GetValueOrDefault(partition) + 1;
 
     /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
     public long GetLowerBound((Uuid Topic, int Partition) partition) => _seen.GetValueOrDefault(partition, -1);
 
     /// <summary>Verifies an acknowledged commit against the partition's latest owner at the time it was sent.</summary>
     public void OnCommitted(
-        (Uuid Topic, int Partition) partition, long offset, string member, int epoch, (string Member, int Epoch) ownerWhenSent)
+        (Uuid Topic, int Partition) partition,
+        long offset,
+        string member,
+        int epoch,
+        (string Member, int Epoch) ownerWhenSent
+    )
     {
         Invariant.StaleCommitRejected.Require(
             ownerWhenSent.Member == member || ownerWhenSent.Epoch <= epoch,
-            $"{name}: a commit of {member} in epoch {epoch} was accepted for {partition}, which {ownerWhenSent} already owned");
+            $"{name}: a commit of {member} in epoch {epoch} was accepted for {partition}, which {ownerWhenSent} already owned"
+        );
         _seen[partition] = Math.Max(offset, GetLowerBound(partition));
     }
 
@@ -68,14 +75,17 @@ internal sealed class OwnershipModel(SimWorld world, string name)
     {
         Invariant.FetchedOffsetValid.Require(
             offset >= atLeast && offset <= _attempted.GetValueOrDefault(partition),
-            $"{name}: fetched offset {offset} of {partition}, expected {atLeast} to {_attempted.GetValueOrDefault(partition)}");
+            $"{name}: fetched offset {offset} of {partition}, expected {atLeast} to {_attempted.GetValueOrDefault(partition)}"
+        );
         _seen[partition] = Math.Max(offset, GetLowerBound(partition));
     }
 
-    private static bool IsCurrentMember(Group group, OwnerClient member) => member.Epoch > 0 && group switch
-    {
-        ConsumerGroup consumers => consumers.Find(member.MemberId)?.Epoch == member.Epoch,
-        ClassicGroup classic => classic.Generation == member.Epoch && classic.Find(member.MemberId) is not null,
-        _ => false,
-    };
+    private static bool IsCurrentMember(Group group, OwnerClient member) =>
+        member.Epoch > 0
+        && group switch
+        {
+            ConsumerGroup consumers => consumers.Find(member.MemberId)?.Epoch == member.Epoch,
+            ClassicGroup classic => classic.Generation == member.Epoch && classic.Find(member.MemberId) is not null,
+            _ => false,
+        };
 }

@@ -60,8 +60,7 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     public int Losses { get; private set; }
 
     /// <summary>Marks the topic as compacted.</summary>
-    public void EnableCompaction() =>
-        Compaction ??= new CompactionModel(name, IsInternal ? 86_400_000 : TopicModel.DeleteRetentionMs);
+    public void EnableCompaction() => Compaction ??= new CompactionModel(name, IsInternal ? 86_400_000 : TopicModel.DeleteRetentionMs);
 
     /// <summary>Verifies the complete contents of a compacted log after a segment swap.</summary>
     public void OnSegmentsSwapped(List<LoggedBatch> batches, long start)
@@ -75,7 +74,9 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
     {
         Invariant.ContiguousOffsets.Require(batch.BaseOffset == End, $"{name}: {batch} does not start at the log end offset {End}");
         Invariant.ContiguousOffsets.Require(
-            batch.LastOffset - batch.BaseOffset == batch.Values.Length - 1, $"{name}: {batch} has offsets without records");
+            batch.LastOffset - batch.BaseOffset == batch.Values.Length - 1,
+            $"{name}: {batch} has offsets without records"
+        );
         Count(batch, isNew: true);
         _batches.Add(batch);
         End = batch.LastOffset + 1;
@@ -101,7 +102,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         var known = Find(read.BaseOffset);
         Invariant.RecordsUnchanged.Require(
             known is not null && (Compaction is null ? known.IsSame(read) : read.IsCompactedFrom(known)),
-            $"{name}: {source} returned {read}, expected {known}");
+            $"{name}: {source} returned {read}, expected {known}"
+        );
     }
 
     /// <summary>Verifies that acknowledged records are at the offset that the producer received.</summary>
@@ -110,7 +112,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         var known = Find(baseOffset);
         Invariant.AcknowledgedRecordsPresent.Require(
             known is not null && known.Values.AsSpan().SequenceEqual(values),
-            $"{name}: {string.Join(' ', values)} was acknowledged at offset {baseOffset}, but the log has {known}");
+            $"{name}: {string.Join(' ', values)} was acknowledged at offset {baseOffset}, but the log has {known}"
+        );
     }
 
     /// <summary>
@@ -131,9 +134,11 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         foreach (var batch in recovered)
         {
             Invariant.ContiguousOffsets.Require(
-                batch.BaseOffset == next || (next == start && batch.BaseOffset <= start)
+                batch.BaseOffset == next
+                    || (next == start && batch.BaseOffset <= start)
                     || (Compaction is not null && batch.BaseOffset > next),
-                $"{name}: the recovered log has a gap before {batch}");
+                $"{name}: the recovered log has a gap before {batch}"
+            );
             next = batch.LastOffset + 1;
             if (batch.BaseOffset < End)
             {
@@ -169,7 +174,9 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         Losses++;
         var kept = _batches.FindIndex(batch => batch.LastOffset >= end);
         Invariant.WholeBatches.Require(
-            kept < 0 || _batches[kept].BaseOffset == end, $"{name}: truncated at offset {end}, in the middle of a batch");
+            kept < 0 || _batches[kept].BaseOffset == end,
+            $"{name}: truncated at offset {end}, in the middle of a batch"
+        );
         if (kept >= 0)
         {
             _batches.RemoveRange(kept, _batches.Count - kept);
@@ -210,7 +217,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             Invariant.ProducerState.Require(
                 mayExpire || (known.ProducerId == batch.ProducerId && known.LastSequence == _lastSequence[batch.ProducerId].Last),
                 $"{name}: last sequence of {known.ProducerId} is {known.LastSequence}, "
-                    + $"not {_lastSequence[batch.ProducerId].Last} ({batch})");
+                    + $"not {_lastSequence[batch.ProducerId].Last} ({batch})"
+            );
         }
     }
 
@@ -237,20 +245,24 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
                     isFound = true;
                     Invariant.OffsetLookup.Require(
                         batch.Timestamps[i] == timestamp && timestamp >= requested,
-                        $"{name}: the lookup of {requested} returned offset {offset} with the wrong timestamp {timestamp}");
+                        $"{name}: the lookup of {requested} returned offset {offset} with the wrong timestamp {timestamp}"
+                    );
                 }
                 else if (!isFound && batch.Timestamps[i] >= requested)
                 {
                     // An earlier match is acceptable only if retention deleted it before the lookup.
                     Invariant.OffsetLookup.Require(
                         offset < 0 ? at >= end || at < Start : at < Start,
-                        $"{name}: the lookup of {requested} returned offset {offset}, expected {at}");
+                        $"{name}: the lookup of {requested} returned offset {offset}, expected {at}"
+                    );
                 }
             }
         }
 
         Invariant.OffsetLookup.Require(
-            offset < 0 || isFound, $"{name}: the lookup of {requested} returned offset {offset}, which does not exist");
+            offset < 0 || isFound,
+            $"{name}: the lookup of {requested} returned offset {offset}, which does not exist"
+        );
     }
 
     private LoggedBatch? Find(long baseOffset)
@@ -276,7 +288,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         var isKnown = _lastSequence.TryGetValue(batch.ProducerId, out var at);
         Invariant.EpochsMonotonic.Require(
             !isNew || !isKnown || batch.ProducerEpoch >= at.Epoch,
-            $"{name}: the epoch of producer {batch.ProducerId} decreased from {at.Epoch} to {batch.ProducerEpoch}");
+            $"{name}: the epoch of producer {batch.ProducerId} decreased from {at.Epoch} to {batch.ProducerEpoch}"
+        );
         if (batch.IsControl)
         {
             if (!isKnown || batch.ProducerEpoch > at.Epoch)
@@ -291,7 +304,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
         var follows = batch.BaseSequence == last + 1 || (last < 0 && (Losses > 0 || sent is { MayBeRejected: true }));
         Invariant.ProducerState.Require(
             !isNew || sent is null || follows,
-            $"{name}: sequence {batch.BaseSequence} of producer {batch.ProducerId} follows {last} in epoch {batch.ProducerEpoch}");
+            $"{name}: sequence {batch.BaseSequence} of producer {batch.ProducerId} follows {last} in epoch {batch.ProducerEpoch}"
+        );
         _lastSequence[batch.ProducerId] = (batch.ProducerEpoch, batch.BaseSequence + batch.Values.Length - 1);
     }
 
@@ -315,7 +329,8 @@ internal sealed class PartitionHistory(string name, SentRecords? sent)
             _copies[value] = copies;
             Invariant.NoDuplicates.Require(
                 !isNew || copies <= sent.GetMaxCopies(value),
-                $"{name}: {value} is stored {copies} times, but at most {sent.GetMaxCopies(value)} are allowed");
+                $"{name}: {value} is stored {copies} times, but at most {sent.GetMaxCopies(value)} are allowed"
+            );
         }
     }
 }

@@ -5,6 +5,7 @@ using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;
+
 namespace Barnabas.Simulation.Checkers;
 
 /// <summary>Holds the models of all partitions, and the checkers of the running node's replicas. Owned by the simulator's thread.</summary>
@@ -36,8 +37,8 @@ internal sealed class PartitionOracles(SimWorld world)
         var partition = CoordinatorPartition.GetPartition(group, GroupModel.PartitionCount);
         foreach (var (key, history) in _histories)
         {
-            losses += key.Partition == partition && history.Name.StartsWith(GroupPartition.Topic, StringComparison.Ordinal)
-                ? history.Losses : 0;
+            losses +=
+                key.Partition == partition && history.Name.StartsWith(GroupPartition.Topic, StringComparison.Ordinal) ? history.Losses : 0;
         }
 
         return losses;

@@ -29,9 +29,12 @@ internal sealed class ProducerEpochs(string id)
     {
         Invariant.EpochsMonotonic.Require(
             IsNewer(producerId, epoch, latestWhenSent),
-            $"{id}: epoch {epoch} of producer {producerId} was assigned after {latestWhenSent}");
+            $"{id}: epoch {epoch} of producer {producerId} was assigned after {latestWhenSent}"
+        );
         Invariant.UniqueProducerEpochs.Require(
-            _assigned.Add((producerId, epoch)), $"{id}: epoch {epoch} of producer {producerId} was assigned twice");
+            _assigned.Add((producerId, epoch)),
+            $"{id}: epoch {epoch} of producer {producerId} was assigned twice"
+        );
         Observe(producerId, epoch);
     }
 
@@ -74,7 +77,8 @@ internal sealed class ProducerIdentity(SimWorld world, string id, ProducerEpochs
         (ProducerId, Epoch) = (producerId, epoch);
         Invariant.DecisionCommitted.Require(
             world.Shadows.HasAssigned(producerId, epoch),
-            $"{id}: epoch {epoch} of producer {producerId} was assigned before its record was committed");
+            $"{id}: epoch {epoch} of producer {producerId} was assigned before its record was committed"
+        );
     }
 
     /// <summary>Discards the identity, as a producer restart does.</summary>

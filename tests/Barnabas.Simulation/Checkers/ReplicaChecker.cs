@@ -59,10 +59,12 @@ internal sealed class ReplicaChecker
         CheckView(view);
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= before.HighWatermark,
-            $"{History.Name}: the high watermark fell from {before.HighWatermark} to {view.HighWatermark} in epoch {epoch}");
+            $"{History.Name}: the high watermark fell from {before.HighWatermark} to {view.HighWatermark} in epoch {epoch}"
+        );
         Invariant.OffsetsMonotonic.Require(
             view.LogStartOffset >= before.LogStartOffset,
-            $"{History.Name}: the log start offset fell from {before.LogStartOffset} to {view.LogStartOffset}");
+            $"{History.Name}: the log start offset fell from {before.LogStartOffset} to {view.LogStartOffset}"
+        );
 
         // A log that was truncated and rewritten within one turn can have the same length as before.
         var end = Math.Min(view.LogEndOffset, History.SafeEnd);
@@ -70,7 +72,9 @@ internal sealed class ReplicaChecker
         if (isTruncated)
         {
             Invariant.LogDurable.Require(
-                epoch > _lastEpoch, $"{History.Name}: the log was truncated from {History.End} to {end} within epoch {epoch}");
+                epoch > _lastEpoch,
+                $"{History.Name}: the log was truncated from {History.End} to {end} within epoch {epoch}"
+            );
             History.Truncate(end);
         }
 
@@ -78,9 +82,12 @@ internal sealed class ReplicaChecker
         ReadAll(view, History.End, view.LogEndOffset).ForEach(History.Append);
         Invariant.ViewReadable.Require(
             History.End == view.LogEndOffset,
-            $"{History.Name}: the view ends at {view.LogEndOffset} but has no batches from {History.End} on");
-        if (History.Compaction is not null
-            && (isTruncated || Array.Exists(view.Segments, segment => IsSwappedIn(segment, before.Segments))))
+            $"{History.Name}: the view ends at {view.LogEndOffset} but has no batches from {History.End} on"
+        );
+        if (
+            History.Compaction is not null
+            && (isTruncated || Array.Exists(view.Segments, segment => IsSwappedIn(segment, before.Segments)))
+        )
         {
             History.OnSegmentsSwapped(ReadAll(view, view.LogStartOffset, view.LogEndOffset), view.LogStartOffset);
             CheckLookups(view);
@@ -94,10 +101,13 @@ internal sealed class ReplicaChecker
     private static bool IsSwappedIn(Segment segment, Segment[] before) =>
         segment.BaseOffset < before[^1].BaseOffset && Array.IndexOf(before, segment) < 0;
 
-    private void CheckView(LogView view) => Invariant.OffsetOrder.Require(
-        view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
-            && view.HighWatermark <= view.LogEndOffset,
-        $"{History.Name}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}");
+    private void CheckView(LogView view) =>
+        Invariant.OffsetOrder.Require(
+            view.LogStartOffset <= view.LastStableOffset
+                && view.LastStableOffset <= view.HighWatermark
+                && view.HighWatermark <= view.LogEndOffset,
+            $"{History.Name}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}"
+        );
 
     /// <summary>Verifies that the log's producer state matches its batches.</summary>
     public void CheckProducers()
@@ -119,7 +129,9 @@ internal sealed class ReplicaChecker
             slice.Bytes.Release();
             var found = BinaryPrimitives.ReadInt64BigEndian(header);
             Invariant.OffsetLookup.Require(
-                found == first, $"{History.Name}: the lookup of offset {last} found the batch at {found}, expected {first}");
+                found == first,
+                $"{History.Name}: the lookup of offset {last} found the batch at {found}, expected {first}"
+            );
         }
     }
 
@@ -136,13 +148,14 @@ internal sealed class ReplicaChecker
         var stable = History.Transactions.GetLastStableOffset(view.HighWatermark, view.LogStartOffset);
         Invariant.LastStableOffset.Require(
             view.LastStableOffset == stable,
-            $"{History.Name}: the last stable offset is {view.LastStableOffset}, expected {stable} (high watermark {view.HighWatermark})");
+            $"{History.Name}: the last stable offset is {view.LastStableOffset}, expected {stable} (high watermark {view.HighWatermark})"
+        );
     }
 
     private List<LoggedBatch> ReadAll(LogView view, long from, long to)
     {
         var batches = new List<LoggedBatch>();
-        for (var offset = from; offset < to;)
+        for (var offset = from; offset < to; )
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             if (History.Compaction is not null && slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty)
@@ -154,12 +167,15 @@ internal sealed class ReplicaChecker
             Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
                 $"{History.Name}: the view ends at {to}, "
-                    + $"but reading offset {offset} gave {slice.ErrorCode} and {slice.Bytes.Length} bytes");
+                    + $"but reading offset {offset} gave {slice.ErrorCode} and {slice.Bytes.Length} bytes"
+            );
             var bytes = new byte[slice.Bytes.Length];
             var read = slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
             Invariant.ViewReadable.Require(
-                read == bytes.Length, $"{History.Name}: the view has {bytes.Length} bytes at offset {offset}, but the file has {read}");
+                read == bytes.Length,
+                $"{History.Name}: the view has {bytes.Length} bytes at offset {offset}, but the file has {read}"
+            );
             var found = LoggedBatch.Read(bytes, History.Name);
             batches.AddRange(found);
             offset = found[^1].LastOffset + 1;

@@ -43,10 +43,14 @@ internal sealed class TopicModel(string name, Uuid id, int partitions, bool flus
         Invariant.MetadataDurable.Require(!IsDeleted || topic is null, $"topic {name} was deleted but exists again");
         if (topic is not null && RetentionBytes is not null)
         {
-            var actual = image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, name)).Entries
-                .FirstOrDefault(entry => entry.Key == "retention.bytes").Value;
+            var actual = image
+                .Configs.GetValues(new ConfigResource(ConfigKind.Topic, name))
+                .Entries.FirstOrDefault(entry => entry.Key == "retention.bytes")
+                .Value;
             Invariant.MetadataDurable.Require(
-                actual == RetentionBytes, $"topic {name}: retention.bytes was set to {RetentionBytes} but is {actual}");
+                actual == RetentionBytes,
+                $"topic {name}: retention.bytes was set to {RetentionBytes} but is {actual}"
+            );
         }
     }
 }

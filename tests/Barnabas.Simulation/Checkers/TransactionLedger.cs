@@ -20,12 +20,16 @@ internal sealed class TransactionLedger(SimWorld world)
     private readonly Dictionary<PartitionHistory, Dictionary<long, List<TrackedTransaction>>> _open = [];
     private readonly Dictionary<(PartitionHistory History, long Offset), TrackedTransaction> _byBatch = [];
     private readonly Dictionary<(string Group, int Piece, long Offset), TrackedTransaction> _offsets = [];
-    private readonly Dictionary<(string Group, int Piece), long> _lastOffset = [], _seen = [];
+    private readonly Dictionary<(string Group, int Piece), long> _lastOffset = [],
+        _seen = [];
 
     /// <summary>The numbers of transactions begun, committed and aborted.</summary>
-    public (int Begun, int Committed, int Aborted) Count => (
-        _transactions.Count, _transactions.Values.Count(transaction => transaction.IsCommitted),
-        _transactions.Values.Count(transaction => transaction.Decision is { IsCommit: false }));
+    public (int Begun, int Committed, int Aborted) Count =>
+        (
+            _transactions.Count,
+            _transactions.Values.Count(transaction => transaction.IsCommitted),
+            _transactions.Values.Count(transaction => transaction.Decision is { IsCommit: false })
+        );
 
     /// <summary>Records that a client begins a transaction.</summary>
     public TrackedTransaction Begin(ProducerIdentity identity)
@@ -54,7 +58,8 @@ internal sealed class TransactionLedger(SimWorld world)
         Invariant.DecisionCommitted.Require(
             transaction.Decision is { } decision && decision.IsCommit == isCommit && decision.Offset < decision.Log.CommittedEnd,
             $"{transaction} was reported as {FormatOutcome(isCommit)}, "
-                + $"but the decision is {transaction.Decision} (committed to {transaction.Decision?.Log.CommittedEnd})");
+                + $"but the decision is {transaction.Decision} (committed to {transaction.Decision?.Log.CommittedEnd})"
+        );
     }
 
     /// <summary>Returns the lowest offset that a fetch sent now may return.</summary>
@@ -64,12 +69,16 @@ internal sealed class TransactionLedger(SimWorld world)
     public void OnOffsetFetched(string group, int partitionIndex, long offset, long atLeast)
     {
         Invariant.FetchedOffsetValid.Require(
-            offset >= atLeast, $"{group}: fetched offset {offset} of partition {partitionIndex} after {atLeast}");
+            offset >= atLeast,
+            $"{group}: fetched offset {offset} of partition {partitionIndex} after {atLeast}"
+        );
         if (offset >= 0)
         {
             var transaction = _offsets[(group, partitionIndex, offset)];
-            Invariant.FetchedOffsetValid.Require(transaction.IsCommitted,
-                $"{group}: fetched offset {offset} of partition {partitionIndex}, but {transaction} is not committed");
+            Invariant.FetchedOffsetValid.Require(
+                transaction.IsCommitted,
+                $"{group}: fetched offset {offset} of partition {partitionIndex}, but {transaction} is not committed"
+            );
             _seen[(group, partitionIndex)] = Math.Max(offset, GetLowerBound(group, partitionIndex));
         }
     }
@@ -85,7 +94,8 @@ internal sealed class TransactionLedger(SimWorld world)
             Invariant.TransactionAtomic.Require(
                 (transaction.ReportedOutcome ?? isCommit) == isCommit && (transaction.Decision?.IsCommit ?? isCommit) == isCommit,
                 $"{transaction} was reported as {transaction.ReportedOutcome} and decided as {transaction.Decision}, "
-                    + $"but is now {FormatOutcome(isCommit)}");
+                    + $"but is now {FormatOutcome(isCommit)}"
+            );
             transaction.Decision = (log, offset, isCommit);
             _ending[id] = transaction;
         }
@@ -98,7 +108,8 @@ internal sealed class TransactionLedger(SimWorld world)
         {
             Invariant.MarkersComplete.Require(
                 !open.ContainsKey(prepared.ProducerId) || IsDeleted(history),
-                $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is complete but has no marker in this partition");
+                $"{history.Name}: the transaction of {id} ({prepared.ProducerId}) is complete but has no marker in this partition"
+            );
         }
 
         if (_ending.Remove(id, out var transaction))
@@ -113,8 +124,11 @@ internal sealed class TransactionLedger(SimWorld world)
     /// <summary>Discards the decisions that a coordinator's log has lost with its tail.</summary>
     public void OnLogTruncated(TransactionLogModel log, long end)
     {
-        foreach (var transaction in _transactions.Values.Where(
-            transaction => transaction.Decision is { } decision && decision.Log == log && decision.Offset >= end))
+        foreach (
+            var transaction in _transactions.Values.Where(transaction =>
+                transaction.Decision is { } decision && decision.Log == log && decision.Offset >= end
+            )
+        )
         {
             transaction.Decision = null;
         }
@@ -159,13 +173,16 @@ internal sealed class TransactionLedger(SimWorld world)
         foreach (var transaction in _transactions.Values)
         {
             var isCommit = transaction.Decision?.IsCommit;
-            Invariant.TransactionAtomic.Require(transaction.ReportedOutcome is null || transaction.ReportedOutcome == isCommit,
-                $"{transaction}: the client saw commit={transaction.ReportedOutcome}, but the decision is commit={isCommit}");
+            Invariant.TransactionAtomic.Require(
+                transaction.ReportedOutcome is null || transaction.ReportedOutcome == isCommit,
+                $"{transaction}: the client saw commit={transaction.ReportedOutcome}, but the decision is commit={isCommit}"
+            );
             foreach (var (topic, history) in transaction.Written.Where(written => !written.Topic.IsDeleteRequested))
             {
                 Invariant.MarkersComplete.Require(
                     transaction.Outcomes.TryGetValue(history, out var outcome) && outcome == isCommit,
-                    $"{history.Name}: {transaction} has the decision commit={isCommit}, but its marker is missing or has commit={outcome}");
+                    $"{history.Name}: {transaction} has the decision commit={isCommit}, but its marker is missing or has commit={outcome}"
+                );
             }
 
             foreach (var (partitionIndex, offset) in transaction.Offsets)
@@ -174,7 +191,8 @@ internal sealed class TransactionLedger(SimWorld world)
                 Invariant.TransactionAtomic.Require(
                     isCommit == true ? committed >= offset : committed != offset,
                     $"{GetGroupId(transaction.Id)}: {transaction} (commit={isCommit}) sent offset {offset} of partition {partitionIndex}, "
-                        + $"but {committed} is committed");
+                        + $"but {committed} is committed"
+                );
             }
         }
     }
@@ -201,7 +219,8 @@ internal sealed class TransactionLedger(SimWorld world)
         {
             Invariant.TransactionAtomic.Require(
                 !isNew || !transaction.Outcomes.ContainsKey(history),
-                $"{history.Name}: {batch} of {transaction} was appended after its marker");
+                $"{history.Name}: {batch} of {transaction} was appended after its marker"
+            );
             if (!open.TryGetValue(batch.ProducerId, out var transactions))
             {
                 open[batch.ProducerId] = transactions = [];
@@ -211,7 +230,9 @@ internal sealed class TransactionLedger(SimWorld world)
             {
                 transactions.Add(transaction);
                 Invariant.TransactionAtomic.Require(
-                    transactions.Count == 1, $"{history.Name}: no marker separates {string.Join(" and ", transactions)}");
+                    transactions.Count == 1,
+                    $"{history.Name}: no marker separates {string.Join(" and ", transactions)}"
+                );
             }
         }
     }
@@ -221,24 +242,31 @@ internal sealed class TransactionLedger(SimWorld world)
         var isCommit = !marker.IsAbort;
         var decided = _decided.GetValueOrDefault(marker.ProducerId);
         Invariant.DecisionCommitted.Require(
-            !isNew || (decided.Log is not null && decided.IsCommit == isCommit && decided.Epoch == marker.ProducerEpoch
-                && decided.Offset < decided.Log.CommittedEnd),
+            !isNew
+                || (
+                    decided.Log is not null
+                    && decided.IsCommit == isCommit
+                    && decided.Epoch == marker.ProducerEpoch
+                    && decided.Offset < decided.Log.CommittedEnd
+                ),
             $"{history.Name}: {marker.ProducerId} is marked {FormatOutcome(isCommit)} in epoch {marker.ProducerEpoch}, "
-                + $"but its decision is {decided}");
+                + $"but its decision is {decided}"
+        );
         foreach (var transaction in ended)
         {
             transaction.Outcomes[history] = isCommit;
             Invariant.TransactionAtomic.Require(
                 (transaction.ReportedOutcome ?? isCommit) == isCommit && transaction.Outcomes.Values.All(outcome => outcome == isCommit),
                 $"{history.Name}: {transaction} is {FormatOutcome(isCommit)}; client: {transaction.ReportedOutcome}, markers: "
-                    + $"{string.Join(' ', transaction.Outcomes.Values)}");
+                    + $"{string.Join(' ', transaction.Outcomes.Values)}"
+            );
         }
     }
 
     // If EndTxn raised the epoch, no transaction can have started with the new epoch yet.
     private TrackedTransaction? FindTransaction(TransactionValue prepared) =>
         _byEpoch.GetValueOrDefault((prepared.ProducerId, prepared.Epoch))
-            ?? _byEpoch.GetValueOrDefault((prepared.ProducerId, (short)(prepared.Epoch - 1)));
+        ?? _byEpoch.GetValueOrDefault((prepared.ProducerId, (short)(prepared.Epoch - 1)));
 
     private TrackedTransaction? FindTransaction(PartitionHistory history, LoggedBatch batch, bool isNew)
     {

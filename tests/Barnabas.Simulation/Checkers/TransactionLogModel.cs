@@ -93,8 +93,10 @@ internal sealed class TransactionLogModel(TransactionLedger ledger)
 
         var isAllowed = before.State switch
         {
-            TransactionState.Ongoing => after.State is TransactionState.Ongoing or TransactionState.PrepareAbort
-                or TransactionState.PrepareCommit,
+            TransactionState.Ongoing => after.State
+                is TransactionState.Ongoing
+                    or TransactionState.PrepareAbort
+                    or TransactionState.PrepareCommit,
             TransactionState.PrepareCommit => after.State == TransactionState.CompleteCommit,
             TransactionState.PrepareAbort => after.State == TransactionState.CompleteAbort,
             _ => after.State is TransactionState.Empty or TransactionState.Ongoing or TransactionState.PrepareAbort,
@@ -102,10 +104,12 @@ internal sealed class TransactionLogModel(TransactionLedger ledger)
         Invariant.TransactionStates.Require(isAllowed, $"{id} changed from {before} to {after}");
         Invariant.EpochsMonotonic.Require(
             after.ProducerId == before.ProducerId ? after.Epoch >= before.Epoch : before.IsEpochExhausted,
-            $"{id}: epoch {after.Epoch} of {after.ProducerId} follows {before.Epoch} of {before.ProducerId}");
+            $"{id}: epoch {after.Epoch} of {after.ProducerId} follows {before.Epoch} of {before.ProducerId}"
+        );
         Invariant.TransactionStates.Require(
             before.State != TransactionState.Ongoing
                 || (before.Partitions.All.All(after.Partitions.Contains) && after.StartMs == before.StartMs),
-            $"{id}: the ongoing transaction {before} lost a partition or its start time in {after}");
+            $"{id}: the ongoing transaction {before} lost a partition or its start time in {after}"
+        );
     }
 }

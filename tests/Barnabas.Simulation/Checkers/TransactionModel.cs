@@ -53,9 +53,14 @@ internal sealed class TransactionModel
     }
 
     /// <summary>Whether a batch belongs to an aborted transaction.</summary>
-    public bool IsAborted(LoggedBatch batch) => batch is { IsTransactional: true, IsControl: false }
-        && _all.Exists(transaction => transaction.ProducerId == batch.ProducerId && transaction.IsAborted
-            && transaction.FirstOffset <= batch.BaseOffset && batch.BaseOffset < transaction.EndOffset);
+    public bool IsAborted(LoggedBatch batch) =>
+        batch is { IsTransactional: true, IsControl: false }
+        && _all.Exists(transaction =>
+            transaction.ProducerId == batch.ProducerId
+            && transaction.IsAborted
+            && transaction.FirstOffset <= batch.BaseOffset
+            && batch.BaseOffset < transaction.EndOffset
+        );
 
     /// <summary>Whether the producer has a transaction without a marker.</summary>
     public bool IsOpen(long producerId) => _open.ContainsKey(producerId);

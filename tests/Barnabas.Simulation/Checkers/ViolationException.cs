@@ -9,10 +9,11 @@ internal sealed class ViolationException(Invariant invariant, string message) : 
     public Invariant Invariant => invariant;
 
     /// <summary>Returns the invariant whose violation ended a run with the exception.</summary>
-    public static Invariant Classify(Exception exception) => exception switch
-    {
-        ViolationException violation => violation.Invariant,
-        CheckFailedException => Invariant.InternalCheck,
-        _ => Invariant.NoException,
-    };
+    public static Invariant Classify(Exception exception) =>
+        exception switch
+        {
+            ViolationException violation => violation.Invariant,
+            CheckFailedException => Invariant.InternalCheck,
+            _ => Invariant.NoException,
+        };
 }

@@ -9,8 +9,11 @@ public sealed class CatchUpTests
     public void Short_backoff_of_a_lagging_partition_does_not_last_for_a_whole_fetch_wait()
     {
         var world = new WholeClusterWorld(
-            0, cutsPowerOfAll: false, ClusterKind.DedicatedControllers,
-            settings: new Dictionary<string, string> { ["replica.fetch.max.bytes"] = "200" });
+            0,
+            cutsPowerOfAll: false,
+            ClusterKind.DedicatedControllers,
+            settings: new Dictionary<string, string> { ["replica.fetch.max.bytes"] = "200" }
+        );
         world.Bootstrap();
         world.CreateTopic();
 

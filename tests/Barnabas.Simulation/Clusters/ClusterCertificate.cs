@@ -26,10 +26,11 @@ internal static class ClusterCertificate
 
     /// <summary>The TLS settings for a node.</summary>
     public static IEnumerable<KeyValuePair<string, string>> Settings =>
-    [
-        new("ssl.keystore.certificate.chain", Pem.Value.Certificate), new("ssl.keystore.key", Pem.Value.Key),
-        new("ssl.truststore.certificates", Pem.Value.Certificate),
-    ];
+        [
+            new("ssl.keystore.certificate.chain", Pem.Value.Certificate),
+            new("ssl.keystore.key", Pem.Value.Key),
+            new("ssl.truststore.certificates", Pem.Value.Certificate),
+        ];
 
     private static (string Certificate, string Key) Create()
     {

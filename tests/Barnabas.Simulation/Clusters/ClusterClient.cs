@@ -26,8 +26,15 @@ internal abstract class ClusterClient
     protected ClusterClient(WholeClusterWorld world, PeerConnectionPool shared, Randomness random)
     {
         (World, _shared, Random) = (world, shared, random);
-        _connections = [.. Enumerable.Range(1, world.Size).Select(id => new PeerConnection(
-            shared, new HostAndPort(world.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)))];
+        _connections =
+        [
+            .. Enumerable
+                .Range(1, world.Size)
+                .Select(id => new PeerConnection(
+                    shared,
+                    new HostAndPort(world.GetHostName(id), shared.Authentication is null ? 9092 : ClusterHost.SaslPort)
+                )),
+        ];
         _nextRequestTimer = new LoopTimer(shared.Loop, SendNext);
     }
 
@@ -63,7 +70,12 @@ internal abstract class ClusterClient
     /// <paramref name="handleRejection"/> returns true for it.
     /// </summary>
     protected void Produce(
-        int partition, byte[] batch, string? transactionalId, Action<long> onAcknowledged, Func<ErrorCode, bool>? handleRejection = null)
+        int partition,
+        byte[] batch,
+        string? transactionalId,
+        Action<long> onAcknowledged,
+        Func<ErrorCode, bool>? handleRejection = null
+    )
     {
         var key = (Topic.Name, partition);
         var (leader, epoch) = _leaders.GetValueOrDefault(key);
@@ -78,7 +90,15 @@ internal abstract class ClusterClient
             TransactionalId = transactionalId,
             Acks = World.Acks,
             TimeoutMs = 1_000,
-            TopicData = [new() { Name = Topic.Name, TopicId = Topic.Id, PartitionData = [new() { Index = partition, Records = batch }] }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = Topic.Name,
+                    TopicId = Topic.Id,
+                    PartitionData = [new() { Index = partition, Records = batch }],
+                },
+            ],
         };
         Send<ProduceResponse>(leader, request, reply =>
         {
@@ -89,15 +109,22 @@ internal abstract class ClusterClient
                 case ErrorCode.None:
                     onAcknowledged(response.BaseOffset);
                     break;
-                case null or ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicId or ErrorCode.UnknownTopicOrPartition
-                    or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
+                case null
+                or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.UnknownTopicId
+                or ErrorCode.UnknownTopicOrPartition
+                or ErrorCode.RequestTimedOut
+                or ErrorCode.NotEnoughReplicas
+                or ErrorCode.NotEnoughReplicasAfterAppend:
                     _leaders[key] = (0, epoch);
                     break;
                 case { } error when handleRejection?.Invoke(error) == true:
                     break;
                 default:
                     throw new ViolationException(
-                        Invariant.ExpectedErrors, $"{this} to partition {partition} on node {leader}: {response.ErrorCode}");
+                        Invariant.ExpectedErrors,
+                        $"{this} to partition {partition} on node {leader}: {response.ErrorCode}"
+                    );
             }
 
             Backoff();
@@ -107,8 +134,8 @@ internal abstract class ClusterClient
     /// <summary>
     /// Looks up the coordinator of a group (key type 0) or a transactional ID (1), passes its ID or 0 to the callback, and backs off.
     /// </summary>
-    protected void FindCoordinator(sbyte keyType, string key, Action<int> found) => Send<FindCoordinatorResponse>(
-        RandomNode, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
+    protected void FindCoordinator(sbyte keyType, string key, Action<int> found) =>
+        Send<FindCoordinatorResponse>(RandomNode, new FindCoordinatorRequest { KeyType = keyType, CoordinatorKeys = [key] }, reply =>
         {
             found(reply?.Coordinators[0] is { ErrorCode: ErrorCode.None } coordinator ? coordinator.NodeId : 0);
             Backoff();
@@ -128,8 +155,8 @@ internal abstract class ClusterClient
         return writer.Written.ToArray();
     }
 
-    private void FindLeader(int partition) => Send<MetadataResponse>(
-        RandomNode, new MetadataRequest { Topics = [new() { Name = Topic.Name }] }, reply =>
+    private void FindLeader(int partition) =>
+        Send<MetadataResponse>(RandomNode, new MetadataRequest { Topics = [new() { Name = Topic.Name }] }, reply =>
         {
             if (reply?.Topics[0] is { ErrorCode: ErrorCode.None } topic)
             {

@@ -36,15 +36,27 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
                 {
                     GroupId = offsets.Group,
                     MemberEpoch = -1,
-                    Topics = [new() { Name = WholeClusterWorld.Topic, TopicId = World.TopicId, PartitionIndexes = partitions }],
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = WholeClusterWorld.Topic,
+                            TopicId = World.TopicId,
+                            PartitionIndexes = partitions,
+                        },
+                    ],
                 },
             ],
         };
         Send<OffsetFetchResponse>(GroupCoordinator, request, reply =>
         {
-            if (HandleError(reply?.Groups[0].ErrorCode, "fetches offsets") && reply!.Groups[0].Topics[0].Partitions is var fetched
-                && fetched.TrueForAll(
-                    each => HandleError(each.ErrorCode, $"receives offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)))
+            if (
+                HandleError(reply?.Groups[0].ErrorCode, "fetches offsets")
+                && reply!.Groups[0].Topics[0].Partitions is var fetched
+                && fetched.TrueForAll(each =>
+                    HandleError(each.ErrorCode, $"receives offset {each.CommittedOffset}", ErrorCode.UnstableOffsetCommit)
+                )
+            )
             {
                 if (isCurrentCoordinator)
                 {
@@ -74,7 +86,9 @@ internal abstract class ClusterCommitter(WholeClusterWorld world, CommittedOffse
         }
 
         Invariant.ExpectedErrors.Require(
-            error == ErrorCode.None || expected.Contains(error.Value), $"{this} {description} (coordinator {GroupCoordinator}): {error}");
+            error == ErrorCode.None || expected.Contains(error.Value),
+            $"{this} {description} (coordinator {GroupCoordinator}): {error}"
+        );
         return error == ErrorCode.None;
     }
 }

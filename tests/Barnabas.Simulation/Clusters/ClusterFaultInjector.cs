@@ -15,7 +15,8 @@ namespace Barnabas.Simulation.Clusters;
 /// <param name="crashKind">The kind of crash that may hit several nodes concurrently.</param>
 internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[] hosts, IPAddress clients, StopKind crashKind)
 {
-    public const string HandshakeInterrupted = "handshake interrupted", VoterRemoved = "voter removed",
+    public const string HandshakeInterrupted = "handshake interrupted",
+        VoterRemoved = "voter removed",
         AlterPartitionDelayed = "AlterPartition delayed",
         LastIsrMemberLost = "last ISR member lost";
 
@@ -247,8 +248,11 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
                 break;
         }
 
-        world.RunFor(WholeClusterWorld.SettledMs, () => Array.Exists(
-            hosts, other => other != leader && GetLedReplicas(other).Exists(replica => led.Contains(replica.Partition.Partition))));
+        world.RunFor(WholeClusterWorld.SettledMs, () =>
+            Array.Exists(hosts, other =>
+                other != leader && GetLedReplicas(other).Exists(replica => led.Contains(replica.Partition.Partition))
+            )
+        );
     }
 
     // Removes any voter, possibly the leader. The next fault may prevent the change from committing. The voter rejoins automatically.
@@ -260,8 +264,12 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
         }
 
         var key = hosts[Random.Next(hosts.Length)].Node!.Key;
-        var request =
-            new RemoveRaftVoterRequest { ClusterId = leader.Node!.ClusterId, VoterId = key.Id, VoterDirectoryId = key.DirectoryId };
+        var request = new RemoveRaftVoterRequest
+        {
+            ClusterId = leader.Node!.ClusterId,
+            VoterId = key.Id,
+            VoterDirectoryId = key.DirectoryId,
+        };
         world.Send<RemoveRaftVoterResponse>(request, leader.Id, 9093, reply =>
         {
             world.Log($"removing voter {key.Id}: {reply?.ErrorCode}");
@@ -279,9 +287,10 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     private ClusterHost Pick() => Random.Chance(0.3) ? hosts[Random.Next(hosts.Length)] : PickLeader();
 
     // Returns any broker if there is no leader.
-    private ClusterHost PickLeader() => Array.FindAll(hosts, host => GetLedReplicas(host).Count > 0) is { Length: > 0 } leaders
-        ? leaders[Random.Next(leaders.Length)]
-        : hosts[Random.Next(world.Size)];
+    private ClusterHost PickLeader() =>
+        Array.FindAll(hosts, host => GetLedReplicas(host).Count > 0) is { Length: > 0 } leaders
+            ? leaders[Random.Next(leaders.Length)]
+            : hosts[Random.Next(world.Size)];
 
     private List<Replica> GetLedReplicas(ClusterHost host) =>
         host.Node?.Replicas.FindAll(replica => replica.Partition.Topic == world.FaultedTopic && replica.State.IsLeader) ?? [];
@@ -289,12 +298,16 @@ internal sealed class ClusterFaultInjector(WholeClusterWorld world, ClusterHost[
     // Times the next fault to a moment when the leader has unreplicated records.
     private void AwaitUnreplicatedRecords(ClusterHost host)
     {
-        var led = GetLedReplicas(host).ConvertAll(replica =>
-            (Leader: replica,
-                Others: world.GetReplicas(replica.Partition.Partition, world.FaultedTopic).Where(other => other != replica).ToList()));
-        world.RunUnderLoad(
-            led.Count > 0 ? 300 : 0,
-            () => led.Exists(each => each.Others.TrueForAll(other => other.View.LogEndOffset < each.Leader.View.LogEndOffset)));
+        var led = GetLedReplicas(host)
+            .ConvertAll(replica =>
+                (
+                    Leader: replica,
+                    Others: world.GetReplicas(replica.Partition.Partition, world.FaultedTopic).Where(other => other != replica).ToList()
+                )
+            );
+        world.RunUnderLoad(led.Count > 0 ? 300 : 0, () =>
+            led.Exists(each => each.Others.TrueForAll(other => other.View.LogEndOffset < each.Leader.View.LogEndOffset))
+        );
     }
 
     private void InjectFaults(ClusterHost host)

@@ -14,7 +14,8 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 internal sealed class ClusterHost
 {
-    public const string Drift = "clock drift", CrashDuringIo = "crash during disk I/O";
+    public const string Drift = "clock drift",
+        CrashDuringIo = "crash during disk I/O";
 
     /// <summary>The broker session timeout.</summary>
     public const int SessionMs = 2000;
@@ -145,9 +146,7 @@ internal sealed class ClusterHost
 
             _world.RunUnderLoad(1000, () => Disk.HasCrashed);
         }
-        catch (SimCrashException) when (Disk.HasCrashed)
-        {
-        }
+        catch (SimCrashException) when (Disk.HasCrashed) { }
 
         if (Disk.HasCrashed)
         {
@@ -175,7 +174,9 @@ internal sealed class ClusterHost
         {
             node.TrackReplicas();
             Invariant.NodeHealthy.Require(
-                node.HandlerErrors.Count == 0, $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}");
+                node.HandlerErrors.Count == 0,
+                $"node {Id}: a handler failed: {node.HandlerErrors.FirstOrDefault()}"
+            );
             Invariant.NodeHealthy.Require(node.Failure is null, $"node {Id} failed: {node.Failure}");
         }
     }
@@ -183,9 +184,10 @@ internal sealed class ClusterHost
     private static string FormatListeners(int id, WholeClusterWorld world, Func<int, string> getHostName)
     {
         var (clients, controller) = ($"PLAINTEXT://{getHostName(id)}:9092", $"CONTROLLER://{getHostName(id)}:9093");
-        return world.Kind == ClusterKind.Authenticated
-            ? $"{clients},{controller},LOGIN://{getHostName(id)}:{SaslPort}"
-            : world.Kind != ClusterKind.DedicatedControllers ? $"{clients},{controller}" : id > world.Size ? controller : clients;
+        return world.Kind == ClusterKind.Authenticated ? $"{clients},{controller},LOGIN://{getHostName(id)}:{SaslPort}"
+            : world.Kind != ClusterKind.DedicatedControllers ? $"{clients},{controller}"
+            : id > world.Size ? controller
+            : clients;
     }
 
     private static BrokerConfig CreateConfig(int id, WholeClusterWorld world)
@@ -193,40 +195,51 @@ internal sealed class ClusterHost
         var (kind, size) = (world.Kind, world.Size);
         var hasDedicatedControllers = kind == ClusterKind.DedicatedControllers;
         var controllers = Enumerable.Range(hasDedicatedControllers ? size + 1 : 1, size);
-        return ConfigLoader.Load(new ConfigInputs
-        {
-            Flags =
-            [
-                KeyValuePair.Create("process.roles", !hasDedicatedControllers ? "broker,controller" : id > size ? "controller" : "broker"),
-                KeyValuePair.Create("node.id", id.ToString(CultureInfo.InvariantCulture)),
-                KeyValuePair.Create("log.dirs", string.Join(',', world.Shape.Directories)),
-                KeyValuePair.Create("barnabas.log.recovery.background", id % 2 == 0 ? "on" : "off"),
-                KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
-                KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, world.GetHostName)),
-                kind == ClusterKind.DynamicQuorum
-                    ? KeyValuePair.Create(
-                        "controller.quorum.bootstrap.servers", string.Join(',', controllers.Select(id => $"{world.GetHostName(id)}:9093")))
-                    : KeyValuePair.Create(
-                        "controller.quorum.voters", string.Join(',', controllers.Select(id => $"{id}@{world.GetHostName(id)}:9093"))),
-                KeyValuePair.Create("controller.quorum.auto.join.enable", kind == ClusterKind.DynamicQuorum ? "true" : "false"),
-                KeyValuePair.Create("broker.session.timeout.ms", SessionMs.ToString(CultureInfo.InvariantCulture)),
-                KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),
-                KeyValuePair.Create("min.insync.replicas", "2"),
-                KeyValuePair.Create("replica.lag.time.max.ms", world.MaxLagMs.ToString(CultureInfo.InvariantCulture)),
-                KeyValuePair.Create("group.consumer.min.session.timeout.ms", "3000"),
-                KeyValuePair.Create("group.consumer.session.timeout.ms", "3000"),
-                KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "500"),
-                KeyValuePair.Create("group.consumer.heartbeat.interval.ms", "500"),
-                KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
-                KeyValuePair.Create("offsets.topic.num.partitions", "1"),
-                KeyValuePair.Create("offsets.topic.replication.factor", "3"),
-                KeyValuePair.Create("transaction.state.log.num.partitions", "2"),
-                KeyValuePair.Create("transaction.state.log.replication.factor", "3"),
-                KeyValuePair.Create("transaction.state.log.min.isr", "2"),
-                .. kind == ClusterKind.Authenticated ? GetSecuritySettings() : [],
-                .. world.Settings,
-            ],
-        });
+        return ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Flags =
+                [
+                    KeyValuePair.Create(
+                        "process.roles",
+                        !hasDedicatedControllers ? "broker,controller"
+                            : id > size ? "controller"
+                            : "broker"
+                    ),
+                    KeyValuePair.Create("node.id", id.ToString(CultureInfo.InvariantCulture)),
+                    KeyValuePair.Create("log.dirs", string.Join(',', world.Shape.Directories)),
+                    KeyValuePair.Create("barnabas.log.recovery.background", id % 2 == 0 ? "on" : "off"),
+                    KeyValuePair.Create("listeners", FormatListeners(id, world, _ => "127.0.0.1")),
+                    KeyValuePair.Create("advertised.listeners", FormatListeners(id, world, world.GetHostName)),
+                    kind == ClusterKind.DynamicQuorum
+                        ? KeyValuePair.Create(
+                            "controller.quorum.bootstrap.servers",
+                            string.Join(',', controllers.Select(id => $"{world.GetHostName(id)}:9093"))
+                        )
+                        : KeyValuePair.Create(
+                            "controller.quorum.voters",
+                            string.Join(',', controllers.Select(id => $"{id}@{world.GetHostName(id)}:9093"))
+                        ),
+                    KeyValuePair.Create("controller.quorum.auto.join.enable", kind == ClusterKind.DynamicQuorum ? "true" : "false"),
+                    KeyValuePair.Create("broker.session.timeout.ms", SessionMs.ToString(CultureInfo.InvariantCulture)),
+                    KeyValuePair.Create("broker.heartbeat.interval.ms", "200"),
+                    KeyValuePair.Create("min.insync.replicas", "2"),
+                    KeyValuePair.Create("replica.lag.time.max.ms", world.MaxLagMs.ToString(CultureInfo.InvariantCulture)),
+                    KeyValuePair.Create("group.consumer.min.session.timeout.ms", "3000"),
+                    KeyValuePair.Create("group.consumer.session.timeout.ms", "3000"),
+                    KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "500"),
+                    KeyValuePair.Create("group.consumer.heartbeat.interval.ms", "500"),
+                    KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
+                    KeyValuePair.Create("offsets.topic.num.partitions", "1"),
+                    KeyValuePair.Create("offsets.topic.replication.factor", "3"),
+                    KeyValuePair.Create("transaction.state.log.num.partitions", "2"),
+                    KeyValuePair.Create("transaction.state.log.replication.factor", "3"),
+                    KeyValuePair.Create("transaction.state.log.min.isr", "2"),
+                    .. kind == ClusterKind.Authenticated ? GetSecuritySettings() : [],
+                    .. world.Settings,
+                ],
+            }
+        );
     }
 
     private static IEnumerable<KeyValuePair<string, string>> GetSecuritySettings()
@@ -247,9 +260,12 @@ internal sealed class ClusterHost
             yield return KeyValuePair.Create(
                 $"listener.name.{listener}.plain.sasl.jaas.config",
                 "org.apache.kafka.common.security.plain.PlainLoginModule required username=\"node\" password=\"pw\" "
-                + $"user_node=\"pw\" user_{CountingSaslMechanism.User}=\"{CountingSaslMechanism.Password}\";");
+                    + $"user_node=\"pw\" user_{CountingSaslMechanism.User}=\"{CountingSaslMechanism.Password}\";"
+            );
             yield return KeyValuePair.Create(
-                $"listener.name.{listener}.plain.connections.max.reauth.ms", SaslSessionMs.ToString(CultureInfo.InvariantCulture));
+                $"listener.name.{listener}.plain.connections.max.reauth.ms",
+                SaslSessionMs.ToString(CultureInfo.InvariantCulture)
+            );
         }
     }
 }

@@ -12,7 +12,8 @@ namespace Barnabas.Simulation.Clusters;
 internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets offsets, PeerConnectionPool shared, Randomness random)
     : ClusterCommitter(world, offsets, shared, random)
 {
-    private const int JoinEpoch = 0, LeaveEpoch = -1;
+    private const int JoinEpoch = 0,
+        LeaveEpoch = -1;
     private readonly string _id = random.NextUuid().ToString();
     private List<int> _owned = [];
     private int _epoch = JoinEpoch;
@@ -63,8 +64,12 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
         Send<ConsumerGroupHeartbeatResponse>(GroupCoordinator, request, reply =>
         {
             var isAccepted = HandleError(
-                reply?.ErrorCode, epoch == LeaveEpoch ? "leaves" : "beats", ErrorCode.FencedMemberEpoch, ErrorCode.UnknownMemberId,
-                ErrorCode.GroupIdNotFound);
+                reply?.ErrorCode,
+                epoch == LeaveEpoch ? "leaves" : "beats",
+                ErrorCode.FencedMemberEpoch,
+                ErrorCode.UnknownMemberId,
+                ErrorCode.GroupIdNotFound
+            );
             if (epoch == LeaveEpoch || (!isAccepted && GroupCoordinator != 0))
             {
                 (_epoch, _owned) = (JoinEpoch, []);
@@ -95,7 +100,8 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
             [
                 new()
                 {
-                    Name = WholeClusterWorld.Topic, TopicId = World.TopicId,
+                    Name = WholeClusterWorld.Topic,
+                    TopicId = World.TopicId,
                     Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset }],
                 },
             ],
@@ -103,8 +109,12 @@ internal sealed class ClusterMember(WholeClusterWorld world, CommittedOffsets of
         Send<OffsetCommitResponse>(GroupCoordinator, request, reply =>
         {
             var isCommitted = HandleError(
-                reply?.Topics[0].Partitions[0].ErrorCode, $"commits offset {offset} of partition {partition}",
-                ErrorCode.StaleMemberEpoch, ErrorCode.UnknownMemberId, ErrorCode.GroupIdNotFound);
+                reply?.Topics[0].Partitions[0].ErrorCode,
+                $"commits offset {offset} of partition {partition}",
+                ErrorCode.StaleMemberEpoch,
+                ErrorCode.UnknownMemberId,
+                ErrorCode.GroupIdNotFound
+            );
 
             // If the coordinator was lost, the commit may or may not have taken effect.
             if (GroupCoordinator != 0)

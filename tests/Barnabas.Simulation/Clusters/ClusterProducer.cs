@@ -21,10 +21,13 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
     public const int TimeoutMs = int.MaxValue;
 
     private readonly Dictionary<(string Topic, int Partition), int> _sequences = [];
-    private long _producerId = -1, _endsAtUs;
+    private long _producerId = -1,
+        _endsAtUs;
     private short _epoch;
-    private int _coordinator, _batchesLeft;
-    private bool _isOpen, _commits;
+    private int _coordinator,
+        _batchesLeft;
+    private bool _isOpen,
+        _commits;
 
     /// <summary>The number of batches that were acknowledged or rejected.</summary>
     public int CompletedCount { get; private set; }
@@ -85,21 +88,26 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
         }
     }
 
-    private void InitProducerId() => Send<InitProducerIdResponse>(
-        transactionalId is null ? RandomNode : _coordinator,
-        new InitProducerIdRequest
-        {
-            TransactionalId = transactionalId, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs,
-        },
-        reply =>
-        {
-            if (HandleError(reply?.ErrorCode, "begins"))
+    private void InitProducerId() =>
+        Send<InitProducerIdResponse>(
+            transactionalId is null ? RandomNode : _coordinator,
+            new InitProducerIdRequest
             {
-                (_producerId, _epoch) = (reply!.ProducerId, reply.ProducerEpoch);
-            }
+                TransactionalId = transactionalId,
+                ProducerId = -1,
+                ProducerEpoch = -1,
+                TransactionTimeoutMs = TimeoutMs,
+            },
+            reply =>
+            {
+                if (HandleError(reply?.ErrorCode, "begins"))
+                {
+                    (_producerId, _epoch) = (reply!.ProducerId, reply.ProducerEpoch);
+                }
 
-            Backoff();
-        });
+                Backoff();
+            }
+        );
 
     private void Write()
     {
@@ -117,7 +125,10 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
 
         var options = new BatchOptions
         {
-            ProducerId = _producerId, ProducerEpoch = _epoch, BaseSequence = Sequence, IsTransactional = _isOpen,
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch,
+            BaseSequence = Sequence,
+            IsTransactional = _isOpen,
             Compression = BeginAttempt(),
         };
         Produce(Partition, TextRecord.Encode(Records, options, World.Clock.WallMs), transactionalId, CompleteBatch, HandleRejection);
@@ -151,28 +162,42 @@ internal abstract class ClusterProducer(WholeClusterWorld world, string? transac
         return true;
     }
 
-    private void End() => Send<EndTxnResponse>(
-        _coordinator,
-        new EndTxnRequest { TransactionalId = transactionalId!, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = _commits },
-        reply =>
-        {
-            if (HandleError(reply?.ErrorCode, _commits ? "commits" : "aborts"))
+    private void End() =>
+        Send<EndTxnResponse>(
+            _coordinator,
+            new EndTxnRequest
             {
-                OnEnded(_commits);
-                _sequences.Clear();
-                (_isOpen, _producerId, _epoch) = (false, reply!.ProducerId, reply.ProducerEpoch);
-            }
+                TransactionalId = transactionalId!,
+                ProducerId = _producerId,
+                ProducerEpoch = _epoch,
+                Committed = _commits,
+            },
+            reply =>
+            {
+                if (HandleError(reply?.ErrorCode, _commits ? "commits" : "aborts"))
+                {
+                    OnEnded(_commits);
+                    _sequences.Clear();
+                    (_isOpen, _producerId, _epoch) = (false, reply!.ProducerId, reply.ProducerEpoch);
+                }
 
-            Backoff();
-        });
+                Backoff();
+            }
+        );
 
     private bool HandleError(ErrorCode? error, string description)
     {
         World.Log($"{this} {description} (coordinator {_coordinator}): {error}");
         Invariant.ExpectedErrors.Require(
-            error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable
-                or ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions,
-            $"{this} {description} (coordinator {_coordinator}): {error}");
+            error
+                is null
+                    or ErrorCode.None
+                    or ErrorCode.NotCoordinator
+                    or ErrorCode.CoordinatorNotAvailable
+                    or ErrorCode.CoordinatorLoadInProgress
+                    or ErrorCode.ConcurrentTransactions,
+            $"{this} {description} (coordinator {_coordinator}): {error}"
+        );
         _coordinator = error is ErrorCode.None or ErrorCode.ConcurrentTransactions ? _coordinator : 0;
         return error == ErrorCode.None;
     }

@@ -27,7 +27,10 @@ internal sealed class ClusterReassigner(WholeClusterWorld world, PeerConnectionP
         }
 
         var nodes = Enumerable.Range(1, World.Size).OrderBy(_ => Random.Next(1000)).ToList();
-        var replicas = !World.IsReassigning ? nodes : Random.Chance(0.2) ? null : nodes[..(2 + Random.Next(2))];
+        var replicas =
+            !World.IsReassigning ? nodes
+            : Random.Chance(0.2) ? null
+            : nodes[..(2 + Random.Next(2))];
         var partition = Random.Next(WholeClusterWorld.Partitions);
         var topic = World.Topics is [var only] ? only : World.Topics[Random.Next(World.Topics.Length)];
         var request = new AlterPartitionReassignmentsRequest

@@ -21,7 +21,8 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
     private long _producerId = -1;
     private short _epoch;
     private int _written;
-    private bool _commits, _mustSendOffset;
+    private bool _commits,
+        _mustSendOffset;
     private int? _offset;
 
     // Set at the first attempt, because a request without a response may have opened the transaction.
@@ -81,8 +82,13 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
 
     private void InitProducerId()
     {
-        var request =
-            new InitProducerIdRequest { TransactionalId = Id, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = TimeoutMs };
+        var request = new InitProducerIdRequest
+        {
+            TransactionalId = Id,
+            ProducerId = -1,
+            ProducerEpoch = -1,
+            TransactionTimeoutMs = TimeoutMs,
+        };
         Send<InitProducerIdResponse>(_coordinator, request, reply =>
         {
             if (HandleTransactionError(reply?.ErrorCode, "begins"))
@@ -101,7 +107,13 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
             (_isOpen, _commits, _mustSendOffset) = (true, Random.Chance(0.7), Random.Chance(0.5));
         }
 
-        var options = new BatchOptions { ProducerId = _producerId, ProducerEpoch = _epoch, BaseSequence = 0, IsTransactional = true };
+        var options = new BatchOptions
+        {
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
         Produce(_written, CreateBatch(options, [GetValue(_outcomes.Count)]), Id, _ => _written++);
     }
 
@@ -116,22 +128,36 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
             ProducerEpoch = _epoch,
             GenerationIdOrMemberEpoch = -1,
             MemberId = "",
-            Topics = [new()
-            {
-                Name = WholeClusterWorld.Topic, TopicId = World.TopicId, Partitions = [new() { CommittedOffset = _offset.Value }],
-            }],
+            Topics =
+            [
+                new()
+                {
+                    Name = WholeClusterWorld.Topic,
+                    TopicId = World.TopicId,
+                    Partitions = [new() { CommittedOffset = _offset.Value }],
+                },
+            ],
         };
         Send<TxnOffsetCommitResponse>(GroupCoordinator, request, reply =>
         {
-            _mustSendOffset =
-                !HandleError(reply?.Topics[0].Partitions[0].ErrorCode, $"sends offset {_offset}", ErrorCode.ConcurrentTransactions);
+            _mustSendOffset = !HandleError(
+                reply?.Topics[0].Partitions[0].ErrorCode,
+                $"sends offset {_offset}",
+                ErrorCode.ConcurrentTransactions
+            );
             Backoff();
         });
     }
 
     private void End()
     {
-        var request = new EndTxnRequest { TransactionalId = Id, ProducerId = _producerId, ProducerEpoch = _epoch, Committed = _commits };
+        var request = new EndTxnRequest
+        {
+            TransactionalId = Id,
+            ProducerId = _producerId,
+            ProducerEpoch = _epoch,
+            Committed = _commits,
+        };
         Send<EndTxnResponse>(_coordinator, request, reply =>
         {
             if (HandleTransactionError(reply?.ErrorCode, _commits ? "commits" : "aborts"))
@@ -155,10 +181,15 @@ internal sealed class ClusterTransactionalProducer(WholeClusterWorld world, stri
     {
         World.Log($"{this} {description} (coordinator {_coordinator}): {error}");
         Invariant.ExpectedErrors.Require(
-            error is null or ErrorCode.None or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable
-                or ErrorCode.CoordinatorLoadInProgress
-                or ErrorCode.ConcurrentTransactions,
-            $"{this} {description} (coordinator {_coordinator}): {error}");
+            error
+                is null
+                    or ErrorCode.None
+                    or ErrorCode.NotCoordinator
+                    or ErrorCode.CoordinatorNotAvailable
+                    or ErrorCode.CoordinatorLoadInProgress
+                    or ErrorCode.ConcurrentTransactions,
+            $"{this} {description} (coordinator {_coordinator}): {error}"
+        );
         _coordinator = error is ErrorCode.None or ErrorCode.ConcurrentTransactions ? _coordinator : 0;
         return error == ErrorCode.None;
     }

@@ -44,8 +44,13 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Peer
 
     private void InitProducerId()
     {
-        var request =
-            new InitProducerIdRequest { TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000 };
+        var request = new InitProducerIdRequest
+        {
+            TransactionalId = null,
+            ProducerId = -1,
+            ProducerEpoch = -1,
+            TransactionTimeoutMs = 60_000,
+        };
         Send<InitProducerIdResponse>(RandomNode, request, reply =>
         {
             _producerId = reply is { ErrorCode: ErrorCode.None } ? reply.ProducerId : -1;
@@ -57,11 +62,23 @@ internal sealed class ClusterWriter(WholeClusterWorld world, int partition, Peer
     {
         if (IsDone)
         {
-            _values = [.. Enumerable.Range(0, 1 + Random.Next(4))
-                .Select(i => $"{World.Prefix}{partition}-{_sequence + i}-{new string('x', Random.Next(120))}")];
+            _values =
+            [
+                .. Enumerable
+                    .Range(0, 1 + Random.Next(4))
+                    .Select(i => $"{World.Prefix}{partition}-{_sequence + i}-{new string('x', Random.Next(120))}"),
+            ];
         }
 
-        var batch = CreateBatch(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence }, _values);
+        var batch = CreateBatch(
+            new BatchOptions
+            {
+                ProducerId = _producerId,
+                ProducerEpoch = 0,
+                BaseSequence = _sequence,
+            },
+            _values
+        );
         Produce(partition, batch, null, offset =>
         {
             if (World.Acks == -1)

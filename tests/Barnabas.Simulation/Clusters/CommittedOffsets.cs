@@ -8,7 +8,8 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 internal sealed class CommittedOffsets(string group)
 {
-    private const int InFlight = int.MaxValue, Rejected = -1;
+    private const int InFlight = int.MaxValue,
+        Rejected = -1;
 
     // Indexed by offset: the partition, and the number of commits sent when this one was acknowledged.
     private readonly List<(int Partition, int SentByThen)> _commits = [];
@@ -47,10 +48,17 @@ internal sealed class CommittedOffsets(string group)
     /// </summary>
     public void Verify(int partition, long fetched, int latest)
     {
-        var (sentTo, sentByThen) = fetched < 0 ? (partition, 0) : fetched < _commits.Count ? _commits[(int)fetched] : (-1, Rejected);
-        Invariant.FetchedOffsetValid.Require(sentTo == partition && sentByThen != Rejected,
-            $"{group}: fetched offset {fetched} of partition {partition}, which was never committed");
-        Invariant.FetchedOffsetValid.Require(fetched >= latest || sentByThen > latest,
-            $"{group}: fetched offset {fetched} of partition {partition} after {latest} was committed");
+        var (sentTo, sentByThen) =
+            fetched < 0 ? (partition, 0)
+            : fetched < _commits.Count ? _commits[(int)fetched]
+            : (-1, Rejected);
+        Invariant.FetchedOffsetValid.Require(
+            sentTo == partition && sentByThen != Rejected,
+            $"{group}: fetched offset {fetched} of partition {partition}, which was never committed"
+        );
+        Invariant.FetchedOffsetValid.Require(
+            fetched >= latest || sentByThen > latest,
+            $"{group}: fetched offset {fetched} of partition {partition} after {latest} was committed"
+        );
     }
 }

@@ -7,7 +7,8 @@ namespace Barnabas.Simulation.Clusters;
 /// </summary>
 internal sealed class CountingSaslMechanism : ISaslMechanism
 {
-    public const string User = "client", Password = "pw";
+    public const string User = "client",
+        Password = "pw";
 
     private readonly PlainMechanism _mechanism = new(User, Password);
 

@@ -10,8 +10,12 @@ namespace Barnabas.Simulation.Clusters;
 public sealed class FollowerTests
 {
     private readonly WholeClusterWorld _world = new(
-        0, cutsPowerOfAll: false, ClusterKind.DedicatedControllers, maxLagMs: 600_000,
-        shape: new HostShape { Directories = [SimEnvironment.DataPath, "/sim/more"] });
+        0,
+        cutsPowerOfAll: false,
+        ClusterKind.DedicatedControllers,
+        maxLagMs: 600_000,
+        shape: new HostShape { Directories = [SimEnvironment.DataPath, "/sim/more"] }
+    );
 
     private readonly ClusterHost _leader;
 

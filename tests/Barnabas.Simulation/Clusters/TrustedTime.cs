@@ -10,7 +10,9 @@ namespace Barnabas.Simulation.Clusters;
 internal sealed class TrustedTime(SimClock clock)
 {
     private readonly List<long> _jumpedToMs = [];
-    private long _minShiftMs, _maxShiftMs, _highestShiftMs;
+    private long _minShiftMs,
+        _maxShiftMs,
+        _highestShiftMs;
 
     public long MinMs => (clock.MonotonicUs / 1000) + _minShiftMs;
 

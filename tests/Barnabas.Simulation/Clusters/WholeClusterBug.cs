@@ -45,34 +45,49 @@ internal static class WholeClusterBugs
         {
             disk.TruncatesTo = (path, length) =>
                 path.Contains($"/{WholeClusterWorld.Topic}-", StringComparison.Ordinal) && path.EndsWith(".log", StringComparison.Ordinal)
-                    ? Math.Max(0, length - 7) : length;
+                    ? Math.Max(0, length - 7)
+                    : length;
         }
     }
 
     /// <summary>Wraps a handler of the broker listener if the bug affects it.</summary>
-    public static IRequestHandler WrapBrokerHandler(WholeClusterBug bug, IRequestHandler handler) => (bug, handler.Key) switch
-    {
-        (WholeClusterBug.StaleLeaderEpochServed, ApiKey.Fetch) => RewriteFetch(handler, partition => partition.CurrentLeaderEpoch = Any),
-        (WholeClusterBug.LastFetchedEpochIgnored, ApiKey.Fetch) => RewriteFetch(handler, partition => partition.LastFetchedEpoch = Any),
-        (WholeClusterBug.FollowersNotAwaited, ApiKey.Produce) => new RewritingHandler<ProduceRequest>(handler, message => message.Acks = 1),
-        _ => handler,
-    };
+    public static IRequestHandler WrapBrokerHandler(WholeClusterBug bug, IRequestHandler handler) =>
+        (bug, handler.Key) switch
+        {
+            (WholeClusterBug.StaleLeaderEpochServed, ApiKey.Fetch) => RewriteFetch(handler, partition =>
+                partition.CurrentLeaderEpoch = Any
+            ),
+            (WholeClusterBug.LastFetchedEpochIgnored, ApiKey.Fetch) => RewriteFetch(handler, partition => partition.LastFetchedEpoch = Any),
+            (WholeClusterBug.FollowersNotAwaited, ApiKey.Produce) => new RewritingHandler<ProduceRequest>(handler, message =>
+                message.Acks = 1
+            ),
+            _ => handler,
+        };
 
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
     public static IRequestHandler WrapControllerHandler(WholeClusterBug bug, SimNode node, IRequestHandler handler) =>
         (bug, handler.Key) switch
-    {
-        (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new RewritingHandler<AlterPartitionRequest>(handler, message =>
         {
-            foreach (var member in message.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.NewIsrWithEpochs))
-            {
-                member.BrokerEpoch = Any;
-            }
-        }),
-        (WholeClusterBug.UncleanShutdownStaysEligible, ApiKey.BrokerRegistration) => new RewritingHandler<BrokerRegistrationRequest>(
-            handler, message => message.PreviousBrokerEpoch = node.Image.Brokers.Find(message.BrokerId)?.Epoch ?? Any),
-        _ => handler,
-    };
+            (WholeClusterBug.StaleBrokerEpochJoinsIsr, ApiKey.AlterPartition) => new RewritingHandler<AlterPartitionRequest>(
+                handler,
+                message =>
+                {
+                    foreach (
+                        var member in message
+                            .Topics.SelectMany(topic => topic.Partitions)
+                            .SelectMany(partition => partition.NewIsrWithEpochs)
+                    )
+                    {
+                        member.BrokerEpoch = Any;
+                    }
+                }
+            ),
+            (WholeClusterBug.UncleanShutdownStaysEligible, ApiKey.BrokerRegistration) => new RewritingHandler<BrokerRegistrationRequest>(
+                handler,
+                message => message.PreviousBrokerEpoch = node.Image.Brokers.Find(message.BrokerId)?.Epoch ?? Any
+            ),
+            _ => handler,
+        };
 
     private static RewritingHandler<FetchRequest> RewriteFetch(IRequestHandler handler, Action<FetchRequest.FetchPartition> rewrite) =>
         new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(rewrite)));

@@ -14,7 +14,8 @@ namespace Barnabas.Simulation.Clusters;
 /// <param name="hasRecordsInFlight">Whether records are in flight to a partition of the topic.</param>
 internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, bool> hasRecordsInFlight)
 {
-    public const string FollowerTruncated = "follower truncation", LeaderLostInFlight = "leader lost with records in flight",
+    public const string FollowerTruncated = "follower truncation",
+        LeaderLostInFlight = "leader lost with records in flight",
         CoordinatorMoved = "group coordinator moved";
     private readonly Dictionary<Replica, (LogView View, ReplicaState State)> _seen = [];
     private readonly Dictionary<(Uuid TopicId, int Partition), ObservedPartition> _partitions = [];
@@ -25,7 +26,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
     /// <summary>The committed batches of each partition of the topic.</summary>
     public CommittedLogModel[] Histories { get; } =
-        [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
+    [.. Enumerable.Range(0, WholeClusterWorld.Partitions).Select(_ => new CommittedLogModel())];
 
     /// <summary>Whether a failback may remove committed records of the workload's topics, which are then not checked here.</summary>
     public bool IsTopicTruncated { get; set; }
@@ -48,7 +49,9 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         if (node.QuorumLeaderEpoch is { } epoch && !_controllers.TryAdd(epoch, host.Id))
         {
             Invariant.SingleLeader.Require(
-                _controllers[epoch] == host.Id, $"nodes {_controllers[epoch]} and {host.Id} both lead the quorum in epoch {epoch}");
+                _controllers[epoch] == host.Id,
+                $"nodes {_controllers[epoch]} and {host.Id} both lead the quorum in epoch {epoch}"
+            );
         }
 
         foreach (var replica in node.Replicas)
@@ -85,13 +88,16 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
         var from = before?.HighWatermark ?? 0;
         Invariant.OffsetsMonotonic.Require(
-            view.HighWatermark >= from, $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}");
+            view.HighWatermark >= from,
+            $"node {node}: the high watermark of {partition} fell from {from} to {view.HighWatermark}"
+        );
 
         // Otherwise the node could still become leader of an intermediate epoch and append after those records.
         var lastEpoch = view.Epochs.GetEpochAt(view.LogEndOffset - 1);
         Invariant.EpochsMonotonic.Require(
             lastEpoch <= state.LeaderEpoch,
-            $"node {node} is in epoch {state.LeaderEpoch} of {partition} but has records of epoch {lastEpoch}");
+            $"node {node} is in epoch {state.LeaderEpoch} of {partition} but has records of epoch {lastEpoch}"
+        );
         if (state.IsLeader)
         {
             VerifyLeader(node, replica, observed);
@@ -119,7 +125,8 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
         var (partition, epoch, end) = (replica.Partition, replica.State.LeaderEpoch, replica.View.LogEndOffset);
         Invariant.SingleLeader.Require(
             observed.Leaders.TryAdd(epoch, node) || observed.Leaders[epoch] == node,
-            $"nodes {observed.Leaders[epoch]} and {node} both lead {partition} in epoch {epoch}");
+            $"nodes {observed.Leaders[epoch]} and {node} both lead {partition} in epoch {epoch}"
+        );
         if (epoch <= observed.LatestEpoch)
         {
             return;
@@ -127,9 +134,11 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
         Invariant.LeaderComplete.Require(
             end >= observed.CommittedEnd,
-            $"node {node} leads {partition} in epoch {epoch} with log end offset {end}, but {observed.CommittedEnd} was committed");
+            $"node {node} leads {partition} in epoch {epoch} with log end offset {end}, but {observed.CommittedEnd} was committed"
+        );
         world.Log(
-            $"node {node} leads {partition} in epoch {epoch} with {Describe(replica.View)}, ISR {string.Join(' ', replica.State.Isr)}");
+            $"node {node} leads {partition} in epoch {epoch} with {Describe(replica.View)}, ISR {string.Join(' ', replica.State.Isr)}"
+        );
         var hasMoved = observed.LatestEpoch >= 0 && observed.Leaders[observed.LatestEpoch] != node;
         observed.LatestEpoch = epoch;
         if (partition.Topic == GroupPartition.Topic)
@@ -148,7 +157,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
 
     private static string Describe(LogView view) =>
         $"{view.HighWatermark} of {view.LogEndOffset} "
-            + $"({string.Join(' ', view.Epochs.Entries.Select(entry => $"{entry.Epoch}@{entry.StartOffset}"))})";
+        + $"({string.Join(' ', view.Epochs.Entries.Select(entry => $"{entry.Epoch}@{entry.StartOffset}"))})";
 
     /// <summary>The state of a partition as observed on all nodes so far. Owned by the checker.</summary>
     private sealed class ObservedPartition

@@ -16,15 +16,31 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     private static readonly string[] FaultKinds =
     [
-        "Clean", "PowerLoss", "ProcessCrash", "isolation", "clock jump", ClusterHost.Drift, "lost disk", "one-way partition", "slow disk",
+        "Clean",
+        "PowerLoss",
+        "ProcessCrash",
+        "isolation",
+        "clock jump",
+        ClusterHost.Drift,
+        "lost disk",
+        "one-way partition",
+        "slow disk",
         "slow link",
-        "pause", "connections broken", ClusterHost.CrashDuringIo, ClusterFaultInjector.VoterRemoved, WholeClusterChecker.CoordinatorMoved,
+        "pause",
+        "connections broken",
+        ClusterHost.CrashDuringIo,
+        ClusterFaultInjector.VoterRemoved,
+        WholeClusterChecker.CoordinatorMoved,
     ];
 
     // Each of these faults occurs in only one kind of cluster.
     private static readonly string[] RareFaultKinds =
-        [WholeClusterWorld.AuthenticationInterrupted, ClusterFaultInjector.HandshakeInterrupted, ClusterFaultInjector.AlterPartitionDelayed,
-            ClusterFaultInjector.LastIsrMemberLost];
+    [
+        WholeClusterWorld.AuthenticationInterrupted,
+        ClusterFaultInjector.HandshakeInterrupted,
+        ClusterFaultInjector.AlterPartitionDelayed,
+        ClusterFaultInjector.LastIsrMemberLost,
+    ];
 
     [Fact]
     public void Quick_seeds_hold_all_invariants() => RunSeeds(Range.Quick);
@@ -47,8 +63,11 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     [Theory, InlineData(false), InlineData(true)]
     public void Leadership_moves_well_before_the_session_of_a_crashed_broker_expires(bool isBetweenFetches)
     {
-        var elapsedMs = Enumerable.Range(0, 20)
-            .Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).MeasureFailover(isBetweenFetches)).Order().ToList();
+        var elapsedMs = Enumerable
+            .Range(0, 20)
+            .Select(seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false).MeasureFailover(isBetweenFetches))
+            .Order()
+            .ToList();
         output.WriteLine($"milliseconds: {string.Join(' ', elapsedMs)}");
         Assert.InRange(elapsedMs[^1], 0, ClusterHost.SessionMs - 500);
     }
@@ -63,9 +82,12 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
     {
         for (var seed = 0ul; seed < 20; seed++)
         {
-            new WholeClusterWorld(seed, cutsPowerOfAll: false, seed % 2 == 0
-                ? ClusterKind.Combined
-                : ClusterKind.DedicatedControllers, maxLagMs: 600_000).CrashAndRejoin();
+            new WholeClusterWorld(
+                seed,
+                cutsPowerOfAll: false,
+                seed % 2 == 0 ? ClusterKind.Combined : ClusterKind.DedicatedControllers,
+                maxLagMs: 600_000
+            ).CrashAndRejoin();
         }
     }
 
@@ -90,35 +112,45 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void Wiped_nodes_do_not_bootstrap_a_cluster_while_the_node_with_data_is_down() => Assert.DoesNotContain(
-        Enumerable.Range(0, 10),
-        seed => new WholeClusterWorld((ulong)seed, cutsPowerOfAll: false, seed % 2 == 0
-            ? ClusterKind.Combined
-            : ClusterKind.DynamicQuorum).BootstrapsSecondCluster());
+    public void Wiped_nodes_do_not_bootstrap_a_cluster_while_the_node_with_data_is_down() =>
+        Assert.DoesNotContain(Enumerable.Range(0, 10), seed =>
+            new WholeClusterWorld(
+                (ulong)seed,
+                cutsPowerOfAll: false,
+                seed % 2 == 0 ? ClusterKind.Combined : ClusterKind.DynamicQuorum
+            ).BootstrapsSecondCluster()
+        );
 
-    private static ClusterKind GetClusterKind(ulong seed) => (seed % 8) switch
-    {
-        1 or 5 => ClusterKind.DynamicQuorum,
-        3 or 7 => ClusterKind.DedicatedControllers,
+    private static ClusterKind GetClusterKind(ulong seed) =>
+        (seed % 8) switch
+        {
+            1 or 5 => ClusterKind.DynamicQuorum,
+            3 or 7 => ClusterKind.DedicatedControllers,
 
-        // TLS handshakes cost several times as much as the rest of a run.
-        4 when seed % 32 == 4 => ClusterKind.Authenticated,
-        6 => ClusterKind.FiveNodes,
-        _ => ClusterKind.Combined,
-    };
+            // TLS handshakes cost several times as much as the rest of a run.
+            4 when seed % 32 == 4 => ClusterKind.Authenticated,
+            6 => ClusterKind.FiveNodes,
+            _ => ClusterKind.Combined,
+        };
 
     private void RunSeeds(IEnumerable<ulong> seeds)
     {
         var results = Range.Run(seeds, seed => Run(seed), output);
         SeedRange.CheckCoverage(results, MinSteps, FaultKinds);
-        Assert.All(RareFaultKinds,
-            kind => Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind));
-        var withTruncation = results.Count(result => result.Faults.ContainsKey(WholeClusterChecker.LeaderLostInFlight)
-            && result.Faults.ContainsKey(WholeClusterChecker.FollowerTruncated));
+        Assert.All(RareFaultKinds, kind =>
+            Assert.True(results.Count(result => result.Faults.ContainsKey(kind)) >= results.Count / 100, kind)
+        );
+        var withTruncation = results.Count(result =>
+            result.Faults.ContainsKey(WholeClusterChecker.LeaderLostInFlight)
+            && result.Faults.ContainsKey(WholeClusterChecker.FollowerTruncated)
+        );
         output.WriteLine(
-            $"in {withTruncation} of {results.Count} seeds, a leader was lost with records in flight and a follower truncated its log");
-        Assert.True(results.Count < 100 || withTruncation > results.Count / 2,
-            $"only {withTruncation} of {results.Count} seeds had both a lost leader and a truncation");
+            $"in {withTruncation} of {results.Count} seeds, a leader was lost with records in flight and a follower truncated its log"
+        );
+        Assert.True(
+            results.Count < 100 || withTruncation > results.Count / 2,
+            $"only {withTruncation} of {results.Count} seeds had both a lost leader and a truncation"
+        );
     }
 
     internal static SeedResult Run(ulong seed, bool cutsPowerOfAll = false, WholeClusterBug bug = WholeClusterBug.None) =>
@@ -140,9 +172,12 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
             error = $"{(e is ViolationException ? e.Message : e)}\n  {string.Join("\n  ", world.Trace.Lines)}";
         }
 
-        var summary = $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.TransactionCount} transactions, "
+        var summary =
+            $"{world.Steps} steps, {world.AcknowledgedCount} acknowledgements, {world.TransactionCount} transactions, "
             + $"{world.CommitCount} commits, {world.ReassignmentCount} reassignments; {world.Faults}";
-        return new SeedResult(
-            seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds) { Violated = violated };
+        return new SeedResult(seed, $"{world.Kind}", error, summary, world.Trace.Hash, world.Steps, world.Faults.Kinds)
+        {
+            Violated = violated,
+        };
     }
 }

@@ -12,8 +12,8 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
-using Barnabas.Simulation.Replicas;
 using Barnabas.Simulation.Nodes;
+using Barnabas.Simulation.Replicas;
 using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Clusters;
@@ -43,14 +43,16 @@ internal enum ClusterKind
 /// </summary>
 internal sealed class WholeClusterWorld
 {
-    public const string Topic = "t", AuthenticationInterrupted = "authentication interrupted";
+    public const string Topic = "t",
+        AuthenticationInterrupted = "authentication interrupted";
     public const int Partitions = 2;
 
     /// <summary>The time after which silent brokers are fenced and pending ISR changes are decided.</summary>
     public const long SettledMs = 3_000;
 
     private const int Rounds = 2;
-    private const long SecondUs = 1_000_000, BusyMs = 150;
+    private const long SecondUs = 1_000_000,
+        BusyMs = 150;
     private readonly ClusterHost[] _hosts;
     private readonly SimLoops _clientLoops;
     private readonly SimTransport _clientWire;
@@ -75,12 +77,19 @@ internal sealed class WholeClusterWorld
     /// <param name="neighbor">Another cluster, with which this one shares its time and network. A step of either runs both.</param>
     /// <param name="shape">The storage and the memory of the hosts.</param>
     public WholeClusterWorld(
-        ulong seed, bool cutsPowerOfAll, ClusterKind kind = ClusterKind.Combined, long maxLagMs = 2000,
-        WholeClusterBug bug = WholeClusterBug.None, IReadOnlyDictionary<string, string>? settings = null,
-        WholeClusterWorld? neighbor = null, HostShape? shape = null)
+        ulong seed,
+        bool cutsPowerOfAll,
+        ClusterKind kind = ClusterKind.Combined,
+        long maxLagMs = 2000,
+        WholeClusterBug bug = WholeClusterBug.None,
+        IReadOnlyDictionary<string, string>? settings = null,
+        WholeClusterWorld? neighbor = null,
+        HostShape? shape = null
+    )
     {
-        (Clock, Network, Trace, Faults) =
-            neighbor is null ? (new(), new(), new(), new()) : (neighbor.Clock, neighbor.Network, neighbor.Trace, neighbor.Faults);
+        (Clock, Network, Trace, Faults) = neighbor is null
+            ? (new(), new(), new(), new())
+            : (neighbor.Clock, neighbor.Network, neighbor.Trace, neighbor.Faults);
         Prefix = neighbor is null ? "" : "west-";
         Settings = (settings?.ToArray() ?? []).UnionBy(SimJournal.GetSettings(SimJournal.IsOn(seed)), pair => pair.Key).ToDictionary();
         Shape = shape ?? new HostShape();
@@ -89,29 +98,64 @@ internal sealed class WholeClusterWorld
         Events = neighbor?.Events ?? new SimEvents(Clock);
         IsElrEnabled = Random.Chance(0.5);
         _hosts =
-            [.. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id))];
+        [
+            .. Enumerable.Range(1, kind == ClusterKind.DedicatedControllers ? 2 * Size : Size).Select(id => new ClusterHost(this, id)),
+        ];
         _clientWire = new SimTransport(Clock, Events, Random.Split()) { Peers = Network };
         Network.Join($"{Prefix}client", _clientWire);
         _clientLoops = new SimLoops(Clock, Random.Split(), Trace);
-        _connections =
-            new PeerConnectionPool(_clientWire, new Loop("clients", _clientLoops.CreateHost(0), Clock), Random.Split(), "client");
-        var authenticated = kind != ClusterKind.Authenticated ? _connections : new PeerConnectionPool(
-            new TlsTransport(_clientWire, () => ClusterCertificate.Context, new CaUsageTracker(), (host, _, cause, _) =>
-                throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")),
-            _connections.Loop, Random.Split(), "client")
-        {
-            Authentication = new PeerAuthentication(CountingSaslMechanism.User, Sasl, new Loop("sasl", _clientLoops.CreateHost(0), Clock),
-                problem => throw new ViolationException(Invariant.ExpectedErrors, problem)),
-        };
-        _writers = [.. Enumerable.Range(0, Partitions)
-            .Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _connections, Random.Split()))];
-        _transactionalProducers = [.. Enumerable.Range(0, 2)
-            .Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _connections, Random.Split()))];
+        _connections = new PeerConnectionPool(
+            _clientWire,
+            new Loop("clients", _clientLoops.CreateHost(0), Clock),
+            Random.Split(),
+            "client"
+        );
+        var authenticated =
+            kind != ClusterKind.Authenticated
+                ? _connections
+                : new PeerConnectionPool(
+                    new TlsTransport(
+                        _clientWire,
+                        () => ClusterCertificate.Context,
+                        new CaUsageTracker(),
+                        (host, _, cause, _) =>
+                            throw new ViolationException(Invariant.ExpectedErrors, $"the TLS handshake with {host} failed: {cause}")
+                    ),
+                    _connections.Loop,
+                    Random.Split(),
+                    "client"
+                )
+                {
+                    Authentication = new PeerAuthentication(
+                        CountingSaslMechanism.User,
+                        Sasl,
+                        new Loop("sasl", _clientLoops.CreateHost(0), Clock),
+                        problem => throw new ViolationException(Invariant.ExpectedErrors, problem)
+                    ),
+                };
+        _writers =
+        [
+            .. Enumerable
+                .Range(0, Partitions)
+                .Select(partition => new ClusterWriter(this, partition, partition == 0 ? authenticated : _connections, Random.Split())),
+        ];
+        _transactionalProducers =
+        [
+            .. Enumerable
+                .Range(0, 2)
+                .Select(i => new ClusterTransactionalProducer(this, $"id{i}", i == 0 ? authenticated : _connections, Random.Split())),
+        ];
         _reassigner = new ClusterReassigner(this, _connections, Random.Split());
-        _members = [.. Enumerable.Range(0, 2)
-            .Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _connections, Random.Split()))];
-        _faultInjector =
-            new ClusterFaultInjector(this, _hosts, _clientWire.Address, cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash);
+        _members =
+        [
+            .. Enumerable.Range(0, 2).Select(i => new ClusterMember(this, _offsets, i == 0 ? authenticated : _connections, Random.Split())),
+        ];
+        _faultInjector = new ClusterFaultInjector(
+            this,
+            _hosts,
+            _clientWire.Address,
+            cutsPowerOfAll ? StopKind.PowerLoss : StopKind.ProcessCrash
+        );
 
         // Each partition has one writer, which has a batch in flight unless it is done.
         Checker = new WholeClusterChecker(this, partition => !_writers[partition].IsDone);
@@ -178,8 +222,15 @@ internal sealed class WholeClusterWorld
     public bool AreAllVoters => _hosts.TakeLast(Size).All(host => host.Node is { IsVoter: true } node && node.VoterCount == Size);
 
     /// <summary>Whether every broker sees all partitions fully replicated, with no reassignment in progress.</summary>
-    public bool HasAllReplicas => _hosts.Take(Size).All(host => Topics.All(topic =>
-        host.Node?.Image.Topics.Find(topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty) != false));
+    public bool HasAllReplicas =>
+        _hosts
+            .Take(Size)
+            .All(host =>
+                Topics.All(topic =>
+                    host.Node?.Image.Topics.Find(topic)?.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
+                    != false
+                )
+            );
 
     /// <summary>The acks setting of the writers.</summary>
     public short Acks { get; private set; } = -1;
@@ -310,11 +361,16 @@ internal sealed class WholeClusterWorld
         var (batches, ended, commits) = (
             Array.ConvertAll(_writers, writer => writer.Acknowledged.Count),
             Array.ConvertAll(_transactionalProducers, producer => producer.Outcomes.Count),
-            CommitCount);
-        RunUntil(() => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second),
-            "the healed cluster accepts records");
-        RunUntil(() => _transactionalProducers.Zip(ended).All(pair => pair.First.Outcomes.Count > pair.Second),
-            "the healed cluster completes transactions");
+            CommitCount
+        );
+        RunUntil(
+            () => _writers.Zip(batches).All(pair => pair.First.Acknowledged.Count > pair.Second),
+            "the healed cluster accepts records"
+        );
+        RunUntil(
+            () => _transactionalProducers.Zip(ended).All(pair => pair.First.Outcomes.Count > pair.Second),
+            "the healed cluster completes transactions"
+        );
         RunUntil(() => CommitCount > commits, "the healed cluster commits offsets");
     }
 
@@ -347,8 +403,10 @@ internal sealed class WholeClusterWorld
         var deadlineUs = Clock.MonotonicUs + (30 * SecondUs);
         while (!condition())
         {
-            Invariant.Progress.Require(Clock.MonotonicUs < deadlineUs,
-                $"timed out after 30 s waiting until {description}; {string.Join("; ", _hosts.Select(Describe))}");
+            Invariant.Progress.Require(
+                Clock.MonotonicUs < deadlineUs,
+                $"timed out after 30 s waiting until {description}; {string.Join("; ", _hosts.Select(Describe))}"
+            );
             Step();
         }
     }
@@ -356,7 +414,7 @@ internal sealed class WholeClusterWorld
     /// <summary>Runs the simulation for a time, or until the condition holds.</summary>
     public void RunFor(long ms, Func<bool>? stopCondition = null)
     {
-        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && stopCondition?.Invoke() != true;)
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs && stopCondition?.Invoke() != true; )
         {
             Step();
         }
@@ -379,9 +437,10 @@ internal sealed class WholeClusterWorld
     }
 
     /// <summary>Returns the replicas of a partition on all running nodes.</summary>
-    public IEnumerable<Replica> GetReplicas(int partition, string topic = Topic) => _hosts
-        .SelectMany(host => host.Node?.Replicas ?? [])
-        .Where(replica => replica.Partition.Topic == topic && replica.Partition.Partition == partition);
+    public IEnumerable<Replica> GetReplicas(int partition, string topic = Topic) =>
+        _hosts
+            .SelectMany(host => host.Node?.Replicas ?? [])
+            .Where(replica => replica.Partition.Topic == topic && replica.Partition.Partition == partition);
 
     // Each transaction has one record in the partition, and its marker must match the outcome that the client received.
     private void CheckTransactions(List<LoggedBatch> log)
@@ -390,26 +449,40 @@ internal sealed class WholeClusterWorld
         log.ForEach(model.Add);
         var found = log.Where(batch => batch is { IsTransactional: true, IsControl: false })
             .ToDictionary(batch => batch.Values.Single(), batch => !model.IsAborted(batch), StringComparer.Ordinal);
-        var reported = _transactionalProducers.SelectMany(
-            each => each.Outcomes.Select((isCommit, number) => (Value: each.GetValue(number), isCommit))).ToList();
+        var reported = _transactionalProducers
+            .SelectMany(each => each.Outcomes.Select((isCommit, number) => (Value: each.GetValue(number), isCommit)))
+            .ToList();
         foreach (var (value, isCommit) in reported)
         {
             Invariant.TransactionAtomic.Require(
                 found.TryGetValue(value, out var isCommitted) && isCommitted == isCommit,
-                $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees");
+                $"{value} was reported as {(isCommit ? "committed" : "aborted")}, but the log disagrees"
+            );
         }
 
         Invariant.TransactionAtomic.Require(
-            found.Count == reported.Count, $"the log has {found.Count} transactions, expected {reported.Count}");
+            found.Count == reported.Count,
+            $"the log has {found.Count} transactions, expected {reported.Count}"
+        );
     }
 
-    private void DisableElr() => SendAndWait<UpdateFeaturesResponse>(
-        new UpdateFeaturesRequest
-        {
-            TimeoutMs = 10_000,
-            FeatureUpdates = [new() { Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = 0, UpgradeType = 2 }],
-        },
-        reply => reply.ErrorCode);
+    private void DisableElr() =>
+        SendAndWait<UpdateFeaturesResponse>(
+            new UpdateFeaturesRequest
+            {
+                TimeoutMs = 10_000,
+                FeatureUpdates =
+                [
+                    new()
+                    {
+                        Feature = SupportedFeatures.EligibleLeaderReplicas,
+                        MaxVersionLevel = 0,
+                        UpgradeType = 2,
+                    },
+                ],
+            },
+            reply => reply.ErrorCode
+        );
 
     /// <summary>Sends a request and runs the simulation until its response arrives, which must have no error.</summary>
     public void SendAndWait<TResponse>(IMessage request, Func<TResponse, ErrorCode> getError, int node = 1)
@@ -431,7 +504,12 @@ internal sealed class WholeClusterWorld
     /// <summary>Creates a topic with a replica on every broker.</summary>
     public void CreateTopic(string name, int partitions, params (string Key, string Value)[] configs)
     {
-        var topic = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = partitions, ReplicationFactor = (short)Size };
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = name,
+            NumPartitions = partitions,
+            ReplicationFactor = (short)Size,
+        };
         topic.Configs = [.. configs.Select(pair => new CreateTopicsRequest.CreatableTopicConfig { Name = pair.Key, Value = pair.Value })];
         var request = new CreateTopicsRequest { TimeoutMs = 10_000, Topics = [topic] };
         SendAndWait<CreateTopicsResponse>(request, reply => reply.Topics[0].ErrorCode);
@@ -460,7 +538,16 @@ internal sealed class WholeClusterWorld
         {
             var request = new CreateTopicsRequest
             {
-                TimeoutMs = 10_000, Topics = [new() { Name = "news", NumPartitions = 1, ReplicationFactor = 1 }],
+                TimeoutMs = 10_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "news",
+                        NumPartitions = 1,
+                        ReplicationFactor = 1,
+                    },
+                ],
             };
             Send<CreateTopicsResponse>(request, crashed.Id, 9092, _ => { });
             RunUntil(() => crashed.Node!.Image.Topics.Find("news") is not null, "the node learns of a new topic");
@@ -471,14 +558,20 @@ internal sealed class WholeClusterWorld
         RunFor(2);
         SendAndWait<MetadataResponse>(
             new MetadataRequest { Topics = [new() { Name = Topic }] },
-            reply => reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == crashed.Id)
-                ? ErrorCode.LeaderNotAvailable
-                : ErrorCode.None,
-            1 + (crashed.Id % Size));
+            reply =>
+                reply.Topics[0].Partitions.Exists(partition => partition.LeaderId == crashed.Id)
+                    ? ErrorCode.LeaderNotAvailable
+                    : ErrorCode.None,
+            1 + (crashed.Id % Size)
+        );
         RunUntil(
-            () => Array.TrueForAll(_hosts, host => host.Node is not { } node
-                || node.Image.Topics.Find(Topic)!.Partitions.All(p => p.Leader != crashed.Id && p.Leader != PartitionImage.NoLeader)),
-            "other nodes lead");
+            () =>
+                Array.TrueForAll(_hosts, host =>
+                    host.Node is not { } node
+                    || node.Image.Topics.Find(Topic)!.Partitions.All(p => p.Leader != crashed.Id && p.Leader != PartitionImage.NoLeader)
+                ),
+            "other nodes lead"
+        );
         return (Clock.MonotonicUs - sinceUs) / 1000;
     }
 
@@ -567,16 +660,31 @@ internal sealed class WholeClusterWorld
     }
 
     /// <summary>Whether every broker sees all replicas in the ISR, also those of the internal topics.</summary>
-    public bool AreInSync() => _hosts.Take(Size).All(host =>
-        host.Node is { IsOpen: true } node && Topics.All(name => node.Image.Topics.Find(name) is { } topic
-            && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty))
-        && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length)));
+    public bool AreInSync() =>
+        _hosts
+            .Take(Size)
+            .All(host =>
+                host.Node is { IsOpen: true } node
+                && Topics.All(name =>
+                    node.Image.Topics.Find(name) is { } topic
+                    && topic.Partitions.All(p => p.Replicas.Length == Size && p.RemovingReplicas.IsEmpty)
+                )
+                && node.Image.Topics.All.All(each => each.Partitions.All(p => p.Isr.Length == p.Replicas.Length))
+            );
 
     /// <summary>Whether all replicas of each topic have the same end, and no transaction is open.</summary>
-    public bool AreEqual() => Topics.All(topic => Enumerable.Range(0, Partitions).All(partition =>
-        GetReplicas(partition, topic).ToList() is var replicas && replicas.Count == Size
-        && replicas.TrueForAll(
-            r => r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset)));
+    public bool AreEqual() =>
+        Topics.All(topic =>
+            Enumerable
+                .Range(0, Partitions)
+                .All(partition =>
+                    GetReplicas(partition, topic).ToList() is var replicas
+                    && replicas.Count == Size
+                    && replicas.TrueForAll(r =>
+                        r.View.LogEndOffset == replicas[0].View.LogEndOffset && r.View.LastStableOffset == r.View.LogEndOffset
+                    )
+                )
+        );
 
     private string Describe(ClusterHost host)
     {
@@ -585,13 +693,15 @@ internal sealed class WholeClusterWorld
             return $"node {host.Id} is down";
         }
 
-        var partitions = node.Image.Topics.All.SelectMany(topic => topic.Partitions.Select((p, index) => (topic.Name, index, p)))
+        var partitions = node
+            .Image.Topics.All.SelectMany(topic => topic.Partitions.Select((p, index) => (topic.Name, index, p)))
             .Where(each => each.Name == FaultedTopic || each.p.Isr.Length < each.p.Replicas.Length)
             .Select(each => $"{each.Name}-{each.index} has leader {each.p.Leader}, ISR {string.Join(' ', each.p.Isr)}");
         var replicas = node.Replicas.Select(replica =>
             $"{replica.Partition}: {replica.View.LogStartOffset} to {replica.View.HighWatermark} of {replica.View.LogEndOffset} "
-                + $"with epochs {string.Join(' ', replica.View.Epochs.Entries.ToArray().Select(e => $"{e.Epoch}@{e.StartOffset}"))} "
-                + $"in epoch {replica.State.LeaderEpoch}{(replica.Failure is { } failure ? $", {failure}" : "")}");
+            + $"with epochs {string.Join(' ', replica.View.Epochs.Entries.ToArray().Select(e => $"{e.Epoch}@{e.StartOffset}"))} "
+            + $"in epoch {replica.State.LeaderEpoch}{(replica.Failure is { } failure ? $", {failure}" : "")}"
+        );
         return $"node {host.Id}{(node.IsOpen ? "" : " (not ready)")} is {node.Role}, metadata offset {node.Image.EndOffset}: "
             + $"{string.Join(", ", partitions.Concat(replicas))}";
     }

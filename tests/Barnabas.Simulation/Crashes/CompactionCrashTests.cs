@@ -16,8 +16,9 @@ namespace Barnabas.Simulation.Crashes;
 /// </summary>
 public sealed class CompactionCrashTests
 {
-    private static readonly Lazy<IReadOnlyCollection<string>> ScriptPoints =
-        new(() => CrashPoints.Count(new Script(CrashingDisk.Create(0)).Run).Keys);
+    private static readonly Lazy<IReadOnlyCollection<string>> ScriptPoints = new(() =>
+        CrashPoints.Count(new Script(CrashingDisk.Create(0)).Run).Keys
+    );
 
     /// <summary>The fault points that the script passes. It crashes at each, because it crashes before every operation.</summary>
     internal static IReadOnlyCollection<string> Points => ScriptPoints.Value;
@@ -109,7 +110,11 @@ public sealed class CompactionCrashTests
 
         private static readonly LogConfig Config = LogConfig.Default with
         {
-            Cleanup = CleanupPolicy.Compact, SegmentBytes = 500, IndexIntervalBytes = 100, DeleteRetentionMs = 1000, RetentionMs = -1,
+            Cleanup = CleanupPolicy.Compact,
+            SegmentBytes = 500,
+            IndexIntervalBytes = 100,
+            DeleteRetentionMs = 1000,
+            RetentionMs = -1,
         };
 
         private readonly SortedDictionary<string, string> _expected = [];
@@ -153,11 +158,17 @@ public sealed class CompactionCrashTests
 
         private void Open()
         {
-            var opened = PartitionLog.Open(new LogOpenRequest
-            {
-                Disk = disk, DirectoryPath = $"{Root}/t-0", Partition = new TopicPartition("t", 0), Config = Config, NowMs = _nowMs,
-                RecoveryPoint = IsFilled ? 1000 : 0,
-            });
+            var opened = PartitionLog.Open(
+                new LogOpenRequest
+                {
+                    Disk = disk,
+                    DirectoryPath = $"{Root}/t-0",
+                    Partition = new TopicPartition("t", 0),
+                    Config = Config,
+                    NowMs = _nowMs,
+                    RecoveryPoint = IsFilled ? 1000 : 0,
+                }
+            );
             Assert.Empty(opened.Report.CorruptRanges);
             _log = opened.Log;
             _log.Publish(_log.LogEndOffset);
@@ -245,7 +256,7 @@ public sealed class CompactionCrashTests
         private List<(string Key, string? Value)> Records()
         {
             var found = new List<(string, string?)>();
-            for (var offset = _log.View.LogStartOffset; ;)
+            for (var offset = _log.View.LogStartOffset; ; )
             {
                 var slice = _log.View.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
                 Assert.Equal(ErrorCode.None, slice.ErrorCode);
@@ -257,7 +268,7 @@ public sealed class CompactionCrashTests
                 var bytes = new byte[slice.Bytes.Length];
                 slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
                 slice.Bytes.Release();
-                for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0;)
+                for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; )
                 {
                     Assert.True(RecordBatchHeader.TryRead(remaining, out var header));
                     Assert.Equal(header.Crc, BatchStamp.ComputeCrc(remaining[..(int)header.SizeBytes]));

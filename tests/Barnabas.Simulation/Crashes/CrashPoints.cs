@@ -17,10 +17,12 @@ internal static partial class CrashPoints
     /// <summary>The names of all fault points in <c>src</c>, in ordinal order.</summary>
     public static IReadOnlyList<string> All { get; } =
     [
-        .. Directory.EnumerateFiles(Checkout.At("src"), "*.cs", SearchOption.AllDirectories)
+        .. Directory
+            .EnumerateFiles(Checkout.At("src"), "*.cs", SearchOption.AllDirectories)
             .Where(path => !path.Contains($"{Path.DirectorySeparatorChar}obj{Path.DirectorySeparatorChar}", StringComparison.Ordinal))
             .SelectMany(path => Call().Matches(File.ReadAllText(path)).Select(match => match.Groups[1].Value))
-            .Distinct().Order(StringComparer.Ordinal),
+            .Distinct()
+            .Order(StringComparer.Ordinal),
     ];
 
     /// <summary>Runs an action and counts how often it passes each fault point.</summary>
@@ -43,7 +45,8 @@ internal static partial class CrashPoints
                     crash();
                 }
             },
-            action);
+            action
+        );
     }
 
     private static void Watch(Action<string> onPoint, Action action)

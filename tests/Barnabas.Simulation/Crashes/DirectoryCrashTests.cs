@@ -54,7 +54,10 @@ public sealed class DirectoryCrashTests
                 var repeated = new DirectoryScript(disk);
                 CrashingDisk.RunUntilCrash(disk, operation, isPowerLoss: true, repeated.Run);
                 crashedRecoveries += CrashingDisk.RunUntilCrash(disk, long.MaxValue, isPowerLoss: true, () =>
-                    CrashPoints.CrashAt(point, 1, () => disk.Crash(point), repeated.Recover)) ? 1 : 0;
+                    CrashPoints.CrashAt(point, 1, () => disk.Crash(point), repeated.Recover)
+                )
+                    ? 1
+                    : 0;
                 Verify(repeated, isPowerLoss: true, $"operation {operation}, and at {point} in recovery");
             }
         });

@@ -19,7 +19,11 @@ internal sealed class DirectoryScript(SimDisk disk)
 
     private static readonly LogConfig Config = LogConfig.Default with
     {
-        SegmentBytes = 600, IndexIntervalBytes = 100, RetentionBytes = 1500, RetentionMs = -1, Preallocate = true,
+        SegmentBytes = 600,
+        IndexIntervalBytes = 100,
+        RetentionBytes = 1500,
+        RetentionMs = -1,
+        Preallocate = true,
     };
 
     private readonly Dictionary<string, ScriptedLog> _topics = [];
@@ -131,7 +135,8 @@ internal sealed class DirectoryScript(SimDisk disk)
         }
 
         Assert.All(_topics.Values.Where(topic => topic is { IsCreated: true, MayBeDeleted: false }), topic =>
-            Assert.Contains(directory.Partitions, found => found.TopicId == topic.Id));
+            Assert.Contains(directory.Partitions, found => found.TopicId == topic.Id)
+        );
     }
 
     private void Open()

@@ -35,14 +35,19 @@ internal sealed class LogWithHole
     }
 
     /// <summary>Opens the log as a restart after a crash does.</summary>
-    public PartitionLog Open() => PartitionLog.Open(new LogOpenRequest
-    {
-        Disk = _disk,
-        DirectoryPath = Root,
-        Partition = new TopicPartition("hollow", 0),
-        Config = LogConfig.Default,
-        NowMs = 1,
-        IsClean = false,
-        RemovesHoles = true,
-    }).Log;
+    public PartitionLog Open() =>
+        PartitionLog
+            .Open(
+                new LogOpenRequest
+                {
+                    Disk = _disk,
+                    DirectoryPath = Root,
+                    Partition = new TopicPartition("hollow", 0),
+                    Config = LogConfig.Default,
+                    NowMs = 1,
+                    IsClean = false,
+                    RemovesHoles = true,
+                }
+            )
+            .Log;
 }

@@ -18,11 +18,19 @@ public sealed class LostMarkerTests
 {
     private const string Root = "/ledger";
     private const long NowMs = 1_000_000;
-    private static readonly BatchOptions Transaction = new() { ProducerId = 9, ProducerEpoch = 0, IsTransactional = true };
+    private static readonly BatchOptions Transaction = new()
+    {
+        ProducerId = 9,
+        ProducerEpoch = 0,
+        IsTransactional = true,
+    };
 
     private static readonly LogConfig Config = LogConfig.Default with
     {
-        Cleanup = CleanupPolicy.Compact, SegmentBytes = 1000, IndexIntervalBytes = 100, RetentionMs = -1,
+        Cleanup = CleanupPolicy.Compact,
+        SegmentBytes = 1000,
+        IndexIntervalBytes = 100,
+        RetentionMs = -1,
     };
 
     [Fact]
@@ -49,11 +57,20 @@ public sealed class LostMarkerTests
 
     private static PartitionLog Open(SimDisk disk, long recoveryPoint)
     {
-        var log = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = disk, DirectoryPath = $"{Root}/t-0", Partition = new TopicPartition("t", 0), Config = Config, NowMs = NowMs,
-            RecoveryPoint = recoveryPoint, RemovesHoles = true,
-        }).Log;
+        var log = PartitionLog
+            .Open(
+                new LogOpenRequest
+                {
+                    Disk = disk,
+                    DirectoryPath = $"{Root}/t-0",
+                    Partition = new TopicPartition("t", 0),
+                    Config = Config,
+                    NowMs = NowMs,
+                    RecoveryPoint = recoveryPoint,
+                    RemovesHoles = true,
+                }
+            )
+            .Log;
         log.Publish(log.LogEndOffset);
         return log;
     }
@@ -113,7 +130,7 @@ public sealed class LostMarkerTests
     private static List<string> ReadCommitted(LogView view)
     {
         var found = new List<string>();
-        for (var offset = view.LogStartOffset; ;)
+        for (var offset = view.LogStartOffset; ; )
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LastStable, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
@@ -125,8 +142,11 @@ public sealed class LostMarkerTests
             var bytes = new byte[slice.Bytes.Length];
             slice.Bytes.Data.Read(bytes, slice.Bytes.Position);
             slice.Bytes.Release();
-            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; remaining =
-                remaining[(int)GetBatchSize(remaining, out offset)..])
+            for (
+                ReadOnlySpan<byte> remaining = bytes;
+                remaining.Length > 0;
+                remaining = remaining[(int)GetBatchSize(remaining, out offset)..]
+            )
             {
                 var records = new RecordReader(remaining, RecordBatchHeader.TryRead(remaining, out var header) ? header : default);
                 while (!header.IsControl && records.TryRead(out var record))

@@ -9,7 +9,8 @@ namespace Barnabas.Simulation.Crashes;
 /// <summary>Moves a log between two log directories as the broker does. Runs in the test's thread until the disk injects a crash.</summary>
 internal sealed class MovedLog
 {
-    private const string From = "/from", To = "/to";
+    private const string From = "/from",
+        To = "/to";
     private static readonly LogConfig Config = LogConfig.Default with { SegmentBytes = 600, IndexIntervalBytes = 100 };
     private readonly SimDisk _disk;
     private readonly ScriptedLog _topic = new("moved", new Uuid(7, 7));

@@ -23,13 +23,17 @@ public sealed class NodeCrashTests
     [Trait("Category", "Slow")]
     public void Every_fault_point_is_reached()
     {
-        var passed = Visits.Value.Select(visit => visit.Point).Concat(DirectoryCrashTests.Points)
-            .Concat(CompactionCrashTests.Points).ToHashSet(StringComparer.Ordinal);
+        var passed = Visits
+            .Value.Select(visit => visit.Point)
+            .Concat(DirectoryCrashTests.Points)
+            .Concat(CompactionCrashTests.Points)
+            .ToHashSet(StringComparer.Ordinal);
         var unreached = CrashPoints.All.Where(point => !passed.Contains(point)).ToList();
         Assert.True(CrashPoints.All.Count > 40);
         Assert.True(
             unreached.Count == 0,
-            $"No test reaches {string.Join(", ", unreached)}. Extend a scenario, a workload or a crash script.");
+            $"No test reaches {string.Join(", ", unreached)}. Extend a scenario, a workload or a crash script."
+        );
     }
 
     [Theory, MemberData(nameof(Points))]
@@ -65,7 +69,8 @@ public sealed class NodeCrashTests
                     running.CrashKindAtPoint = kind;
                     running.Disk.Crash(point);
                 },
-                running.Run);
+                running.Run
+            );
             Assert.Equal(1, crashes);
         }
         catch (Exception e)

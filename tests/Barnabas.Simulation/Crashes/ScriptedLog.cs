@@ -19,7 +19,8 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     private SortedDictionary<long, (int Value, int Sequence)>? _before;
     private long _durableEnd;
     private long _maxStartOffset;
-    private int _nextValue, _sequence;
+    private int _nextValue,
+        _sequence;
     private bool _isTruncating;
 
     public TopicPartition Partition { get; } = new(topic, 0);
@@ -94,7 +95,8 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     public void Verify(PartitionLog log, bool isPowerLoss)
     {
         var view = log.Publish(log.LogEndOffset);
-        var state = $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_maxStartOffset} to {End}, "
+        var state =
+            $"{Partition}: recovered {view.LogStartOffset} to {view.LogEndOffset}, published {_maxStartOffset} to {End}, "
             + $"durable to {_durableEnd}";
         var mayBeUntruncated = _before is not null && (isPowerLoss || _isTruncating);
         Assert.True(view.LogStartOffset <= _maxStartOffset, $"the log start offset is too high: {state}");
@@ -130,7 +132,8 @@ internal sealed class ScriptedLog(string topic, Uuid id)
         var retry = AppendTo(log, CreateBatch(last.Value - 1, sequence - RecordsPerBatch, 0), 1000, 0);
         Assert.True(
             retry.ErrorCode == ErrorCode.None && retry.BaseOffset == last.Offset - 1 && log.LogEndOffset == last.Offset + 1,
-            $"retrying the last batch gave {retry.ErrorCode} at {retry.BaseOffset}, {state}");
+            $"retrying the last batch gave {retry.ErrorCode} at {retry.BaseOffset}, {state}"
+        );
         var next = AppendTo(log, CreateBatch(last.Value + 1, sequence, 0), 1000, 0);
         Assert.True(next.ErrorCode == ErrorCode.None, $"appending the next batch gave {next.ErrorCode}, {state}");
     }
@@ -138,7 +141,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     private static IEnumerable<(long Offset, int Value)> Read(LogView view)
     {
         var found = new List<(long, int)>();
-        for (var offset = view.LogStartOffset; offset < view.LogEndOffset;)
+        for (var offset = view.LogStartOffset; offset < view.LogEndOffset; )
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
@@ -146,7 +149,7 @@ internal sealed class ScriptedLog(string topic, Uuid id)
             var bytes = new byte[slice.Bytes.Length];
             Assert.Equal(bytes.Length, slice.Bytes.Data.Read(bytes, slice.Bytes.Position));
             slice.Bytes.Release();
-            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0;)
+            for (ReadOnlySpan<byte> remaining = bytes; remaining.Length > 0; )
             {
                 Assert.True(RecordBatchHeader.TryRead(remaining, out var header));
                 var records = new RecordReader(remaining[RecordBatchHeader.HeaderBytes..(int)header.SizeBytes], header.RecordCount);
@@ -178,7 +181,14 @@ internal sealed class ScriptedLog(string topic, Uuid id)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions { ProducerId = ProducerId, ProducerEpoch = 0, BaseSequence = sequence });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = ProducerId,
+                ProducerEpoch = 0,
+                BaseSequence = sequence,
+            }
+        );
         for (var i = 0; i < RecordsPerBatch; i++)
         {
             builder.Append(nowMs, OptionalBytes.Null, System.Text.Encoding.ASCII.GetBytes($"{firstValue + i:D40}"));

@@ -46,8 +46,18 @@ internal sealed class TornLog
     /// <summary>Opens the log as a restart after a crash does.</summary>
     public PartitionLog Open(LogConfig config) => Open(_disk, config);
 
-    private static PartitionLog Open(SimDisk disk, LogConfig config) => PartitionLog.Open(new LogOpenRequest
-    {
-        Disk = disk, DirectoryPath = Root, Partition = new TopicPartition("torn", 0), Config = config, NowMs = 1, IsClean = false,
-    }).Log;
+    private static PartitionLog Open(SimDisk disk, LogConfig config) =>
+        PartitionLog
+            .Open(
+                new LogOpenRequest
+                {
+                    Disk = disk,
+                    DirectoryPath = Root,
+                    Partition = new TopicPartition("torn", 0),
+                    Config = config,
+                    NowMs = 1,
+                    IsClean = false,
+                }
+            )
+            .Log;
 }

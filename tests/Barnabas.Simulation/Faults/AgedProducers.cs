@@ -21,13 +21,18 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
     {
         foreach (var replica in node.Replicas)
         {
-            if (replica.StateMachine is TransactionMachine { Host.State: StateMachineStatus.Active } stateMachine && _seen.Add(stateMachine)
-                && replica.View.LogEndOffset == 0)
+            if (
+                replica.StateMachine is TransactionMachine { Host.State: StateMachineStatus.Active } stateMachine
+                && _seen.Add(stateMachine)
+                && replica.View.LogEndOffset == 0
+            )
             {
                 for (var i = 0; i < scenario.ExactlyOnce; i++)
                 {
-                    if (CoordinatorPartition.GetPartition(
-                        ScenarioBuilder.GetTransactionalId(i), ScenarioBuilder.TransactionPartitions) == replica.Partition.Partition)
+                    if (
+                        CoordinatorPartition.GetPartition(ScenarioBuilder.GetTransactionalId(i), ScenarioBuilder.TransactionPartitions)
+                        == replica.Partition.Partition
+                    )
                     {
                         Seed(node, stateMachine, ScenarioBuilder.GetTransactionalId(i));
                     }
@@ -39,14 +44,19 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
     private void Seed(SimNode node, TransactionMachine stateMachine, string id)
     {
         var epoch = (short)(TransactionValue.MaxIssuedEpoch - random.Next(scenario.EpochsLeft));
-        node.ProducerIds.Allocate((error, producerId) =>
-        {
-            if (error == ErrorCode.None)
+        node.ProducerIds.Allocate(
+            (error, producerId) =>
             {
-                stateMachine.Loop.Post(new ActionTask(
-                    () => stateMachine.Host.Submit(new SeedProducerOperation(id, producerId, epoch), stateMachine.Loop.NowWallMs)));
+                if (error == ErrorCode.None)
+                {
+                    stateMachine.Loop.Post(
+                        new ActionTask(() =>
+                            stateMachine.Host.Submit(new SeedProducerOperation(id, producerId, epoch), stateMachine.Loop.NowWallMs)
+                        )
+                    );
+                }
             }
-        });
+        );
     }
 
     /// <summary>Writes the record of an idle producer, unless the transactional ID already has one.</summary>
@@ -61,16 +71,23 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
         {
             if (stateMachine.Find(id) is null)
             {
-                decision.Add(stateMachine.CreateRecord(id, new TransactionValue
-                {
-                    ProducerId = producerId, Epoch = epoch, TimeoutMs = 1_000, State = TransactionState.Empty, LastUpdateMs = nowMs,
-                }));
+                decision.Add(
+                    stateMachine.CreateRecord(
+                        id,
+                        new TransactionValue
+                        {
+                            ProducerId = producerId,
+                            Epoch = epoch,
+                            TimeoutMs = 1_000,
+                            State = TransactionState.Empty,
+                            LastUpdateMs = nowMs,
+                        }
+                    )
+                );
             }
         }
 
         /// <inheritdoc/>
-        protected override void OnCompleted(ErrorCode error)
-        {
-        }
+        protected override void OnCompleted(ErrorCode error) { }
     }
 }

@@ -23,7 +23,9 @@ internal sealed class BrokenConversion
             {
                 Value = new ConsumerGroupCurrentMemberAssignmentValue
                 {
-                    MemberEpoch = value.MemberEpoch, PreviousMemberEpoch = value.PreviousMemberEpoch, State = value.State,
+                    MemberEpoch = value.MemberEpoch,
+                    PreviousMemberEpoch = value.PreviousMemberEpoch,
+                    State = value.State,
                 },
             };
         }

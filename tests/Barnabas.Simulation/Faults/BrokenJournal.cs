@@ -26,7 +26,9 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
 
     /// <summary>Replaces the journal of a state machine host.</summary>
     public static void Plant<TStateMachine>(
-        StateMachineHost<TStateMachine, TRecord> host, Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap)
+        StateMachineHost<TStateMachine, TRecord> host,
+        Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap
+    )
         where TStateMachine : class, IStateMachine<TRecord>
     {
         var original = PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Get(host);

@@ -51,12 +51,13 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
     }
 
     /// <summary>Replaces a handler if the bug affects it.</summary>
-    public IRequestHandler Wrap(IRequestHandler handler, SimNode node) => (bug, handler.Key) switch
-    {
-        (CoordinatorBug.EndTxnOutcomeIgnored, ApiKey.EndTxn) => new UncheckedEndTxnHandler(node),
-        (CoordinatorBug.StaleCommitAccepted, ApiKey.OffsetCommit) => new UncheckedOffsetCommitHandler(node),
-        _ => handler,
-    };
+    public IRequestHandler Wrap(IRequestHandler handler, SimNode node) =>
+        (bug, handler.Key) switch
+        {
+            (CoordinatorBug.EndTxnOutcomeIgnored, ApiKey.EndTxn) => new UncheckedEndTxnHandler(node),
+            (CoordinatorBug.StaleCommitAccepted, ApiKey.OffsetCommit) => new UncheckedOffsetCommitHandler(node),
+            _ => handler,
+        };
 
     private void Plant(StateMachineHost<TransactionCoordinator, TransactionRecord> host)
     {
@@ -72,8 +73,9 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                 break;
             case CoordinatorBug.PreparedForgotten:
                 var decided = new HashSet<(long, short)>();
-                BrokenJournal<TransactionRecord>.Plant(
-                    host, journal => new(journal) { RewriteLogged = record => TrackPrepared(record, decided) });
+                BrokenJournal<TransactionRecord>.Plant(host, journal =>
+                    new(journal) { RewriteLogged = record => TrackPrepared(record, decided) }
+                );
                 world = world with
                 {
                     WriteMarkers = (order, done) =>
@@ -89,17 +91,24 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                 BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal) { RewriteDecided = UndoEpochBump });
                 break;
             case CoordinatorBug.ProducerIdKept:
-                BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal)
-                {
-                    RewriteDecided = record =>
-                        record with { Value = record.Value is null ? null : record.Value with { NextProducerId = -1 } },
-                });
+                BrokenJournal<TransactionRecord>.Plant(host, journal =>
+                    new(journal)
+                    {
+                        RewriteDecided = record =>
+                            record with
+                            {
+                                Value = record.Value is null ? null : record.Value with { NextProducerId = -1 },
+                            },
+                    }
+                );
                 break;
             case CoordinatorBug.StartTimeNotLogged:
-                BrokenJournal<TransactionRecord>.Plant(host, journal => new(journal)
-                {
-                    RewriteLogged = record => record with { Value = record.Value is null ? null : record.Value with { StartMs = -1 } },
-                });
+                BrokenJournal<TransactionRecord>.Plant(host, journal =>
+                    new(journal)
+                    {
+                        RewriteLogged = record => record with { Value = record.Value is null ? null : record.Value with { StartMs = -1 } },
+                    }
+                );
                 break;
         }
 
@@ -114,21 +123,25 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
                 BrokenJournal<GroupRecord>.Plant(host, journal => new(journal) { CommitsImmediately = true });
                 break;
             case CoordinatorBug.PendingOffsetVisible:
-                BrokenJournal<GroupRecord>.Plant(host, journal => new(journal)
-                {
-                    RewriteDecided = record => record is OffsetRecord { ProducerId: >= 0 } offset
-                        ? offset with { ProducerId = -1 }
-                        : record,
-                });
+                BrokenJournal<GroupRecord>.Plant(host, journal =>
+                    new(journal)
+                    {
+                        RewriteDecided = record =>
+                            record is OffsetRecord { ProducerId: >= 0 } offset ? offset with { ProducerId = -1 } : record,
+                    }
+                );
                 break;
             case CoordinatorBug.AssignmentLostInUpgrade:
             case CoordinatorBug.GenerationResetInDowngrade:
                 var conversion = new BrokenConversion();
-                BrokenJournal<GroupRecord>.Plant(host, journal => new(journal)
-                {
-                    OnDecision = conversion.Begin,
-                    RewriteDecided = bug == CoordinatorBug.AssignmentLostInUpgrade ? conversion.DropAssignment : conversion.ResetGeneration,
-                });
+                BrokenJournal<GroupRecord>.Plant(host, journal =>
+                    new(journal)
+                    {
+                        OnDecision = conversion.Begin,
+                        RewriteDecided =
+                            bug == CoordinatorBug.AssignmentLostInUpgrade ? conversion.DropAssignment : conversion.ResetGeneration,
+                    }
+                );
                 break;
         }
     }
@@ -193,7 +206,10 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
 
     private static TransactionRecord UndoEpochBump(TransactionRecord record) =>
         record.Value is { State: TransactionState.PrepareAbort, ClientVersion: >= 2 } value
-            ? record with { Value = value with { Epoch = (short)(value.Epoch - 1) } }
+            ? record with
+            {
+                Value = value with { Epoch = (short)(value.Epoch - 1) },
+            }
             : record;
 
     private static Dictionary<TopicIdPartition, int> GetOwnedPartitions(ConsumerGroup group) =>

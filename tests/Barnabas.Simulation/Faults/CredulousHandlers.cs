@@ -23,8 +23,9 @@ internal sealed class UncheckedEndTxnHandler(SimNode node) : MessageHandler<EndT
         var version = request.ApiVersion;
         foreach (var replica in node.Replicas)
         {
-            var value = (replica.StateMachine as PartitionStateMachine<TransactionCoordinator, TransactionRecord>)?.Host.StateMachine
-                .Find(message.TransactionalId)?.Value;
+            var value = (replica.StateMachine as PartitionStateMachine<TransactionCoordinator, TransactionRecord>)
+                ?.Host.StateMachine.Find(message.TransactionalId)
+                ?.Value;
             if (value is { State: TransactionState.CompleteAbort or TransactionState.CompleteCommit })
             {
                 message.Committed = value.State == TransactionState.CompleteCommit;
@@ -33,7 +34,10 @@ internal sealed class UncheckedEndTxnHandler(SimNode node) : MessageHandler<EndT
 
         var call = new CoordinatorCall(request);
         node.Transactions.Submit(
-            message.TransactionalId, new EndTransactionOperation(message, version >= 5, call.Respond), call.OnSubmitted);
+            message.TransactionalId,
+            new EndTransactionOperation(message, version >= 5, call.Respond),
+            call.OnSubmitted
+        );
     }
 }
 
@@ -43,9 +47,10 @@ internal sealed class UncheckedOffsetCommitHandler(SimNode node) : MessageHandle
     /// <inheritdoc/>
     protected override void Handle(Request request, OffsetCommitRequest message)
     {
-        var group = node.Replicas.Select(
-            replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
-            .Select(coordinator => coordinator?.Find(message.GroupId)).FirstOrDefault(found => found is not null);
+        var group = node
+            .Replicas.Select(replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
+            .Select(coordinator => coordinator?.Find(message.GroupId))
+            .FirstOrDefault(found => found is not null);
         if (group is ClassicGroup { IsEmpty: false } classic)
         {
             message.MemberId = classic.Members.First().Id;

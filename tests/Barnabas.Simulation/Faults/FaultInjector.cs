@@ -22,9 +22,8 @@ internal sealed class FaultInjector
         _world = world;
         _random = random;
         world.Disk.Fault = GetInjectedError;
-        world.Disk.GetLatencyUs = operation => _slowSteps > 0 && Array.IndexOf(FailingOperations, operation) >= 0
-            ? _random.Next(40_000)
-            : 0;
+        world.Disk.GetLatencyUs = operation =>
+            _slowSteps > 0 && Array.IndexOf(FailingOperations, operation) >= 0 ? _random.Next(40_000) : 0;
     }
 
     /// <summary>The kind of crash that a scheduled disk operation causes.</summary>

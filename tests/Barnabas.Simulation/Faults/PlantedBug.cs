@@ -113,15 +113,17 @@ internal static class PlantedBugs
     }
 
     /// <summary>Adjusts the log configuration so that a short run has many segments, and plants configuration bugs.</summary>
-    public static Func<LogConfig, LogConfig> AdjustLogConfig(PlantedBug bug, int segmentBytes) => config => config with
-    {
-        SegmentBytes = segmentBytes,
-        IndexIntervalBytes = 300,
-        FileDeleteDelayMs = 200,
-        MinCleanableDirtyRatio = 0.1,
-        DeleteRetentionMs = bug == PlantedBug.TombstoneDroppedEarly ? 0 : config.DeleteRetentionMs,
-        FlushOnAck = config.FlushOnAck && bug != PlantedBug.AcknowledgedBeforeFlush,
-    };
+    public static Func<LogConfig, LogConfig> AdjustLogConfig(PlantedBug bug, int segmentBytes) =>
+        config =>
+            config with
+            {
+                SegmentBytes = segmentBytes,
+                IndexIntervalBytes = 300,
+                FileDeleteDelayMs = 200,
+                MinCleanableDirtyRatio = 0.1,
+                DeleteRetentionMs = bug == PlantedBug.TombstoneDroppedEarly ? 0 : config.DeleteRetentionMs,
+                FlushOnAck = config.FlushOnAck && bug != PlantedBug.AcknowledgedBeforeFlush,
+            };
 
     /// <summary>Wraps a handler if the bug affects it.</summary>
     public static IRequestHandler Wrap(PlantedBug bug, IRequestHandler handler) =>

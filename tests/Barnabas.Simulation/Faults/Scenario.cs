@@ -125,10 +125,12 @@ internal sealed record Scenario
     public static Scenario Get(string name) => All.Concat(Coordinators).Concat(Directed).First(scenario => scenario.Name == name);
 
     private static IReadOnlyList<Scenario> ReadAll(string folder) =>
-    [
-        .. Directory.GetFiles(Path.Join(AppContext.BaseDirectory, "Scenarios", folder), "*.txt")
-            .Order(StringComparer.Ordinal).Select(Read),
-    ];
+        [
+            .. Directory
+                .GetFiles(Path.Join(AppContext.BaseDirectory, "Scenarios", folder), "*.txt")
+                .Order(StringComparer.Ordinal)
+                .Select(Read),
+        ];
 
     private static Scenario Read(string path)
     {

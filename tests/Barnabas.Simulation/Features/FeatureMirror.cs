@@ -15,8 +15,11 @@ namespace Barnabas.Simulation.Features;
 /// </summary>
 internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
 {
-    public const string Planned = "planned promotion", Forced = "forced promotion", Overtaken = "mirror overtaken by a deletion",
-        Truncated = "failback by truncation", CopiedAgain = "failback by a new copy";
+    public const string Planned = "planned promotion",
+        Forced = "forced promotion",
+        Overtaken = "mirror overtaken by a deletion",
+        Truncated = "failback by truncation",
+        CopiedAgain = "failback by a new copy";
 
     private readonly HashSet<string> _failedTopics = [];
     private readonly HashSet<Replica> _knownReplicas = [];
@@ -74,28 +77,33 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
     private static IEnumerable<Replica> GetReplicas(FeatureSite site, string topic) =>
         Enumerable.Range(0, WholeClusterWorld.Partitions).SelectMany(partition => site.Cluster.GetReplicas(partition, topic));
 
-    private static bool HasState(FeatureSite site, MirrorState state) => site.Plan.Topics.All(topic => HasState(site, topic, state))
-        && site.Cluster.AreInSync();
+    private static bool HasState(FeatureSite site, MirrorState state) =>
+        site.Plan.Topics.All(topic => HasState(site, topic, state)) && site.Cluster.AreInSync();
 
-    private static bool HasState(FeatureSite site, string topic, MirrorState state) => FindSettings(site, topic)?.State == state
+    private static bool HasState(FeatureSite site, string topic, MirrorState state) =>
+        FindSettings(site, topic)?.State == state
         && GetReplicas(site, topic).Count(replica => replica.State.Config.Mirror?.State == state)
             == site.Cluster.Size * WholeClusterWorld.Partitions;
 
     private (string, string?)[] GetKeys(FeatureSite source) =>
-    [
-        (MirrorKeys.BootstrapServers, string.Join(',', source.Cluster.Hosts.Take(source.Cluster.Size)
-            .Select(host => $"{source.Cluster.GetHostName(host.Id)}:9092"))),
-        (MirrorKeys.Topics, string.Join(',', Plan.Topics)),
-        (MirrorKeys.Groups, Plan.MirrorBug == MirrorBug.OffsetsNotCopied ? "" : null),
-        (MirrorKeys.SyncIntervalMs, $"{300 + Random.Next(3_000)}"),
-        (MirrorKeys.Connections, $"{1 + Random.Next(2)}"),
-        (MirrorKeys.MaxBytesPerSecond, Random.Chance(0.3) ? $"{300 * Plan.MaxValueBytes}" : null),
-    ];
+        [
+            (
+                MirrorKeys.BootstrapServers,
+                string.Join(
+                    ',',
+                    source.Cluster.Hosts.Take(source.Cluster.Size).Select(host => $"{source.Cluster.GetHostName(host.Id)}:9092")
+                )
+            ),
+            (MirrorKeys.Topics, string.Join(',', Plan.Topics)),
+            (MirrorKeys.Groups, Plan.MirrorBug == MirrorBug.OffsetsNotCopied ? "" : null),
+            (MirrorKeys.SyncIntervalMs, $"{300 + Random.Next(3_000)}"),
+            (MirrorKeys.Connections, $"{1 + Random.Next(2)}"),
+            (MirrorKeys.MaxBytesPerSecond, Random.Chance(0.3) ? $"{300 * Plan.MaxValueBytes}" : null),
+        ];
 
     // The group is often rewound.
-    private long ChooseOffset(int partition) => east.Logs.Get(WholeClusterWorld.Topic, partition).End is var end && Random.Chance(0.5)
-        ? end
-        : Random.Next((int)end + 1);
+    private long ChooseOffset(int partition) =>
+        east.Logs.Get(WholeClusterWorld.Topic, partition).End is var end && Random.Chance(0.5) ? end : Random.Next((int)end + 1);
 
     // The faults of one cluster persist while the other cluster has its own.
     private void RunRound(bool healsWestFirst)
@@ -127,7 +135,9 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         else if (_failedTopics.Add(topic))
         {
             Invariant.MirrorIdentical.Require(
-                west.Logs.GetAll(topic).Any(ledger => ledger.Origin!.DeletedEnd > ledger.End), $"topic {topic} has failed: {reason}");
+                west.Logs.GetAll(topic).Any(ledger => ledger.Origin!.DeletedEnd > ledger.End),
+                $"topic {topic} has failed: {reason}"
+            );
             west.Cluster.Faults.Add(Overtaken);
         }
     }
@@ -171,7 +181,10 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         {
             var source = MirrorTopicSettings.FormatSource(west.Cluster.Hosts[0].Node!.ClusterId, west.GetTopicId(topic));
             each.SetState(
-                MirrorState.Paused, (MirrorTopicSettings.NameKey, MirrorOperator.Mirror), (MirrorTopicSettings.SourceKey, source));
+                MirrorState.Paused,
+                (MirrorTopicSettings.NameKey, MirrorOperator.Mirror),
+                (MirrorTopicSettings.SourceKey, source)
+            );
             each.AwaitLeaders(report =>
             {
                 copied.UnionWith(report.IsSettled && NeedsCopy(report) ? [topic] : []);
@@ -193,7 +206,8 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
                 }
                 else
                 {
-                    var ends = west.Logs.GetAll(topic)
+                    var ends = west
+                        .Logs.GetAll(topic)
                         .Select(ledger => Plan.MirrorBug == MirrorBug.TailKept ? ledger.Origin!.End : ledger.MirroredEnd);
                     each.SetState(MirrorState.Truncating, (MirrorTopicSettings.EndsKey, string.Join(',', ends)));
                 }
@@ -210,30 +224,39 @@ internal sealed class FeatureMirror(FeatureSite east, FeatureSite west)
         VerifyFailback();
     }
 
-    private bool NeedsCopy(DescribeStatisticsResponse.Mirrored report) => west.Logs.Get(report.Topic, report.Partition) is var promoted
+    private bool NeedsCopy(DescribeStatisticsResponse.Mirrored report) =>
+        west.Logs.Get(report.Topic, report.Partition) is var promoted
         && Math.Max(Math.Max(report.LogStartOffset, report.CleanedOffset), promoted.DeletedEnd) > promoted.MirroredEnd;
 
     // If a deletion, or the compaction of a new leader, has made the topic fail, the operator copies it again.
     private void AwaitFailback(string topic, MirrorOperator each)
     {
-        bool IsComplete() => each.IsDone && HasState(east, topic, MirrorState.Mirroring) && GetReplicas(east, topic).All(
-            replica => replica.View.HighWatermark == west.Logs.Get(topic, replica.Partition.Partition).End);
+        bool IsComplete() =>
+            each.IsDone
+            && HasState(east, topic, MirrorState.Mirroring)
+            && GetReplicas(east, topic).All(replica => replica.View.HighWatermark == west.Logs.Get(topic, replica.Partition.Partition).End);
 
         bool HasEnded() => IsComplete() || HasState(east, topic, MirrorState.Failed);
 
         east.Cluster.RunUntil(HasEnded, $"the old source mirrors {topic}");
         while (FindSettings(east, topic) is { State: MirrorState.Failed, Reason: var reason })
         {
-            var isOvertaken = GetReplicas(east, topic).Any(replica => west.Logs.Get(topic, replica.Partition.Partition) is var promoted
-                && (promoted.DeletedEnd > replica.View.LogEndOffset
-                    || Math.Max(replica.View.LogStartOffset, replica.Mirror!.CleanedOffset) > promoted.MirroredEnd));
+            var isOvertaken = GetReplicas(east, topic)
+                .Any(replica =>
+                    west.Logs.Get(topic, replica.Partition.Partition) is var promoted
+                    && (
+                        promoted.DeletedEnd > replica.View.LogEndOffset
+                        || Math.Max(replica.View.LogStartOffset, replica.Mirror!.CleanedOffset) > promoted.MirroredEnd
+                    )
+                );
             Invariant.MirrorIdentical.Require(isOvertaken, $"topic {topic} has failed after the failback: {reason}");
             east.Cluster.Faults.Add(Overtaken);
             var failedId = GetReplicas(east, topic).First().TopicId;
             each.DeleteTopic(failedId);
             east.Cluster.RunUntil(
                 () => HasEnded() && GetReplicas(east, topic).All(replica => replica.TopicId != failedId),
-                $"the old source copies {topic} again");
+                $"the old source copies {topic} again"
+            );
         }
     }
 

@@ -27,8 +27,10 @@ internal sealed record FeaturePlan
         T Pick<T>(params T[] values) => values[random.Next(values.Length)];
 
         Seed = seed;
-        Features = Enum.GetValues<Feature>().Where(feature => random.Chance(feature == Feature.Mirror ? 0.45 : 0.6))
-            .Aggregate((all, feature) => all | feature) & ~(Feature.ScheduleTarget | Feature.Promotion);
+        Features =
+            Enum.GetValues<Feature>()
+                .Where(feature => random.Chance(feature == Feature.Mirror ? 0.45 : 0.6))
+                .Aggregate((all, feature) => all | feature) & ~(Feature.ScheduleTarget | Feature.Promotion);
         Features &= Has(Feature.Mirror) ? Features : ~Feature.Failback;
         IsForced = random.Chance(0.4);
         Kind = Pick(ClusterKind.Combined, ClusterKind.Combined, ClusterKind.Combined, ClusterKind.DedicatedControllers);

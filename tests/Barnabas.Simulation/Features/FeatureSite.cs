@@ -31,14 +31,21 @@ internal sealed class FeatureSite
     {
         Plan = plan;
         Cluster = new WholeClusterWorld(
-            origin is null ? plan.Seed : ~plan.Seed, cutsPowerOfAll: false, origin is null ? plan.Kind : ClusterKind.Combined,
-            settings: plan.Settings, neighbor: origin?.Cluster, shape: plan.Shape)
+            origin is null ? plan.Seed : ~plan.Seed,
+            cutsPowerOfAll: false,
+            origin is null ? plan.Kind : ClusterKind.Combined,
+            settings: plan.Settings,
+            neighbor: origin?.Cluster,
+            shape: plan.Shape
+        )
         {
             Topics = plan.Topics,
             IsWriting = false,
-            WrapBrokerHandler = handler => ShareBugs.Wrap(
-                plan.ShareBug,
-                origin is null ? MirrorBugs.WrapSource(plan.MirrorBug, handler) : MirrorBugs.WrapTarget(plan.MirrorBug, handler)),
+            WrapBrokerHandler = handler =>
+                ShareBugs.Wrap(
+                    plan.ShareBug,
+                    origin is null ? MirrorBugs.WrapSource(plan.MirrorBug, handler) : MirrorBugs.WrapTarget(plan.MirrorBug, handler)
+                ),
         };
         Cluster.Checker.HasHistories = false;
         Logs = new ClusterLedger(Cluster, plan, origin?.Logs);
@@ -52,8 +59,17 @@ internal sealed class FeatureSite
         Cluster.Hosts.ToList().ForEach(host => host.Disk.OnUncachedRead = Logs.OnColdRead);
         Deliveries = new DeliveryLedger(Cluster, Logs, origin?.Deliveries);
         Shares = plan.Has(Feature.ShareGroups) ? new ShareWorkload(this, origin?.Shares) : null;
-        _producers = [.. Enumerable.Range(0, 4).Select(index => new FeatureProducer(
-            this, $"{Cluster.Prefix}p{index}", isTransactional: index >= 2 && plan.Has(Feature.Transactions), Random.Split()))];
+        _producers =
+        [
+            .. Enumerable
+                .Range(0, 4)
+                .Select(index => new FeatureProducer(
+                    this,
+                    $"{Cluster.Prefix}p{index}",
+                    isTransactional: index >= 2 && plan.Has(Feature.Transactions),
+                    Random.Split()
+                )),
+        ];
         _operator = new FeatureOperator(this, Random.Split());
     }
 
@@ -85,9 +101,12 @@ internal sealed class FeatureSite
     {
         var policy = Plan.Has(Feature.Retention) ? "compact,delete" : "compact";
         Cluster.CreateTopic(
-            WholeClusterWorld.Topic, WholeClusterWorld.Partitions,
-            ("cleanup.policy", Plan.Has(Feature.Compaction) ? policy : "delete"), ("delete.retention.ms", FeaturePlan.ForeverMs),
-            ("retention.bytes", Plan.Has(Feature.Retention) ? $"{Plan.RetentionBytes}" : "-1"));
+            WholeClusterWorld.Topic,
+            WholeClusterWorld.Partitions,
+            ("cleanup.policy", Plan.Has(Feature.Compaction) ? policy : "delete"),
+            ("delete.retention.ms", FeaturePlan.ForeverMs),
+            ("retention.bytes", Plan.Has(Feature.Retention) ? $"{Plan.RetentionBytes}" : "-1")
+        );
         if (Plan.Has(Feature.ScheduleTopic))
         {
             Cluster.CreateTopic(FeaturePlan.Schedule, WholeClusterWorld.Partitions, (ScheduleSettings.TargetKey, WholeClusterWorld.Topic));
@@ -136,7 +155,8 @@ internal sealed class FeatureSite
                 faults.InjectFaults();
                 meanwhile?.Invoke();
             },
-            AwaitProgress);
+            AwaitProgress
+        );
     }
 
     /// <summary>Stops the producers, and waits until all replicas have all records.</summary>
@@ -200,7 +220,8 @@ internal sealed class FeatureSite
         var before = Array.ConvertAll(_producers, producer => producer.CompletedCount);
         Cluster.RunUntil(
             () => !Cluster.IsWriting || _producers.Zip(before).All(pair => pair.First.CompletedCount > pair.Second),
-            "the healed cluster responds to producers");
+            "the healed cluster responds to producers"
+        );
         Shares?.AwaitProgress();
     }
 }

@@ -17,8 +17,19 @@ public sealed class FeatureTests(ITestOutputHelper output)
     {
         var results = Range.Run(Range.Quick.Concat(Range.Remaining), seed => Run(new FeaturePlan(seed)), output);
         SeedRange.CheckCoverage(
-            results, MinSteps, "PowerLoss", "ProcessCrash", "isolation", FeatureSite.ClocksCorrected, ShareWorkload.Redelivery,
-            ShareWorkload.Trimmed, MirrorLinks.LinkCut, FeatureMirror.Planned, FeatureMirror.Forced, MirrorChecker.TransactionAborted);
+            results,
+            MinSteps,
+            "PowerLoss",
+            "ProcessCrash",
+            "isolation",
+            FeatureSite.ClocksCorrected,
+            ShareWorkload.Redelivery,
+            ShareWorkload.Trimmed,
+            MirrorLinks.LinkCut,
+            FeatureMirror.Planned,
+            FeatureMirror.Forced,
+            MirrorChecker.TransactionAborted
+        );
         var missing = FeaturePairs.Permitted.Where(pair => !results.Exists(result => result.Faults.ContainsKey(pair))).ToList();
         Assert.True(SeedRange.IsReduced || missing.Count == 0, $"These pairs never met on a partition: {string.Join(", ", missing)}");
     }
@@ -27,7 +38,9 @@ public sealed class FeatureTests(ITestOutputHelper output)
     [Trait("Category", "Basic")]
     public void Same_seed_gives_the_same_history()
     {
-        var plan = Enumerable.Range(0, int.MaxValue).Select(seed => new FeaturePlan((ulong)seed))
+        var plan = Enumerable
+            .Range(0, int.MaxValue)
+            .Select(seed => new FeaturePlan((ulong)seed))
             .First(plan => plan.Has(Feature.Failback | Feature.ScheduleTopic | Feature.ShareGroups | Feature.DirectoryMoves));
         Assert.Equal(Run(plan).Hash, Run(plan).Hash);
     }

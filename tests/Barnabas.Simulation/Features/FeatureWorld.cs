@@ -53,7 +53,12 @@ internal sealed class FeatureWorld
     }
 
     // The trimming of a schedule topic is not the retention of an ordinary topic.
-    private void CountPairs() => Sites.SelectMany(site => site.Logs.Workload)
-        .Select(ledger => ledger.Used.HasFlag(Feature.ScheduleTopic) ? ledger.Used & ~Feature.Retention : ledger.Used)
-        .SelectMany(FeaturePairs.List).Distinct().ToList().ForEach(Cluster.Faults.Add);
+    private void CountPairs() =>
+        Sites
+            .SelectMany(site => site.Logs.Workload)
+            .Select(ledger => ledger.Used.HasFlag(Feature.ScheduleTopic) ? ledger.Used & ~Feature.Retention : ledger.Used)
+            .SelectMany(FeaturePairs.List)
+            .Distinct()
+            .ToList()
+            .ForEach(Cluster.Faults.Add);
 }

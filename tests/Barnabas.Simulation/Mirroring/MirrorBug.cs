@@ -28,15 +28,17 @@ internal enum MirrorBug
 /// <summary>Plants the <see cref="MirrorBug"/> bugs that affect a handler. Stateless.</summary>
 internal static class MirrorBugs
 {
-    private const int SkippedEvery = 7, Excess = 100_000;
+    private const int SkippedEvery = 7,
+        Excess = 100_000;
 
     public static IRequestHandler WrapSource(MirrorBug bug, IRequestHandler handler) =>
         (bug, handler.Key) is (MirrorBug.BatchSkipped, ApiKey.Fetch) ? new RewritingHandler<FetchRequest>(handler, SkipOffset) : handler;
 
     public static IRequestHandler WrapTarget(MirrorBug bug, IRequestHandler handler) =>
         (bug, handler.Key) is (MirrorBug.OffsetBeyondEnd, ApiKey.OffsetCommit)
-            ? new RewritingHandler<OffsetCommitRequest>(
-                handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(each => each.CommittedOffset += Excess)))
+            ? new RewritingHandler<OffsetCommitRequest>(handler, message =>
+                message.Topics.ForEach(topic => topic.Partitions.ForEach(each => each.CommittedOffset += Excess))
+            )
             : handler;
 
     // The mirror is the only consumer with a fetch session.
@@ -44,8 +46,8 @@ internal static class MirrorBugs
     {
         foreach (var partition in message.Topics.SelectMany(topic => topic.Partitions))
         {
-            var isSkipped = message is { ReplicaState.ReplicaId: < 0, SessionEpoch: >= 0 }
-                && partition.FetchOffset % SkippedEvery == SkippedEvery - 1;
+            var isSkipped =
+                message is { ReplicaState.ReplicaId: < 0, SessionEpoch: >= 0 } && partition.FetchOffset % SkippedEvery == SkippedEvery - 1;
             partition.FetchOffset += isSkipped ? 1 : 0;
         }
     }

@@ -14,7 +14,8 @@ namespace Barnabas.Simulation.Mirroring;
 /// <summary>Compares the topic and the group offsets of two simulated clusters. Stateless.</summary>
 internal static class MirrorChecker
 {
-    public const string TransactionAborted = "transaction aborted by a promotion", TailLost = "tail lost by a promotion";
+    public const string TransactionAborted = "transaction aborted by a promotion",
+        TailLost = "tail lost by a promotion";
 
     /// <summary>Checks a replica after a step that has changed it.</summary>
     public static void VerifyReplica(ClusterHost host, Replica replica)
@@ -28,14 +29,19 @@ internal static class MirrorChecker
         Invariant.MirrorIdentical.Require(settings.State != MirrorState.Failed, $"the topic has failed: {settings.Reason}");
         Invariant.SourceProducersForgotten.Require(
             replica.Log.LogEndOffset != settings.GetPromotedEnd(replica.Partition.Partition) || replica.Log.Producers.Count == 0,
-            $"node {host.Id} remembers producers at the promoted end of {replica.Partition}");
+            $"node {host.Id} remembers producers at the promoted end of {replica.Partition}"
+        );
     }
 
     /// <summary>Checks that a node never has the mirror topic without the configuration of its share group.</summary>
-    public static void VerifyGroupConfigured(ClusterHost host) => Invariant.PromotionComplete.Require(
-        host.Node?.Image is not { } image || image.Topics.Find(WholeClusterWorld.Topic) is null
-            || image.Configs.GetValues(new ConfigResource(ConfigKind.Group, ShareWorkload.Group)).Find("share.isolation.level") is not null,
-        $"node {host.Id} has the mirror topic before the configuration of its share group");
+    public static void VerifyGroupConfigured(ClusterHost host) =>
+        Invariant.PromotionComplete.Require(
+            host.Node?.Image is not { } image
+                || image.Topics.Find(WholeClusterWorld.Topic) is null
+                || image.Configs.GetValues(new ConfigResource(ConfigKind.Group, ShareWorkload.Group)).Find("share.isolation.level")
+                    is not null,
+            $"node {host.Id} has the mirror topic before the configuration of its share group"
+        );
 
     /// <summary>Checks the logs of a promoted topic and of its source, whose replicas have all records.</summary>
     public static void VerifyPromotion(FeatureSite target, string topic, MirrorTopicSettings settings)
@@ -51,14 +57,17 @@ internal static class MirrorChecker
                 var known = replica.Log.Producers.Entries.Select(entry => entry.ProducerId).ToHashSet();
                 Invariant.SourceProducersForgotten.Require(
                     ledger.DeletedEnd > promotedEnd ? known.IsSubsetOf(local) : known.SetEquals(local),
-                    $"a replica of {ledger} has other producers than its batches from {promotedEnd} on");
+                    $"a replica of {ledger} has other producers than its batches from {promotedEnd} on"
+                );
             }
 
             // The source keeps releasing after the promotion, and a coordinator may repeat a marker at any time.
             var lost = ledger.Origin!.Records.Where(each => each.Offset >= end && !DeliveryLedger.IsFromBroker(each.Record)).ToList();
             var isComplete = promotedEnd == end && lost.Count == 0;
             Invariant.PromotionComplete.Require(
-                settings.IsForced || isComplete, $"{ledger} was promoted at {end}..{promotedEnd}, before {string.Concat(lost)}");
+                settings.IsForced || isComplete,
+                $"{ledger} was promoted at {end}..{promotedEnd}, before {string.Concat(lost)}"
+            );
             if (!isComplete)
             {
                 target.Cluster.Faults.Add(promotedEnd > end ? TransactionAborted : TailLost);
@@ -79,9 +88,13 @@ internal static class MirrorChecker
 
             // Only abort markers lie between the mirrored end and the promoted end.
             Invariant.FetchedOffsetValid.Require(
-                found <= settings.PromotedEnds[partition], $"the group is at {found}, beyond the promoted end of partition {partition}");
+                found <= settings.PromotedEnds[partition],
+                $"the group is at {found}, beyond the promoted end of partition {partition}"
+            );
             Invariant.PromotionComplete.Require(
-                settings.IsForced || found == expected, $"the group is at {found} instead of {expected} in partition {partition}");
+                settings.IsForced || found == expected,
+                $"the group is at {found} instead of {expected} in partition {partition}"
+            );
         }
     }
 
@@ -95,15 +108,28 @@ internal static class MirrorChecker
         var markers = ledger.GetBatches(ledger.MirroredEnd, promotedEnd).ToList();
         var aborted = markers.Where(batch => batch.IsAbort).Select(batch => batch.ProducerId).ToHashSet();
         Invariant.TransactionAtomic.Require(
-            aborted.Count == markers.Count && aborted.IsSubsetOf(open.Select(each => each.Key))
+            aborted.Count == markers.Count
+                && aborted.IsSubsetOf(open.Select(each => each.Key))
                 && open.TrueForAll(each => aborted.Contains(each.Key) || ledger.MayBeGone(each.Last().LastOffset)),
             $"the transactions of [{string.Join(' ', open.Select(each => each.Key))}] are open at {ledger.MirroredEnd}, "
-                + $"but {ledger} continues with {string.Concat(markers)}");
+                + $"but {ledger} continues with {string.Concat(markers)}"
+        );
     }
 
     private static Dictionary<int, long> FetchOffsets(WholeClusterWorld world)
     {
-        var request = new OffsetFetchRequest { Groups = [new() { GroupId = MirrorCommitter.Group, MemberEpoch = -1, Topics = null }] };
+        var request = new OffsetFetchRequest
+        {
+            Groups =
+            [
+                new()
+                {
+                    GroupId = MirrorCommitter.Group,
+                    MemberEpoch = -1,
+                    Topics = null,
+                },
+            ],
+        };
         OffsetFetchResponse.OffsetFetchResponseGroup? group = null;
         for (var attempt = 0; world.Checker.GroupCoordinator > 0 && group?.ErrorCode != ErrorCode.None; attempt++)
         {
@@ -112,7 +138,8 @@ internal static class MirrorChecker
             world.RunFor(100);
         }
 
-        return (group?.Topics ?? []).SelectMany(topic => topic.Partitions)
+        return (group?.Topics ?? [])
+            .SelectMany(topic => topic.Partitions)
             .ToDictionary(partition => partition.PartitionIndex, partition => partition.CommittedOffset);
     }
 }

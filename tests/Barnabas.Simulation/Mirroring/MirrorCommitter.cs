@@ -39,8 +39,11 @@ internal sealed class MirrorCommitter(WholeClusterWorld world, Func<int, long> g
     private void Commit(long[] offsets)
     {
         var topic = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = Topic.Name, TopicId = Topic.Id };
-        topic.Partitions.AddRange(offsets.Select((offset, index) =>
-            new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index, CommittedOffset = offset }));
+        topic.Partitions.AddRange(
+            offsets.Select(
+                (offset, index) => new OffsetCommitRequest.OffsetCommitRequestPartition { PartitionIndex = index, CommittedOffset = offset }
+            )
+        );
         Send<OffsetCommitResponse>(GroupCoordinator, new OffsetCommitRequest { GroupId = Group, Topics = [topic] }, reply =>
         {
             if (HandleError(reply?.Topics[0].Partitions[0].ErrorCode, $"commits {string.Join(' ', offsets)}"))

@@ -11,8 +11,10 @@ internal static class MirrorLinks
     public static void Cut(WholeClusterWorld east, WholeClusterWorld west)
     {
         var share = east.Random.Chance(0.4) ? 1 : 0.3;
-        var links = east.Hosts.SelectMany(one => west.Hosts.SelectMany(other => new[] { (From: one, To: other), (From: other, To: one) }))
-            .Where(_ => east.Random.Chance(share)).ToList();
+        var links = east
+            .Hosts.SelectMany(one => west.Hosts.SelectMany(other => new[] { (From: one, To: other), (From: other, To: one) }))
+            .Where(_ => east.Random.Chance(share))
+            .ToList();
         east.Faults.Add(LinkCut);
         east.Log($"{links.Count} links between the clusters are cut");
         links.ForEach(link => east.Network.Block(link.From.Address, link.To.Address));

@@ -28,52 +28,72 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
         Set(ConfigResource.ClusterDefault, [.. keys.Select(pair => (MirrorKeys.GetBrokerKey(Mirror, pair.Key), pair.Value))]);
 
     /// <summary>Changes the topic's state and other keys.</summary>
-    public void SetState(MirrorState state, params (string Key, string? Value)[] keys) => Set(
-        new ConfigResource(ConfigKind.Topic, topic),
-        [(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)), .. keys],
-        state switch { MirrorState.Truncating => MirrorState.Mirroring, MirrorState.Promoting => MirrorState.Promoted, _ => null });
+    public void SetState(MirrorState state, params (string Key, string? Value)[] keys) =>
+        Set(
+            new ConfigResource(ConfigKind.Topic, topic),
+            [(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(state)), .. keys],
+            state switch
+            {
+                MirrorState.Truncating => MirrorState.Mirroring,
+                MirrorState.Promoting => MirrorState.Promoted,
+                _ => null,
+            }
+        );
 
     /// <summary>Waits for a condition outside the cluster.</summary>
     public void Await(Func<bool> condition) => _steps.Enqueue(() => Continue(condition()));
 
     /// <summary>Waits until the leaders of all partitions report a condition.</summary>
-    public void AwaitLeaders(Func<DescribeStatisticsResponse.Mirrored, bool> condition) => _steps.Enqueue(() =>
-    {
-        var (reports, pending) = (new List<DescribeStatisticsResponse.Mirrored>(), World.Size);
-        for (var node = 1; node <= World.Size; node++)
+    public void AwaitLeaders(Func<DescribeStatisticsResponse.Mirrored, bool> condition) =>
+        _steps.Enqueue(() =>
         {
-            Send<DescribeStatisticsResponse>(node, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors }, reply =>
+            var (reports, pending) = (new List<DescribeStatisticsResponse.Mirrored>(), World.Size);
+            for (var node = 1; node <= World.Size; node++)
             {
-                reports.AddRange(reply?.Mirrors.SelectMany(mirror => mirror.Partitions).Where(report => report.Topic == topic) ?? []);
-                if (--pending == 0)
+                Send<DescribeStatisticsResponse>(node, new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors }, reply =>
                 {
-                    Continue(reports.OrderByDescending(report => report.LeaderEpoch).DistinctBy(report => report.Partition)
-                        .Count(condition) == WholeClusterWorld.Partitions);
-                }
-            });
-        }
-    });
+                    reports.AddRange(reply?.Mirrors.SelectMany(mirror => mirror.Partitions).Where(report => report.Topic == topic) ?? []);
+                    if (--pending == 0)
+                    {
+                        Continue(
+                            reports.OrderByDescending(report => report.LeaderEpoch).DistinctBy(report => report.Partition).Count(condition)
+                                == WholeClusterWorld.Partitions
+                        );
+                    }
+                });
+            }
+        });
 
     /// <summary>Runs an action after the preceding steps. The action may add steps.</summary>
-    public void Then(Action action) => _steps.Enqueue(() =>
-    {
-        action();
-        Continue(isStepDone: true);
-    });
+    public void Then(Action action) =>
+        _steps.Enqueue(() =>
+        {
+            action();
+            Continue(isStepDone: true);
+        });
 
     /// <summary>Deletes the topic, so that the mirror copies it again.</summary>
-    public void DeleteTopic(Uuid topicId) => _steps.Enqueue(() => Send<DeleteTopicsResponse>(
-        RandomNode, new DeleteTopicsRequest { Topics = [new() { Name = null, TopicId = topicId }], TimeoutMs = 1_000 },
-        reply => Continue(reply?.Responses[0].ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId)));
+    public void DeleteTopic(Uuid topicId) =>
+        _steps.Enqueue(() =>
+            Send<DeleteTopicsResponse>(
+                RandomNode,
+                new DeleteTopicsRequest { Topics = [new() { Name = null, TopicId = topicId }], TimeoutMs = 1_000 },
+                reply => Continue(reply?.Responses[0].ErrorCode is ErrorCode.None or ErrorCode.UnknownTopicId)
+            )
+        );
 
     /// <summary>Waits as a planned promotion does, once its source has no producers. Also ends if the topic fails.</summary>
     public void AwaitIdleSource()
     {
         var startUs = 0L;
         Await(() => (startUs = World.Clock.MonotonicUs) > 0);
-        AwaitLeaders(report => report.State == (sbyte)MirrorState.Failed
-            || (report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs }
-                && SourceConfirmation.IsCurrent(report.SourceAgeMs, (World.Clock.MonotonicUs - startUs) / 1000)));
+        AwaitLeaders(report =>
+            report.State == (sbyte)MirrorState.Failed
+            || (
+                report is { Lag: 0, Error: "", OpenTransactions: [], SourceUnchangedMs: >= IdleMs }
+                && SourceConfirmation.IsCurrent(report.SourceAgeMs, (World.Clock.MonotonicUs - startUs) / 1000)
+            )
+        );
     }
 
     /// <inheritdoc/>
@@ -84,26 +104,33 @@ internal sealed class MirrorOperator(WholeClusterWorld world, string topic = Who
         var mayBeApplied = false;
         var changes = new IncrementalAlterConfigsRequest.AlterConfigsResource
         {
-            ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
+            ResourceType = (sbyte)resource.Kind,
+            ResourceName = resource.Name,
         };
-        changes.Configs.AddRange(keys.Select(pair => new IncrementalAlterConfigsRequest.AlterableConfig
-        {
-            Name = pair.Key, Value = pair.Value, ConfigOperation = (sbyte)(pair.Value is null ? 1 : 0),
-        }));
-        _steps.Enqueue(() => Send<IncrementalAlterConfigsResponse>(
-            RandomNode, new IncrementalAlterConfigsRequest { Resources = [changes] }, reply =>
+        changes.Configs.AddRange(
+            keys.Select(pair => new IncrementalAlterConfigsRequest.AlterableConfig
+            {
+                Name = pair.Key,
+                Value = pair.Value,
+                ConfigOperation = (sbyte)(pair.Value is null ? 1 : 0),
+            })
+        );
+        _steps.Enqueue(() =>
+            Send<IncrementalAlterConfigsResponse>(RandomNode, new IncrementalAlterConfigsRequest { Resources = [changes] }, reply =>
             {
                 // The brokers may have moved on after an attempt without a response, including an attempt of the forwarding broker.
-                mayBeApplied |= nextState is not null
-                    && World.Hosts.Any(host => host.Node?.Image.Configs.FindMirrorTopic(topic)?.State == nextState);
+                mayBeApplied |=
+                    nextState is not null && World.Hosts.Any(host => host.Node?.Image.Configs.FindMirrorTopic(topic)?.State == nextState);
                 var result = reply?.Responses[0];
                 World.Log($"the operator sets {string.Join(", ", keys)}: {result?.ErrorCode}");
                 Invariant.ExpectedErrors.Require(
                     mayBeApplied || result?.ErrorCode is not (ErrorCode.InvalidConfig or ErrorCode.InvalidRequest),
-                    $"{result!.ErrorMessage}");
+                    $"{result!.ErrorMessage}"
+                );
                 mayBeApplied = true;
                 Continue(result?.ErrorCode is ErrorCode.None or ErrorCode.InvalidConfig);
-            }));
+            })
+        );
     }
 
     private void Continue(bool isStepDone)

@@ -46,10 +46,15 @@ internal sealed record SimEnvironment
     /// Small limits, so that a short run rolls segments, takes snapshots and deletes files. The cleaner's buffers are small enough that a
     /// compaction takes many turns and can fill its offset map.
     /// </summary>
-    public LogOverrides Shape { get; init; } = new()
-    {
-        MetadataLog = _ => new MetadataLogConfig(SegmentBytes: 6_000, SnapshotAfterBytes: 5_000, RetentionBytes: 7_000),
-        Cleaner = _ => new CleanerSettings(
-            BackoffMs: 150, IoBytesPerSecond: 1 << 30, new CleaningMemory(MapBytes: 2_000, MapLoadFactor: 0.9, IoBytes: 1_024), Threads: 2),
-    };
+    public LogOverrides Shape { get; init; } =
+        new()
+        {
+            MetadataLog = _ => new MetadataLogConfig(SegmentBytes: 6_000, SnapshotAfterBytes: 5_000, RetentionBytes: 7_000),
+            Cleaner = _ => new CleanerSettings(
+                BackoffMs: 150,
+                IoBytesPerSecond: 1 << 30,
+                new CleaningMemory(MapBytes: 2_000, MapLoadFactor: 0.9, IoBytes: 1_024),
+                Threads: 2
+            ),
+        };
 }

@@ -13,11 +13,11 @@ internal static class SimJournal
 
     /// <summary>Returns the settings of a node.</summary>
     public static KeyValuePair<string, string>[] GetSettings(bool isOn) =>
-    [
-        KeyValuePair.Create("barnabas.log.journal", isOn ? "on" : "auto"),
-        KeyValuePair.Create("barnabas.log.journal.cache.bytes", $"{CacheBytes}"),
-        KeyValuePair.Create("barnabas.log.journal.checkpoint.ms", $"{CheckpointMs}"),
-    ];
+        [
+            KeyValuePair.Create("barnabas.log.journal", isOn ? "on" : "auto"),
+            KeyValuePair.Create("barnabas.log.journal.cache.bytes", $"{CacheBytes}"),
+            KeyValuePair.Create("barnabas.log.journal.checkpoint.ms", $"{CheckpointMs}"),
+        ];
 
     /// <summary>Returns whether a warning is one that a replay logs after an ordinary crash or power loss.</summary>
     public static bool IsReplayWarning(string message) =>

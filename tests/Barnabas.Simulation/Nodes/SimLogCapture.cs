@@ -6,11 +6,17 @@ namespace Barnabas.Simulation.Nodes;
 /// <summary>Captures the warnings and errors that a simulated node logs. Owned by the simulator's thread.</summary>
 internal sealed class SimLogCapture : MemoryStream
 {
-    private readonly List<string> _reports = [], _handlerErrors = [], _warnings = [];
+    private readonly List<string> _reports = [],
+        _handlerErrors = [],
+        _warnings = [];
 
     // When a single seed is replayed, log at debug level to include stack traces.
-    public SimLogCapture() => Log = new OperatorLog(
-        this, isJson: true, Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? LogLevel.Warn : LogLevel.Debug);
+    public SimLogCapture() =>
+        Log = new OperatorLog(
+            this,
+            isJson: true,
+            Environment.GetEnvironmentVariable("BARNABAS_SIM_SEED") is null ? LogLevel.Warn : LogLevel.Debug
+        );
 
     /// <summary>The log to which the node writes.</summary>
     public OperatorLog Log { get; }

@@ -38,27 +38,29 @@ internal sealed class SimNode
     {
         _environment = environment;
         _threads = new SimThreads(environment.Loops, environment.Clock, MaxBackgroundDelayUs);
-        _core = new NodeCore(new NodeDependencies
-        {
-            Config = environment.Config,
-            Log = _log.Log,
-            Clock = environment.Clock,
-            Disk = CreateDisk(environment),
-            Transport = environment.Wire,
-            Threads = _threads,
-            Randomness = environment.Randomness,
-            MemoryBytes = environment.MemoryBytes,
-            Failed = _ => { },
-            OpensController = environment.HasPeers,
-            LogOverrides = environment.Shape with { Log = AdjustLogConfig, ManyLogs = environment.Randomness.Chance(0.5) ? 1 : 1000 },
-            UnfencesAfterOpeningLogs = environment.LeadsLate,
-            Opening = _ =>
+        _core = new NodeCore(
+            new NodeDependencies
             {
-                opening(this);
-                IsOpen = true;
-                HasOpened = true;
-            },
-        });
+                Config = environment.Config,
+                Log = _log.Log,
+                Clock = environment.Clock,
+                Disk = CreateDisk(environment),
+                Transport = environment.Wire,
+                Threads = _threads,
+                Randomness = environment.Randomness,
+                MemoryBytes = environment.MemoryBytes,
+                Failed = _ => { },
+                OpensController = environment.HasPeers,
+                LogOverrides = environment.Shape with { Log = AdjustLogConfig, ManyLogs = environment.Randomness.Chance(0.5) ? 1 : 1000 },
+                UnfencesAfterOpeningLogs = environment.LeadsLate,
+                Opening = _ =>
+                {
+                    opening(this);
+                    IsOpen = true;
+                    HasOpened = true;
+                },
+            }
+        );
         if (!ClusterDiscovery.IsNeeded(environment.Config, environment.Disk))
         {
             Load();
@@ -78,10 +80,11 @@ internal sealed class SimNode
     public int? QuorumLeaderEpoch => _hasLoaded && _core.Metadata.Driver.Node.Raft is { IsLeader: true } raft ? raft.State.Epoch : null;
 
     /// <summary>Describes the node's quorum state, for failure messages.</summary>
-    public string Role => _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft
-        ? $"{raft.Role} (leader {raft.State.LeaderId}) in epoch {raft.State.Epoch} with log end offset {raft.EndOffset} and voters "
-            + string.Join(' ', raft.Voters.Voters.Select(voter => voter.Key.Id))
-        : "in no cluster";
+    public string Role =>
+        _hasLoaded && _core.Metadata.Driver.Node.Raft is var raft
+            ? $"{raft.Role} (leader {raft.State.LeaderId}) in epoch {raft.State.Epoch} with log end offset {raft.EndOffset} and voters "
+                + string.Join(' ', raft.Voters.Voters.Select(voter => voter.Key.Id))
+            : "in no cluster";
 
     /// <summary>The node's replica key. Available once the node is ready.</summary>
     public ReplicaKey Key => _core.Metadata.Driver.Node.Raft.Settings.Self.Key;
@@ -146,11 +149,15 @@ internal sealed class SimNode
             return;
         }
 
-        _core.Join(() => new Loop("start", _threads.Background, _environment.Clock).Post(new ActionTask(() =>
-        {
-            Load();
-            _core.Start(() => { });
-        })));
+        _core.Join(() =>
+            new Loop("start", _threads.Background, _environment.Clock).Post(
+                new ActionTask(() =>
+                {
+                    Load();
+                    _core.Start(() => { });
+                })
+            )
+        );
     }
 
     /// <summary>Starts a clean shutdown, which takes many turns.</summary>

@@ -26,12 +26,20 @@ internal sealed class SimThreads(SimLoops loops, SimClock clock, int maxDelayUs)
     public ILoopHost NewDiskHost() => loops.CreateHost(maxDelayUs);
 
     /// <inheritdoc/>
-    public void RunInParallel(int count, Action<int> work, Action done) => AsyncSteps.RunConcurrently(
-        Enumerable.Range(0, count).Select<int, Action<Action>>(i => ended =>
-            new Loop("spread", Background, clock).Post(new ActionTask(() =>
-            {
-                work(i);
-                ended();
-            }))),
-        done);
+    public void RunInParallel(int count, Action<int> work, Action done) =>
+        AsyncSteps.RunConcurrently(
+            Enumerable
+                .Range(0, count)
+                .Select<int, Action<Action>>(i =>
+                    ended =>
+                        new Loop("spread", Background, clock).Post(
+                            new ActionTask(() =>
+                            {
+                                work(i);
+                                ended();
+                            })
+                        )
+                ),
+            done
+        );
 }

@@ -70,17 +70,24 @@ internal sealed class OperatedHost
         }
 
         _world.Log($"node {Id} starts");
-        var config =
-            ConfigLoader.Load(new ConfigInputs { Flags = Settings, Environment = ClusterId is null ? [] : [new("CLUSTER_ID", ClusterId)] });
+        var config = ConfigLoader.Load(
+            new ConfigInputs { Flags = Settings, Environment = ClusterId is null ? [] : [new("CLUSTER_ID", ClusterId)] }
+        );
         var stateMachine = new SimEnvironment
         {
-            Clock = _world.Clock, Disk = _disk, Wire = _wire, Loops = Loops, Randomness = _world.Random.Split(), Config = config,
+            Clock = _world.Clock,
+            Disk = _disk,
+            Wire = _wire,
+            Loops = Loops,
+            Randomness = _world.Random.Split(),
+            Config = config,
             HasPeers = true,
         };
         Supervise(() =>
         {
-            Node = new SimNode(
-                _world.TakesSnapshots ? stateMachine : stateMachine with { Shape = new() }, _ => _world.Log($"node {Id} is ready"));
+            Node = new SimNode(_world.TakesSnapshots ? stateMachine : stateMachine with { Shape = new() }, _ =>
+                _world.Log($"node {Id} is ready")
+            );
             Node.Start();
         });
     }
@@ -174,7 +181,9 @@ internal sealed class OperatedHost
         foreach (var message in Exits.TakeLast(1).Concat(Node?.Warnings ?? []))
         {
             Invariant.SafeAdvice.Require(
-                !message.Contains("empty directory", StringComparison.Ordinal), $"node {Id} advises wiping: {message}");
+                !message.Contains("empty directory", StringComparison.Ordinal),
+                $"node {Id} advises wiping: {message}"
+            );
         }
 
         Node = null;

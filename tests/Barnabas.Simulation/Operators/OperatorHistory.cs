@@ -141,11 +141,13 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
                 var id = target.ClusterId;
                 Replace(target, empty);
                 target.ClusterId = OtherClusterId;
-                _repair = isRedundant ? () =>
-                {
-                    target.Stop(isClean: false);
-                    target.ClusterId = id;
-                } : null;
+                _repair = isRedundant
+                    ? () =>
+                    {
+                        target.Stop(isClean: false);
+                        target.ClusterId = id;
+                    }
+                    : null;
                 break;
             default:
                 PlaceForeignNode(controller, empty);
@@ -227,8 +229,10 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
 
         foreach (var topic in world.Topics)
         {
-            world.Retry(() => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)),
-                $"{topic} accepts records after the repair");
+            world.Retry(
+                () => world.TryWrite(topic) || (world.TryElectUnclean() && world.TryWrite(topic)),
+                $"{topic} accepts records after the repair"
+            );
         }
 
         world.StartAll();
@@ -237,7 +241,9 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         {
             var copies = world.Brokers.Count(host => host.Holds(record.Value));
             Invariant.AcknowledgedRecordsPresent.Require(
-                copies == record.Replicas, $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair");
+                copies == record.Replicas,
+                $"{record.Value} is on {copies} of {record.Replicas} replicas after the repair"
+            );
         }
     }
 
@@ -257,12 +263,15 @@ internal sealed class OperatorHistory(OperatorWorld world, Mistake mistake)
         Replace(second, first == second ? [firstCopy[1], firstCopy[0]] : firstCopy);
     }
 
-    private DirectoryCopy?[] KeepSome(DirectoryCopy[] copies) => copies.Length == 1 ? copies : Random.Next(3) switch
-    {
-        0 => (DirectoryCopy?[])[copies[0], null],
-        1 => [null, copies[1]],
-        _ => copies,
-    };
+    private DirectoryCopy?[] KeepSome(DirectoryCopy[] copies) =>
+        copies.Length == 1
+            ? copies
+            : Random.Next(3) switch
+            {
+                0 => (DirectoryCopy?[])[copies[0], null],
+                1 => [null, copies[1]],
+                _ => copies,
+            };
 
     private OperatedHost Pick(OperatedHost[] hosts) => hosts[Random.Next(hosts.Length)];
 

@@ -29,7 +29,12 @@ public sealed class OperatorMistakeTests(ITestOutputHelper output)
         var (mistake, layout) = ((Mistake)(seed % 8), (ClusterLayout)((seed + (seed / 8)) % 4));
         var random = new Randomness(seed);
         var world = new OperatorWorld(
-            seed, layout, hasClusterId: mistake == Mistake.ReusedClusterId || random.Chance(0.8), random.Chance(0.5), random.Chance(0.5));
+            seed,
+            layout,
+            hasClusterId: mistake == Mistake.ReusedClusterId || random.Chance(0.8),
+            random.Chance(0.5),
+            random.Chance(0.5)
+        );
         string? error = null;
         try
         {

@@ -183,8 +183,9 @@ public sealed class OperatorScenarioTests
         Assert.Empty(first.Exits);
         world.RunFor(5_000);
         var leader = world.Hosts[..2].Single(host => host.Node!.QuorumLeaderEpoch is not null);
-        Assert.Single(
-            leader.Node!.Warnings, warning => warning.StartsWith("the controller at n3:9093 does not belong", StringComparison.Ordinal));
+        Assert.Single(leader.Node!.Warnings, warning =>
+            warning.StartsWith("the controller at n3:9093 does not belong", StringComparison.Ordinal)
+        );
         world.Retry(() => world.TryWrite(topic), "the cluster accepts records");
     }
 
@@ -214,8 +215,9 @@ public sealed class OperatorScenarioTests
         node.Stop(isClean: true);
         world.StartAll();
         Assert.False(world.TryWrite(topic));
-        Assert.Contains(node.Node!.Warnings,
-            warning => warning.EndsWith("cluster elect single --partition 0 --unclean'", StringComparison.Ordinal));
+        Assert.Contains(node.Node!.Warnings, warning =>
+            warning.EndsWith("cluster elect single --partition 0 --unclean'", StringComparison.Ordinal)
+        );
         world.Retry(world.TryElectUnclean, "an unclean election");
         world.Retry(() => world.TryWrite(topic), "the partitions have a leader");
     }
@@ -266,8 +268,9 @@ public sealed class OperatorScenarioTests
 
         world.OpenAll();
         world.RunFor(2_000);
-        Assert.All(other.Node!.Image.Topics.Find(topic.Id)!.Partitions,
-            partition => Assert.Equal(PartitionImage.NoLeader, partition.Leader));
+        Assert.All(other.Node!.Image.Topics.Find(topic.Id)!.Partitions, partition =>
+            Assert.Equal(PartitionImage.NoLeader, partition.Leader)
+        );
         Assert.True(world.TryElectUnclean());
         world.StartAll();
         AssertAllHold(world, world.Brokers);
@@ -280,8 +283,9 @@ public sealed class OperatorScenarioTests
         {
             var world = Start(layout);
             world.AddTopic("orders");
-            foreach (var (controller, broker) in world.Controllers.SelectMany(
-                controller => world.Brokers.Select(broker => (controller, broker))))
+            foreach (
+                var (controller, broker) in world.Controllers.SelectMany(controller => world.Brokers.Select(broker => (controller, broker)))
+            )
             {
                 world.Network.Reject(controller.Address, new IPEndPoint(broker.Address, OperatorWorld.ClientPort));
             }

@@ -45,8 +45,10 @@ internal sealed record AcknowledgedRecord(string Topic, int Partition, int Repli
 /// </summary>
 internal sealed class OperatorWorld
 {
-    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", StartRejected = "start rejected";
-    public const int Partitions = 2, ClientPort = 9092;
+    public const string ClusterId = "1P25tydhShOuY3Xde4NhoQ",
+        StartRejected = "start rejected";
+    public const int Partitions = 2,
+        ClientPort = 9092;
 
     private readonly SimLoops[] _processes;
     private readonly PeerConnectionPool _client;
@@ -59,16 +61,30 @@ internal sealed class OperatorWorld
     /// <param name="hasTwoDirectories">Whether to keep metadata and partitions in separate directories.</param>
     /// <param name="takesSnapshots">Whether to take a snapshot, and delete the log before it, every few records.</param>
     public OperatorWorld(
-        ulong seed, ClusterLayout layout, bool hasClusterId = true, bool hasTwoDirectories = false, bool takesSnapshots = false)
+        ulong seed,
+        ClusterLayout layout,
+        bool hasClusterId = true,
+        bool hasTwoDirectories = false,
+        bool takesSnapshots = false
+    )
     {
         (Layout, TakesSnapshots) = (layout, takesSnapshots);
         Random = new Randomness(seed ^ 0x0BE7_A707_0000_0001UL);
         Events = new SimEvents(Clock);
         string[] directories = hasTwoDirectories ? ["/sim/metadata", "/sim/data"] : ["/sim/data"];
-        Hosts = [.. Enumerable.Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3).Select(id =>
-            new OperatedHost(this, id, CreateSettings(id, directories), directories) { ClusterId = hasClusterId ? ClusterId : null })];
-        var (wire, loops) =
-            (new SimTransport(Clock, Events, Random.Split()) { Peers = Network }, new SimLoops(Clock, Random.Split(), Trace));
+        Hosts =
+        [
+            .. Enumerable
+                .Range(1, layout == ClusterLayout.ThreeControllers ? 5 : 3)
+                .Select(id => new OperatedHost(this, id, CreateSettings(id, directories), directories)
+                {
+                    ClusterId = hasClusterId ? ClusterId : null,
+                }),
+        ];
+        var (wire, loops) = (
+            new SimTransport(Clock, Events, Random.Split()) { Peers = Network },
+            new SimLoops(Clock, Random.Split(), Trace)
+        );
         Network.Join("client", wire);
         _client = new PeerConnectionPool(wire, new Loop("client", loops.CreateHost(0), Clock), Random.Split(), "client");
         _processes = [.. Hosts.Select(host => host.Loops), loops];
@@ -110,9 +126,10 @@ internal sealed class OperatorWorld
     {
         Array.ForEach(Hosts, host => host.Start());
         Require(
-            () => Hosts.All(host => host.IsOpen)
-                && Controllers.All(host => host.Node!.IsVoter && host.Node.VoterCount == Controllers.Length),
-            "all nodes are ready");
+            () =>
+                Hosts.All(host => host.IsOpen) && Controllers.All(host => host.Node!.IsVoter && host.Node.VoterCount == Controllers.Length),
+            "all nodes are ready"
+        );
     }
 
     /// <summary>Like <see cref="OpenAll"/>, but also waits until every replica of a replicated topic is in the ISR.</summary>
@@ -120,11 +137,23 @@ internal sealed class OperatorWorld
     {
         OpenAll();
         Require(
-            () => Brokers.All(host => Topics.Where(topic => topic.Replicas > 1).All(topic =>
-                host.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas) == true
-                && Enumerable.Range(0, Partitions).All(index =>
-                    host.Node.Find(topic.Id, index) is not { State: { IsLeader: true } state } || state.Isr.Length == topic.Replicas))),
-            "all replicas are in the ISR");
+            () =>
+                Brokers.All(host =>
+                    Topics
+                        .Where(topic => topic.Replicas > 1)
+                        .All(topic =>
+                            host.Node?.Image.Topics.Find(topic.Id)?.Partitions.All(partition => partition.Isr.Length == topic.Replicas)
+                                == true
+                            && Enumerable
+                                .Range(0, Partitions)
+                                .All(index =>
+                                    host.Node.Find(topic.Id, index) is not { State: { IsLeader: true } state }
+                                    || state.Isr.Length == topic.Replicas
+                                )
+                        )
+                ),
+            "all replicas are in the ISR"
+        );
     }
 
     /// <summary>Creates a topic in a healthy cluster, and writes a record to each partition.</summary>
@@ -134,7 +163,8 @@ internal sealed class OperatorWorld
         var (count, attempt) = (Topics.Count, 0);
         Retry(
             () => Topics.Count > count ? TryWrite(Topics[count]) : TryAddTopic(attempt++ == 0 ? name : $"{name}{attempt}", maxReplicas),
-            "a healthy cluster creates a topic");
+            "a healthy cluster creates a topic"
+        );
         return Topics[count];
     }
 
@@ -146,19 +176,29 @@ internal sealed class OperatorWorld
     /// <summary>Requests an unclean election for some partitions, or for all if the list is null.</summary>
     public bool TryElectUnclean(List<ElectLeadersRequest.TopicPartitionsData>? partitions) =>
         Array.Find(Brokers, host => host.IsOpen) is { } broker
-        && Call<ElectLeadersResponse>(broker, new ElectLeadersRequest { ElectionType = 1, TopicPartitions = partitions, TimeoutMs = 900 })
+        && Call<ElectLeadersResponse>(
+            broker,
+            new ElectLeadersRequest
+            {
+                ElectionType = 1,
+                TopicPartitions = partitions,
+                TimeoutMs = 900,
+            }
+        )
             is { ErrorCode: ErrorCode.None };
 
     /// <summary>Returns the partitions without a leader, according to a running broker.</summary>
     public List<ElectLeadersRequest.TopicPartitionsData> ListOffline() =>
-    [
-        .. Brokers.First(host => host.IsOpen).Node!.Image.Topics.All.OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .Select(topic => new ElectLeadersRequest.TopicPartitionsData
-            {
-                Topic = topic.Name,
-                Partitions = [.. Enumerable.Range(0, topic.Partitions.Length).Where(index => topic.Partitions[index].Leader < 0)],
-            }),
-    ];
+        [
+            .. Brokers
+                .First(host => host.IsOpen)
+                .Node!.Image.Topics.All.OrderBy(topic => topic.Name, StringComparer.Ordinal)
+                .Select(topic => new ElectLeadersRequest.TopicPartitionsData
+                {
+                    Topic = topic.Name,
+                    Partitions = [.. Enumerable.Range(0, topic.Partitions.Length).Where(index => topic.Partitions[index].Leader < 0)],
+                }),
+        ];
 
     /// <summary>Creates a topic on the running brokers and writes to it. Returns whether both succeeded.</summary>
     public bool TryAddTopic(string name, int maxReplicas = int.MaxValue)
@@ -169,15 +209,22 @@ internal sealed class OperatorWorld
             return false;
         }
 
-        var request = new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = -1, ReplicationFactor = -1 };
+        var request = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = name,
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+        };
         for (var i = 0; i < Partitions; i++)
         {
             var ids = open.ConvertAll(host => host.Id);
             request.Assignments.Add(new() { PartitionIndex = i, BrokerIds = [.. ids[(i % ids.Count)..], .. ids[..(i % ids.Count)]] });
         }
 
-        if (Call<CreateTopicsResponse>(open[0], new CreateTopicsRequest { TimeoutMs = 900, Topics = [request] })?.Topics[0]
-            is not { ErrorCode: ErrorCode.None } created)
+        if (
+            Call<CreateTopicsResponse>(open[0], new CreateTopicsRequest { TimeoutMs = 900, Topics = [request] })?.Topics[0]
+            is not { ErrorCode: ErrorCode.None } created
+        )
         {
             return false;
         }
@@ -208,15 +255,16 @@ internal sealed class OperatorWorld
     public TResponse? Call<TResponse>(OperatedHost broker, IMessage request)
         where TResponse : class, IMessage<TResponse>
     {
-        var (connection, response, isDone) =
-            (new PeerConnection(_client, new HostAndPort(broker.Host, ClientPort)), (TResponse?)null, false);
-        _client.Loop.Post(new ActionTask(() => connection.Send(
-            new PeerCall<TResponse>(request, (reply, _) =>
-            {
-                connection.Close();
-                (response, isDone) = (reply, true);
-            }),
-            1000)));
+        var (connection, response, isDone) = (
+            new PeerConnection(_client, new HostAndPort(broker.Host, ClientPort)),
+            (TResponse?)null,
+            false
+        );
+        _client.Loop.Post(new ActionTask(() => connection.Send(new PeerCall<TResponse>(request, (reply, _) =>
+                    {
+                        connection.Close();
+                        (response, isDone) = (reply, true);
+                    }), 1000)));
         Require(() => isDone, "a request completes");
         return response;
     }
@@ -270,10 +318,15 @@ internal sealed class OperatorWorld
         {
             Acks = -1,
             TimeoutMs = 900,
-            TopicData = [new()
-            {
-                Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = writer.Written.ToArray() }],
-            }],
+            TopicData =
+            [
+                new()
+                {
+                    Name = topic.Name,
+                    TopicId = topic.Id,
+                    PartitionData = [new() { Index = partition, Records = writer.Written.ToArray() }],
+                },
+            ],
         };
         if (Call<ProduceResponse>(leader, request)?.Responses[0].PartitionResponses[0].ErrorCode != ErrorCode.None)
         {
@@ -285,32 +338,56 @@ internal sealed class OperatorWorld
         return true;
     }
 
-    private string Describe() => string.Join("; ", Hosts.Select(host => host.Node is not { } node
-        ? $"{host.Id} is down ({host.Exits.LastOrDefault()})"
-        : $"{host.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, " + string.Join(' ', node.Image.Topics.All.SelectMany(topic =>
-            topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}")))
-            + $" ({node.Warnings.LastOrDefault()})"));
+    private string Describe() =>
+        string.Join(
+            "; ",
+            Hosts.Select(host =>
+                host.Node is not { } node
+                    ? $"{host.Id} is down ({host.Exits.LastOrDefault()})"
+                    : $"{host.Id} is {(node.IsOpen ? "open" : "starting")}, {node.Role}, "
+                        + string.Join(
+                            ' ',
+                            node.Image.Topics.All.SelectMany(topic =>
+                                topic.Partitions.Select(partition => $"{topic.Name}:{partition.Leader}/{string.Concat(partition.Isr)}")
+                            )
+                        )
+                        + $" ({node.Warnings.LastOrDefault()})"
+            )
+        );
 
     private Dictionary<string, string> CreateSettings(int id, string[] directories)
     {
         var isCombined = Layout is ClusterLayout.StaticQuorum or ClusterLayout.DynamicQuorum;
         var (isBroker, isController) = (isCombined || id < 3, isCombined || id >= 3);
-        int[] controllers = isCombined ? [1, 2, 3] : Layout == ClusterLayout.OneController ? [3] : [3, 4, 5];
-        string Listeners(string host) => string.Join(',', (string[])
-            [.. isBroker
-                ? [$"PLAINTEXT://{host}:{ClientPort}"]
-                : (string[])[], .. isController ? [$"CONTROLLER://{host}:9093"] : (string[])[]]);
+        int[] controllers =
+            isCombined ? [1, 2, 3]
+            : Layout == ClusterLayout.OneController ? [3]
+            : [3, 4, 5];
+        string Listeners(string host) =>
+            string.Join(
+                ',',
+                (string[])
+                    [
+                        .. isBroker ? [$"PLAINTEXT://{host}:{ClientPort}"] : (string[])[],
+                        .. isController ? [$"CONTROLLER://{host}:9093"] : (string[])[],
+                    ]
+            );
         var isDynamic = Layout == ClusterLayout.DynamicQuorum;
         return new()
         {
-            ["process.roles"] = isCombined ? "broker,controller" : isBroker ? "broker" : "controller",
+            ["process.roles"] =
+                isCombined ? "broker,controller"
+                : isBroker ? "broker"
+                : "controller",
             ["node.id"] = $"{id}",
             ["metadata.log.dir"] = directories[0],
             ["log.dirs"] = directories[^1],
             ["listeners"] = Listeners("127.0.0.1"),
             ["advertised.listeners"] = Listeners($"n{id}"),
-            [isDynamic ? QuorumServers.Key : QuorumServers.VotersKey] =
-                string.Join(',', controllers.Select(voter => $"{(isDynamic ? "" : $"{voter}@")}n{voter}:9093")),
+            [isDynamic ? QuorumServers.Key : QuorumServers.VotersKey] = string.Join(
+                ',',
+                controllers.Select(voter => $"{(isDynamic ? "" : $"{voter}@")}n{voter}:9093")
+            ),
             ["controller.quorum.auto.join.enable"] = isDynamic ? "true" : "false",
             ["controller.quorum.retry.backoff.ms"] = "100",
             ["broker.session.timeout.ms"] = "6000",

@@ -30,10 +30,13 @@ public sealed class ReassignmentThrottleTests
         var logBytes = source.Copy()[0].Files.Single(file => file.Path == $"{topic.Name}-0/{0:D20}.log").Bytes.Length;
 
         var startUs = world.Clock.MonotonicUs;
-        world.Call<AlterPartitionReassignmentsResponse>(source, new AlterPartitionReassignmentsRequest
-        {
-            Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = 0, Replicas = [target.Id] }] }],
-        });
+        world.Call<AlterPartitionReassignmentsResponse>(
+            source,
+            new AlterPartitionReassignmentsRequest
+            {
+                Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = 0, Replicas = [target.Id] }] }],
+            }
+        );
         world.Require(() => target.Node!.Find(topic.Id, 0) is { State.IsLeader: true }, "the reassignment completes");
 
         // The throttle allows a burst of one second, and the last fetch does not wait for its own bytes.
@@ -43,10 +46,21 @@ public sealed class ReassignmentThrottleTests
 
     private static void SetConfig(OperatorWorld world, ConfigKind kind, string resource, string key, string value)
     {
-        var response = world.Call<IncrementalAlterConfigsResponse>(world.Brokers[0], new IncrementalAlterConfigsRequest
-        {
-            Resources = [new() { ResourceType = (sbyte)kind, ResourceName = resource, Configs = [new() { Name = key, Value = value }] }],
-        });
+        var response = world.Call<IncrementalAlterConfigsResponse>(
+            world.Brokers[0],
+            new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = (sbyte)kind,
+                        ResourceName = resource,
+                        Configs = [new() { Name = key, Value = value }],
+                    },
+                ],
+            }
+        );
         Assert.Equal(ErrorCode.None, response?.Responses[0].ErrorCode);
     }
 }

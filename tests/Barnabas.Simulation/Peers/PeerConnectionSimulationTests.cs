@@ -29,7 +29,8 @@ public sealed class PeerConnectionSimulationTests
 
         // Runs without faults would prove little.
         Assert.True(seen[PeerFailure.None] > 10_000, $"{seen[PeerFailure.None]} responses");
-        Assert.All([PeerFailure.Refused, PeerFailure.Disconnected, PeerFailure.TimedOut],
-            fault => Assert.True(seen[fault] > 100, $"{fault}"));
+        Assert.All([PeerFailure.Refused, PeerFailure.Disconnected, PeerFailure.TimedOut], fault =>
+            Assert.True(seen[fault] > 100, $"{fault}")
+        );
     }
 }

@@ -47,8 +47,10 @@ internal sealed class PeerConnectionWorld
         _callerLoops = new SimLoops(_clock, _random.Split(), new Trace());
         _serverLoops = new SimLoops(_clock, _random.Split(), new Trace());
         _loop = new Loop("links", _callerLoops.CreateHost(0), _clock);
-        _connection =
-            new PeerConnection(new PeerConnectionPool(_callerTransport, _loop, _random.Split(), "here"), new HostAndPort("there", 9093));
+        _connection = new PeerConnection(
+            new PeerConnectionPool(_callerTransport, _loop, _random.Split(), "here"),
+            new HostAndPort("there", 9093)
+        );
         Start();
     }
 
@@ -100,14 +102,18 @@ internal sealed class PeerConnectionWorld
             if (response is not null)
             {
                 Invariant.ResponseOrder.Require(
-                    response.ThrottleTimeMs == number, $"call {number} received the response to call {response.ThrottleTimeMs}");
+                    response.ThrottleTimeMs == number,
+                    $"call {number} received the response to call {response.ThrottleTimeMs}"
+                );
                 Invariant.ResponseOrder.Require(number > _lastCompleted, $"call {number} completed after call {_lastCompleted}");
                 _lastCompleted = number;
             }
 
             var wasNeverSent = fault is PeerFailure.Refused or PeerFailure.Unreachable;
             Invariant.ResponseOrder.Require(
-                !wasNeverSent || !_handled.ContainsKey(number), $"call {number} was handled, but failed with {fault}");
+                !wasNeverSent || !_handled.ContainsKey(number),
+                $"call {number} was handled, but failed with {fault}"
+            );
         });
         _loop.Post(new ActionTask(() => _connection.Send(call, timeoutMs)));
     }
@@ -150,7 +156,10 @@ internal sealed class PeerConnectionWorld
         handlers.Add(new EchoHandler(this, loop));
         var log = new NetworkLog(Debug: warn => throw new ViolationException(Invariant.NodeHealthy, $"the server logged: {warn}"));
         new NetworkServer(_serverTransport, [loop], new NetworkLimits(), log).Listen(
-            "PLAINTEXT", new IPEndPoint(_serverTransport.Address, 9093), handlers);
+            "PLAINTEXT",
+            new IPEndPoint(_serverTransport.Address, 9093),
+            handlers
+        );
     }
 
     private void RunUntil(Func<bool> condition, string description)
@@ -159,7 +168,9 @@ internal sealed class PeerConnectionWorld
         while (!condition())
         {
             Invariant.Progress.Require(
-                _clock.MonotonicUs < deadlineUs, $"timed out after {MaxHealUs / 1_000_000} s waiting until {description}");
+                _clock.MonotonicUs < deadlineUs,
+                $"timed out after {MaxHealUs / 1_000_000} s waiting until {description}"
+            );
             Step();
         }
     }

@@ -25,24 +25,27 @@ internal enum QuorumBug
 internal static class QuorumBugs
 {
     /// <summary>Plants a disk bug.</summary>
-    public static void Prepare(QuorumBug bug, SimDisk disk) => PlantedBugs.Prepare(
-        bug == QuorumBug.VoteForgotten ? PlantedBug.VoteNotSynced : PlantedBug.None, disk);
+    public static void Prepare(QuorumBug bug, SimDisk disk) =>
+        PlantedBugs.Prepare(bug == QuorumBug.VoteForgotten ? PlantedBug.VoteNotSynced : PlantedBug.None, disk);
 
     /// <summary>Wraps a handler of the controller listener if the bug affects it.</summary>
-    public static IRequestHandler Wrap(QuorumBug bug, IRequestHandler handler, Func<LogView> log) => (bug, handler.Key) switch
-    {
-        (QuorumBug.ShorterLogElected, ApiKey.Vote) => new RewritingHandler<VoteRequest>(handler, message =>
+    public static IRequestHandler Wrap(QuorumBug bug, IRequestHandler handler, Func<LogView> log) =>
+        (bug, handler.Key) switch
         {
-            var partition = message.Topics[0].Partitions[0];
-            (partition.LastOffsetEpoch, partition.LastOffset) =
-                (partition.PreVote ? partition.ReplicaEpoch : partition.ReplicaEpoch - 1, long.MaxValue);
-        }),
-        (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new RewritingHandler<FetchRequest>(handler, message =>
-        {
-            var partition = message.Topics[0].Partitions[0];
-            var localEpoch = log().Epochs.Entries.LastOrDefault(entry => entry.StartOffset < partition.FetchOffset);
-            partition.LastFetchedEpoch = localEpoch.Epoch > 0 ? localEpoch.Epoch : partition.LastFetchedEpoch;
-        }),
-        _ => handler,
-    };
+            (QuorumBug.ShorterLogElected, ApiKey.Vote) => new RewritingHandler<VoteRequest>(handler, message =>
+            {
+                var partition = message.Topics[0].Partitions[0];
+                (partition.LastOffsetEpoch, partition.LastOffset) = (
+                    partition.PreVote ? partition.ReplicaEpoch : partition.ReplicaEpoch - 1,
+                    long.MaxValue
+                );
+            }),
+            (QuorumBug.DivergedLogAccepted, ApiKey.Fetch) => new RewritingHandler<FetchRequest>(handler, message =>
+            {
+                var partition = message.Topics[0].Partitions[0];
+                var localEpoch = log().Epochs.Entries.LastOrDefault(entry => entry.StartOffset < partition.FetchOffset);
+                partition.LastFetchedEpoch = localEpoch.Epoch > 0 ? localEpoch.Epoch : partition.LastFetchedEpoch;
+            }),
+            _ => handler,
+        };
 }

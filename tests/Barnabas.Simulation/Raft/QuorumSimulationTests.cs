@@ -53,7 +53,8 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         leaderlessMs.Sort();
         output.WriteLine(
             $"{acknowledged} changes acknowledged; {leaderlessMs.Count} failovers, median {leaderlessMs[leaderlessMs.Count / 2]} ms, "
-            + $"p90 {leaderlessMs[leaderlessMs.Count * 9 / 10]} ms, maximum {leaderlessMs[^1]} ms");
+                + $"p90 {leaderlessMs[leaderlessMs.Count * 9 / 10]} ms, maximum {leaderlessMs[^1]} ms"
+        );
         Assert.True(acknowledged > 1000);
         Assert.True(compared > 100, $"{compared} batches were compared");
 

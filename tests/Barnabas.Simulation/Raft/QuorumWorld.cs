@@ -91,8 +91,10 @@ internal sealed class QuorumWorld : IMetadataSubscriber
     public void RunWithLaggingVoter()
     {
         Array.ForEach(_controllers, controller => controller.Start());
-        RunUntil(() => AcknowledgedCount > 0 && _controllers.Count(controller => controller.IsLeader) == 1,
-            "a new quorum commits a change");
+        RunUntil(
+            () => AcknowledgedCount > 0 && _controllers.Count(controller => controller.IsLeader) == 1,
+            "a new quorum commits a change"
+        );
         var leader = _controllers.Single(controller => controller.IsLeader);
         var lagging = _controllers.First(controller => controller != leader);
         lagging.Kill(isPowerLoss: false);
@@ -116,7 +118,9 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         var records = ImageRecords.FromImage(delta.After).Select(r => Convert.ToHexString(MessageCodec.Encode(r.Message, r.Version)));
         var (end, text) = (delta.After.EndOffset, string.Join('\n', records));
         Invariant.ReplicasAgree.Require(
-            _published.TryAdd(end, text) || _published[end] == text, $"two different images were published for offset {end}");
+            _published.TryAdd(end, text) || _published[end] == text,
+            $"two different images were published for offset {end}"
+        );
     }
 
     private void CheckLogs()
@@ -135,8 +139,10 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         }
     }
 
-    private bool HasAll(SimController controller) => _acknowledged.All(group =>
-        controller.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null);
+    private bool HasAll(SimController controller) =>
+        _acknowledged.All(group =>
+            controller.Image.Configs.Find(new ConfigResource(ConfigKind.Group, group), "consumer.session.timeout.ms") is not null
+        );
 
     // The other controllers notice only that its connections close.
     private void KillLeader()
@@ -150,16 +156,20 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         if (Random.Chance(0.5))
         {
             // Crash when a follower has an uncommitted record, which the next leader may or may not have.
-            RunUntil(() => !leader.IsLeader || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark),
-                "changes reach the followers");
+            RunUntil(
+                () => !leader.IsLeader || _controllers.Any(c => c != leader && c.EndOffset > leader.HighWatermark),
+                "changes reach the followers"
+            );
         }
 
         var (epoch, sinceUs) = (leader.Epoch, Clock.MonotonicUs);
         leader.Kill(isPowerLoss: Random.Chance(0.5));
         RunUntil(() => _controllers.Any(controller => controller.IsLeader && controller.Epoch > epoch), "another controller leads");
         LeaderlessMs.Add((Clock.MonotonicUs - sinceUs) / 1000);
-        RunUntil(() => _controllers.Any(controller => controller.IsLeader && HasAll(controller)),
-            "the new leader has all acknowledged changes");
+        RunUntil(
+            () => _controllers.Any(controller => controller.IsLeader && HasAll(controller)),
+            "the new leader has all acknowledged changes"
+        );
         leader.Start();
     }
 
@@ -221,7 +231,7 @@ internal sealed class QuorumWorld : IMetadataSubscriber
 
     private void RunFor(long ms)
     {
-        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs;)
+        for (var endUs = Clock.MonotonicUs + (ms * 1000); Clock.MonotonicUs < endUs; )
         {
             Step();
         }
@@ -245,7 +255,8 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         if (ready.Length == 0 && !Events.IsDue)
         {
             Clock.MoveTo(
-                Math.Min(_controllers.Min(controller => controller.Loops.NextUs), Math.Min(Events.NextUs, Clock.MonotonicUs + 20_000)));
+                Math.Min(_controllers.Min(controller => controller.Loops.NextUs), Math.Min(Events.NextUs, Clock.MonotonicUs + 20_000))
+            );
             return;
         }
 
@@ -264,15 +275,19 @@ internal sealed class QuorumWorld : IMetadataSubscriber
         {
             Invariant.SingleLeader.Require(
                 _leaders.TryAdd(controller.Epoch, controller) || _leaders[controller.Epoch] == controller,
-                $"two controllers lead epoch {controller.Epoch}");
+                $"two controllers lead epoch {controller.Epoch}"
+            );
         }
     }
 
     // Sends one change at a time to the leader. A change that is lost with its leader is never acknowledged.
     private void SendChange()
     {
-        if (Clock.MonotonicUs < _nextChangeUs || Array.Find(_controllers, controller => controller.IsLeader) is not { } leader
-            || (_isChangePending && Clock.MonotonicUs < _nextChangeUs + SecondUs))
+        if (
+            Clock.MonotonicUs < _nextChangeUs
+            || Array.Find(_controllers, controller => controller.IsLeader) is not { } leader
+            || (_isChangePending && Clock.MonotonicUs < _nextChangeUs + SecondUs)
+        )
         {
             return;
         }

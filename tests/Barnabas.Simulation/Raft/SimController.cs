@@ -26,8 +26,10 @@ namespace Barnabas.Simulation.Raft;
 /// </summary>
 internal sealed class SimController
 {
-    private const int Port = 9093, MaxBackgroundDelayUs = 20_000;
-    private const string ClusterId = "1P25tydhShOuY3Xde4NhoQ", DataPath = "/data";
+    private const int Port = 9093,
+        MaxBackgroundDelayUs = 20_000;
+    private const string ClusterId = "1P25tydhShOuY3Xde4NhoQ",
+        DataPath = "/data";
     private readonly QuorumWorld _world;
     private readonly int _id;
     private readonly SimTransport _wire;
@@ -77,32 +79,36 @@ internal sealed class SimController
         var threads = new SimThreads(Loops, _world.Clock, MaxBackgroundDelayUs);
         var config = BrokerConfig.FromSettings([KeyValuePair.Create("node.id", $"{_id}")]);
         var live = new LiveConfig(config);
-        _driver = new QuorumDriver(new QuorumDriverDependencies(
-            new MetadataNodeDependencies
+        _driver = new QuorumDriver(
+            new QuorumDriverDependencies(
+                new MetadataNodeDependencies
+                {
+                    Disk = _disk,
+                    LogDirectory = DataPath,
+                    Raft = new RaftSettings(_self, VoterSet.Empty) { Seed = _world.Random.NextUInt64() },
+                    Controller = ControllerSettingsFactory.Create(config, live, _world.Random.Split(), ClusterId, _world.Random.NextUuid()),
+                    Log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 3000, RetentionBytes: 8000),
+                    HasPeers = true,
+                },
+                threads.Control,
+                threads.Background,
+                _world.Clock,
+                fault => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed: {fault}")
+            )
             {
-                Disk = _disk,
-                LogDirectory = DataPath,
-                Raft = new RaftSettings(_self, VoterSet.Empty) { Seed = _world.Random.NextUInt64() },
-                Controller = ControllerSettingsFactory.Create(config, live, _world.Random.Split(), ClusterId, _world.Random.NextUuid()),
-                Log = new MetadataLogConfig(SegmentBytes: 4000, SnapshotAfterBytes: 3000, RetentionBytes: 8000),
-                HasPeers = true,
-            },
-            threads.Control,
-            threads.Background,
-            _world.Clock,
-            fault => throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed: {fault}"))
-        {
-            Peers = new QuorumPeers(
-                _wire,
-                _world.Random.Split(),
-                ClusterId,
-                [.. Enumerable.Range(1, QuorumWorld.Size).Where(id => id != _id).Select(id => new HostAndPort($"c{id}", Port))],
-                FetchTimeoutMs: 2000,
-                RetryBackoffMs: 20)
-            {
-                AutoJoin = true,
-            },
-        });
+                Peers = new QuorumPeers(
+                    _wire,
+                    _world.Random.Split(),
+                    ClusterId,
+                    [.. Enumerable.Range(1, QuorumWorld.Size).Where(id => id != _id).Select(id => new HostAndPort($"c{id}", Port))],
+                    FetchTimeoutMs: 2000,
+                    RetryBackoffMs: 20
+                )
+                {
+                    AutoJoin = true,
+                },
+            }
+        );
         _driver.Publisher.Subscribe(_world);
         try
         {
@@ -114,14 +120,21 @@ internal sealed class SimController
         }
 
         var apis = new HandlerTable(ApiListeners.Controller);
-        ApiHandlers.Register(apis, new AdminContext(
-            _id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, _, applied) => applied()));
+        ApiHandlers.Register(
+            apis,
+            new AdminContext(_id, ClusterId, _driver, ControllerChannel.Local(_driver), () => live.Broker, (_, _, applied) => applied())
+        );
         var driver = _driver;
         apis.Wrap(handler => QuorumBugs.Wrap(_world.Bug, handler, () => driver.Node.Replica.Log.View));
-        var log = new NetworkLog((description, fault) =>
-            throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {description}: {fault}"));
-        new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), log)
-            .Listen("CONTROLLER", new IPEndPoint(_wire.Address, Port), apis);
+        var log = new NetworkLog(
+            (description, fault) =>
+                throw new ViolationException(Invariant.NodeHealthy, $"controller {_id} failed in {description}: {fault}")
+        );
+        new NetworkServer(_wire, [new Loop("network", threads.Control, _world.Clock)], new NetworkLimits(), log).Listen(
+            "CONTROLLER",
+            new IPEndPoint(_wire.Address, Port),
+            apis
+        );
         _driver.Start(() => { });
     }
 
@@ -168,11 +181,20 @@ internal sealed class SimController
     }
 
     /// <summary>Asks this controller, which must be the leader, to remove a voter.</summary>
-    public void Remove(ReplicaKey voter, Action<ErrorCode> done) => ControllerChannel.Local(_driver!).Send<RemoveRaftVoterResponse>(
-        new RemoveRaftVoterRequest { ClusterId = ClusterId, VoterId = voter.Id, VoterDirectoryId = voter.DirectoryId },
-        0,
-        long.MaxValue,
-        (error, response) => done(response?.ErrorCode ?? error));
+    public void Remove(ReplicaKey voter, Action<ErrorCode> done) =>
+        ControllerChannel
+            .Local(_driver!)
+            .Send<RemoveRaftVoterResponse>(
+                new RemoveRaftVoterRequest
+                {
+                    ClusterId = ClusterId,
+                    VoterId = voter.Id,
+                    VoterDirectoryId = voter.DirectoryId,
+                },
+                0,
+                long.MaxValue,
+                (error, response) => done(response?.ErrorCode ?? error)
+            );
 
     /// <summary>Sets a group configuration, a change that needs no brokers.</summary>
     public void SetGroupConfig(string group, Action<ErrorCode> done)
@@ -183,13 +205,17 @@ internal sealed class SimController
             [
                 new()
                 {
-                    ResourceType = (sbyte)ConfigKind.Group, ResourceName = group,
+                    ResourceType = (sbyte)ConfigKind.Group,
+                    ResourceName = group,
                     Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
                 },
             ],
         };
-        ControllerChannel.Local(_driver!).Send<IncrementalAlterConfigsResponse>(
-            request, 1, long.MaxValue, (error, response) => done(error == ErrorCode.None ? response!.Responses[0].ErrorCode : error));
+        ControllerChannel
+            .Local(_driver!)
+            .Send<IncrementalAlterConfigsResponse>(request, 1, long.MaxValue, (error, response) =>
+                done(error == ErrorCode.None ? response!.Responses[0].ErrorCode : error)
+            );
     }
 
     private static Voter CreateVoter(int id) =>

@@ -12,7 +12,14 @@ public sealed class ClusterTests(ITestOutputHelper output)
 
     private static readonly string[] FaultKinds =
     [
-        "disk error", "election", "follower truncation", "link blocked", "pause", "power loss", "process crash", "records deleted",
+        "disk error",
+        "election",
+        "follower truncation",
+        "link blocked",
+        "pause",
+        "power loss",
+        "process crash",
+        "records deleted",
     ];
 
     [Fact]
@@ -59,8 +66,14 @@ public sealed class ClusterTests(ITestOutputHelper output)
                 + $"{world.Controller.Elections} elections; {world.Faults.Counts}";
         var lines = error is null ? "" : $"\n  {string.Join("\n  ", world?.Trace.Lines ?? [])}";
         return new SeedResult(
-            seed, "three replicas", error is null ? null : error + lines, summary, world?.Trace.Hash ?? 0, world?.Steps ?? 0,
-            world?.Faults.Counts.Kinds ?? new Dictionary<string, int>())
+            seed,
+            "three replicas",
+            error is null ? null : error + lines,
+            summary,
+            world?.Trace.Hash ?? 0,
+            world?.Steps ?? 0,
+            world?.Faults.Counts.Kinds ?? new Dictionary<string, int>()
+        )
         {
             Violated = violated,
         };

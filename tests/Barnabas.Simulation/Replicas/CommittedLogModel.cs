@@ -61,12 +61,13 @@ internal sealed class CommittedLogModel
     public static List<byte[]> Read(LogView view, long from, long to)
     {
         var batches = new List<byte[]>();
-        for (var offset = from; offset < to;)
+        for (var offset = from; offset < to; )
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true);
             Invariant.ViewReadable.Require(
                 slice.ErrorCode == ErrorCode.None && !slice.Bytes.IsEmpty,
-                $"the log ends at {view.LogEndOffset}, but reading offset {offset} gave {slice.ErrorCode}");
+                $"the log ends at {view.LogEndOffset}, but reading offset {offset} gave {slice.ErrorCode}"
+            );
             foreach (var batch in SplitBatches(Copy(slice)))
             {
                 RecordBatchHeader.TryRead(batch, out var header);
@@ -103,7 +104,9 @@ internal sealed class CommittedLogModel
             if (!known.AsSpan().SequenceEqual(batch))
             {
                 throw new ViolationException(
-                    Invariant.ReplicasAgree, $"{source} has {Describe(batch)}, but {Describe(known)} is committed");
+                    Invariant.ReplicasAgree,
+                    $"{source} has {Describe(batch)}, but {Describe(known)} is committed"
+                );
             }
         }
     }
@@ -119,8 +122,10 @@ internal sealed class CommittedLogModel
 
         if (known.Length == 0 || !LoggedBatch.Read(known, "history")[0].Values.AsSpan().SequenceEqual(values))
         {
-            throw new ViolationException(Invariant.AcknowledgedRecordsPresent,
-                $"{values[0]} was acknowledged at offset {baseOffset}, but {Describe(known)} is committed there (end {End})");
+            throw new ViolationException(
+                Invariant.AcknowledgedRecordsPresent,
+                $"{values[0]} was acknowledged at offset {baseOffset}, but {Describe(known)} is committed there (end {End})"
+            );
         }
     }
 
@@ -128,7 +133,7 @@ internal sealed class CommittedLogModel
     public static List<byte[]> SplitBatches(byte[] bytes)
     {
         var batches = new List<byte[]>();
-        for (var at = 0; at < bytes.Length;)
+        for (var at = 0; at < bytes.Length; )
         {
             var isWhole = RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header) && header.SizeBytes <= bytes.Length - at;
             Invariant.WholeBatches.Require(isWhole, $"the {bytes.Length - at} bytes after {batches.Count} batches are not a whole batch");

@@ -1,6 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
+
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
@@ -95,8 +96,7 @@ internal sealed class ControllerModel(ReplicationWorld world, Randomness random)
     }
 
     /// <summary>Returns the current partition state for a node.</summary>
-    public ReplicaState GetState(int id, LogConfig config) =>
-        new(Leader, LeaderEpoch, PartitionEpoch, [.. Isr], 3, Leader == id, config);
+    public ReplicaState GetState(int id, LogConfig config) => new(Leader, LeaderEpoch, PartitionEpoch, [.. Isr], 3, Leader == id, config);
 
     private void ElectAny()
     {

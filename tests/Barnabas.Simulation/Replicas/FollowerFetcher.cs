@@ -7,12 +7,16 @@ using Barnabas.Log;
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>A follower's fetch request.</summary>
-internal sealed record FollowerRequest(
-    int FollowerId, int Life, int LeaderEpoch, long FetchOffset, int LastEpoch, long LogStartOffset);
+internal sealed record FollowerRequest(int FollowerId, int Life, int LeaderEpoch, long FetchOffset, int LastEpoch, long LogStartOffset);
 
 /// <summary>The leader's fetch response.</summary>
 internal sealed record FollowerReply(
-    FollowerRequest Request, FollowerFetchResult Result, byte[] Bytes, long HighWatermark, long LogStartOffset);
+    FollowerRequest Request,
+    FollowerFetchResult Result,
+    byte[] Bytes,
+    long HighWatermark,
+    long LogStartOffset
+);
 
 /// <summary>
 /// Replaces the production fetcher, on both the follower's and the leader's side. Sends one request at a time and retries after a timeout.
@@ -83,8 +87,11 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
 
         replica.PublishStaged();
         var view = replica.View;
-        if (replica.State.Config.FlushOnAck && replica.Log.DurableEndOffset < view.LogEndOffset
-            && world.Bug != ReplicationBug.FollowerNotFlushed)
+        if (
+            replica.State.Config.FlushOnAck
+            && replica.Log.DurableEndOffset < view.LogEndOffset
+            && world.Bug != ReplicationBug.FollowerNotFlushed
+        )
         {
             // A fetch acknowledges everything below its offset, so the log must be flushed first.
             FetchSoon();
@@ -93,17 +100,23 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
 
         var state = replica.State;
         var request = new FollowerRequest(
-            node.Id, node.Incarnation, state.LeaderEpoch, view.LogEndOffset, replica.Following.LastEpoch, view.LogStartOffset);
+            node.Id,
+            node.Incarnation,
+            state.LeaderEpoch,
+            view.LogEndOffset,
+            replica.Following.LastEpoch,
+            view.LogStartOffset
+        );
         var requestId = ++_lastRequestId;
         var leader = world.GetNode(state.LeaderId);
         var incarnation = node.Incarnation;
         node.SendTo(leader, () => leader.Fetcher.Serve(request, reply => leader.SendTo(node, () =>
-        {
-            if (incarnation == node.Incarnation)
-            {
-                HandleReply(requestId, reply);
-            }
-        })));
+                {
+                    if (incarnation == node.Incarnation)
+                    {
+                        HandleReply(requestId, reply);
+                    }
+                })));
         world.Events.After(TimeoutUs, () => node.Receive(incarnation, () => FetchIfLatest(requestId)));
     }
 
@@ -127,8 +140,13 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
         node.Post(() =>
         {
             var last = world.Bug == ReplicationBug.DivergenceNotChecked ? -1 : request.LastEpoch;
-            var result =
-                replica.Followers.OnFetch(request.FollowerId, request.LeaderEpoch, request.FetchOffset, last, request.LogStartOffset);
+            var result = replica.Followers.OnFetch(
+                request.FollowerId,
+                request.LeaderEpoch,
+                request.FetchOffset,
+                last,
+                request.LogStartOffset
+            );
             if (world.Bug == ReplicationBug.EpochEndOffByOne && result.Diverging is { } end)
             {
                 result = result with { Diverging = end with { StartOffset = end.StartOffset + 1 } };
@@ -192,10 +210,10 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
     {
         var incarnation = node.Incarnation;
         world.Events.After(world.DelayUs(), () => node.Receive(incarnation, () =>
-        {
-            var isCurrent = joins is not { } joining || world.Controller.IsCurrent(joining.Id, joining.Life);
-            world.Controller.Alter(state.LeaderEpoch, state.PartitionEpoch, isr, isCurrent);
-        }));
+            {
+                var isCurrent = joins is not { } joining || world.Controller.IsCurrent(joining.Id, joining.Life);
+                world.Controller.Alter(state.LeaderEpoch, state.PartitionEpoch, isr, isCurrent);
+            }));
     }
 
     // Runs on the follower's node.
@@ -219,7 +237,10 @@ internal sealed class FollowerFetcher(ReplicationWorld world, ReplicaNode node, 
             isPlanted ? replica.State.LeaderEpoch : request.LeaderEpoch,
             isPlanted ? replica.Log.LogEndOffset : request.FetchOffset,
             isPlanted ? replica.Following.LastEpoch : request.LastEpoch,
-            node.Hold(reply.Bytes), reply.HighWatermark, reply.LogStartOffset);
+            node.Hold(reply.Bytes),
+            reply.HighWatermark,
+            reply.LogStartOffset
+        );
         if (result.Diverging is { } diverging)
         {
             var before = replica.View.LogEndOffset;

@@ -23,15 +23,18 @@ internal sealed class ParkedFetch : FetchWait
     }
 
     /// <summary>Parks the fetch, or completes it immediately if data is available.</summary>
-    public void Begin(int timeoutMs) => _replica.Shard.Loop.Post(new ActionTask(() =>
-    {
-        Watch(_replica.Shard.Loop, _replica, isFollower: _limit == ReadLimit.LogEnd);
-        Park(_replica.Shard.Loop, timeoutMs);
-        if (_replica.View.GetOffset(_limit) > _offset || _replica.Failure is not null)
-        {
-            OnWoken();
-        }
-    }));
+    public void Begin(int timeoutMs) =>
+        _replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                Watch(_replica.Shard.Loop, _replica, isFollower: _limit == ReadLimit.LogEnd);
+                Park(_replica.Shard.Loop, timeoutMs);
+                if (_replica.View.GetOffset(_limit) > _offset || _replica.Failure is not null)
+                {
+                    OnWoken();
+                }
+            })
+        );
 
     /// <inheritdoc/>
     protected override void OnWoken()

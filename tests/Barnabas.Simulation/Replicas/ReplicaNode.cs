@@ -10,6 +10,7 @@ using Barnabas.Log.Directories;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
+
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
@@ -86,32 +87,48 @@ internal sealed class ReplicaNode
         var checkpoints = new Checkpoints(directory, _table.Snapshot);
         var times = new MaintenanceIntervals
         {
-            RetentionCheckMs = 700, InitialDelayMs = 500, RecoveryCheckpointMs = 900, LogStartCheckpointMs = 900,
+            RetentionCheckMs = 700,
+            InitialDelayMs = 500,
+            RecoveryCheckpointMs = 900,
+            LogStartCheckpointMs = 900,
             HighWatermarkCheckpointMs = 400,
         };
         var disk = new MaintenanceDisk(
-            health, checkpoints.WriteRecoveryPoints, checkpoints.WriteLogStarts, checkpoints.WriteHighWatermarks,
-            checkpoints.WriteCleanerOffsets);
-        _maintenance =
-            new LogMaintenance(new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock), _table.Snapshot, times, disk);
+            health,
+            checkpoints.WriteRecoveryPoints,
+            checkpoints.WriteLogStarts,
+            checkpoints.WriteHighWatermarks,
+            checkpoints.WriteCleanerOffsets
+        );
+        _maintenance = new LogMaintenance(
+            new Loop($"maintenance {Id}", Loops.CreateHost(20_000), _world.Clock),
+            _table.Snapshot,
+            times,
+            disk
+        );
         _shard.Maintenance = _maintenance;
         directory.ReplayJournal();
         if (_world.UsesJournal)
         {
             var settings = new JournalSettings
             {
-                GetMode = () => JournalMode.On, CacheBytes = SimJournal.CacheBytes, CheckpointMs = SimJournal.CheckpointMs,
+                GetMode = () => JournalMode.On,
+                CacheBytes = SimJournal.CacheBytes,
+                CheckpointMs = SimJournal.CheckpointMs,
             };
             Loop CreateLoop() => new($"journal {Id}", Loops.CreateHost(20_000), _world.Clock);
             _ = new SharedJournal(
                 new JournalDependencies(settings, directory, health, CreateLoop(), CreateLoop(), new Randomness((ulong)Incarnation)),
-                [_shard]);
+                [_shard]
+            );
         }
 
         _checkpointed = directory.HighWatermarks.FindLoaded(Partition) ?? 0;
-        _log = (directory.Partitions.Count > 0
-            ? directory.OpenLog(directory.Partitions[0], Config, _world.Clock.WallMs)
-            : directory.CreateLog(Partition, TopicId, Config, _world.Clock.WallMs)).Log;
+        _log = (
+            directory.Partitions.Count > 0
+                ? directory.OpenLog(directory.Partitions[0], Config, _world.Clock.WallMs)
+                : directory.CreateLog(Partition, TopicId, Config, _world.Clock.WallMs)
+        ).Log;
         var incarnation = Incarnation;
         SendToController(() =>
         {
@@ -172,36 +189,36 @@ internal sealed class ReplicaNode
 
     /// <summary>Applies a partition state from the controller.</summary>
     public void ApplyState(int incarnation, ReplicaState state) => Receive(incarnation, () =>
-    {
-        if (Replica is not { } replica)
         {
-            Replica = new Replica(_shard, TopicId, _log!, _checkpointed, Id, state);
-            _table.Add(Replica);
-            _maintenance.Start();
-            Post(Replica.Touch);
-            _world.Watch(this);
-        }
-        else
-        {
-            Post(() =>
+            if (Replica is not { } replica)
             {
-                if (replica.Failure is null && state.PartitionEpoch > replica.State.PartitionEpoch)
+                Replica = new Replica(_shard, TopicId, _log!, _checkpointed, Id, state);
+                _table.Add(Replica);
+                _maintenance.Start();
+                Post(Replica.Touch);
+                _world.Watch(this);
+            }
+            else
+            {
+                Post(() =>
                 {
-                    var isr = string.Join(' ', state.Isr);
-                    _world.Log($"node {Id} learns: leader {state.LeaderId}, epoch {state.LeaderEpoch}, ISR {isr}");
-                    replica.UpdateState(state);
-                    if (_world.Bug == ReplicationBug.TruncatesToHighWatermark && !state.IsLeader)
+                    if (replica.Failure is null && state.PartitionEpoch > replica.State.PartitionEpoch)
                     {
-                        replica.PublishStaged();
-                        replica.Log.TruncateTo(replica.View.HighWatermark);
-                        replica.OnLogTruncated();
+                        var isr = string.Join(' ', state.Isr);
+                        _world.Log($"node {Id} learns: leader {state.LeaderId}, epoch {state.LeaderEpoch}, ISR {isr}");
+                        replica.UpdateState(state);
+                        if (_world.Bug == ReplicationBug.TruncatesToHighWatermark && !state.IsLeader)
+                        {
+                            replica.PublishStaged();
+                            replica.Log.TruncateTo(replica.View.HighWatermark);
+                            replica.OnLogTruncated();
+                        }
                     }
-                }
-            });
-        }
+                });
+            }
 
-        Fetcher.FetchSoon();
-    });
+            Fetcher.FetchSoon();
+        });
 
     /// <summary>Sends a message to another node. It may be delayed or dropped.</summary>
     public void SendTo(ReplicaNode other, Action message)
@@ -227,13 +244,13 @@ internal sealed class ReplicaNode
     }
 
     private void ScheduleLagCheck(int incarnation) => _world.Events.After(100_000, () =>
-    {
-        if (IsUp && incarnation == Incarnation)
         {
-            Receive(incarnation, Fetcher.CheckLag);
-            ScheduleLagCheck(incarnation);
-        }
-    });
+            if (IsUp && incarnation == Incarnation)
+            {
+                Receive(incarnation, Fetcher.CheckLag);
+                ScheduleLagCheck(incarnation);
+            }
+        });
 
     // Sends a message to the controller, which is always reachable.
     private void SendToController(Action message)

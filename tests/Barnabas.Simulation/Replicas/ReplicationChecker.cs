@@ -35,7 +35,8 @@ internal sealed class ReplicationChecker(ReplicationWorld world, ReplicaNode nod
             _ledEpoch = state.LeaderEpoch;
             Invariant.LeaderComplete.Require(
                 view.LogEndOffset >= world.History.End,
-                $"node {node.Id} leads epoch {_ledEpoch} with log end offset {view.LogEndOffset}, but {world.History.End} was committed");
+                $"node {node.Id} leads epoch {_ledEpoch} with log end offset {view.LogEndOffset}, but {world.History.End} was committed"
+            );
             var from = Math.Max(view.HighWatermark, view.LogStartOffset);
             world.History.Verify(CommittedLogModel.Read(view, from, world.History.End), $"node {node.Id}, leader in epoch {_ledEpoch},");
         }
@@ -46,12 +47,15 @@ internal sealed class ReplicationChecker(ReplicationWorld world, ReplicaNode nod
         var before = _lastView?.HighWatermark ?? 0;
         _lastView = view;
         Invariant.OffsetOrder.Require(
-            view.LogStartOffset <= view.LastStableOffset && view.LastStableOffset <= view.HighWatermark
+            view.LogStartOffset <= view.LastStableOffset
+                && view.LastStableOffset <= view.HighWatermark
                 && view.HighWatermark <= view.LogEndOffset,
-            $"node {node.Id}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}");
+            $"node {node.Id}: start {view.LogStartOffset}, LSO {view.LastStableOffset}, HW {view.HighWatermark}, end {view.LogEndOffset}"
+        );
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= before,
-            $"node {node.Id}: the high watermark fell from {before} to {view.HighWatermark} in epoch {replica.State.LeaderEpoch}");
+            $"node {node.Id}: the high watermark fell from {before} to {view.HighWatermark} in epoch {replica.State.LeaderEpoch}"
+        );
         world.History.OnLogStart(view.LogStartOffset, view.HighWatermark);
         var from = Math.Max(before, view.LogStartOffset);
         if (from < view.HighWatermark)

@@ -34,9 +34,14 @@ internal sealed class ReplicationConsumer
     /// <summary>Verifies that a fetch does not stay parked for long while data is available.</summary>
     public void CheckWakeUp()
     {
-        if (_parked is not { } parked || !parked.Node.IsUp || parked.Node.IsPaused || parked.Node.Incarnation != parked.Life
+        if (
+            _parked is not { } parked
+            || !parked.Node.IsUp
+            || parked.Node.IsPaused
+            || parked.Node.Incarnation != parked.Life
             || parked.Replica.Failure is not null
-            || parked.Replica.View.HighWatermark <= _position)
+            || parked.Replica.View.HighWatermark <= _position
+        )
         {
             _readableSinceUs = _world.Clock.MonotonicUs;
             return;
@@ -44,7 +49,8 @@ internal sealed class ReplicationConsumer
 
         Invariant.FetchWakeUp.Require(
             _world.Clock.MonotonicUs - _readableSinceUs < 500_000,
-            $"a fetch at offset {_position} stays parked on node {parked.Node.Id} with high watermark {parked.Replica.View.HighWatermark}");
+            $"a fetch at offset {_position} stays parked on node {parked.Node.Id} with high watermark {parked.Replica.View.HighWatermark}"
+        );
     }
 
     public override string ToString() => $"{_position}{(_parked is { } parked ? $" at {parked.Node.Id}" : "")}";
@@ -57,9 +63,14 @@ internal sealed class ReplicationConsumer
         _parked = null;
         var epoch = _world.Controller.LeaderEpoch;
         // Stale metadata sometimes sends the request to another node, which must reject the epoch.
-        if ((!_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance)
-            ? _world.GetNode(1 + _random.Next(3))
-            : _world.FindLeader()) is { } leader)
+        if (
+            (
+                !_world.IsHealing && _random.Chance(_world.Scenario.WrongNodeChance)
+                    ? _world.GetNode(1 + _random.Next(3))
+                    : _world.FindLeader()
+            ) is
+            { } leader
+        )
         {
             var incarnation = leader.Incarnation;
             var requestsLatest = _random.Chance(_world.Scenario.ListOffsetsChance);
@@ -112,7 +123,8 @@ internal sealed class ReplicationConsumer
 
         Invariant.OffsetsMonotonic.Require(
             view.HighWatermark >= _latest,
-            $"node {id} reports latest offset {view.HighWatermark} in epoch {replica.State.LeaderEpoch}, after {_latest}");
+            $"node {id} reports latest offset {view.HighWatermark} in epoch {replica.State.LeaderEpoch}, after {_latest}"
+        );
         _latest = view.HighWatermark;
     }
 
@@ -137,11 +149,14 @@ internal sealed class ReplicationConsumer
 
         var slice = view.Slice(_position, 1_000, ReadLimit.HighWatermark, minOneBatch: true);
         Invariant.ViewReadable.Require(
-            slice.ErrorCode == ErrorCode.None, $"node {node.Id}: reading offset {_position} gave {slice.ErrorCode}");
+            slice.ErrorCode == ErrorCode.None,
+            $"node {node.Id}: reading offset {_position} gave {slice.ErrorCode}"
+        );
         var batches = CommittedLogModel.SplitBatches(CommittedLogModel.Copy(slice));
         Invariant.ViewReadable.Require(
             batches.Count > 0 || view.HighWatermark <= _position,
-            $"node {node.Id}: reading offset {_position} gave no batch, with high watermark {view.HighWatermark}");
+            $"node {node.Id}: reading offset {_position} gave no batch, with high watermark {view.HighWatermark}"
+        );
         // Cancel the retry only now, because the node may crash during the read.
         _attempt++;
         _world.DeferCheck(() => _world.History.Verify(batches, $"a read from node {node.Id}"));

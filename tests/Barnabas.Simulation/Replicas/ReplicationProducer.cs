@@ -37,28 +37,35 @@ internal sealed class ReplicationProducer
     public bool IsDone => _values is null;
 
     private void ActLater() => _world.Events.After(1 + _random.Next(_random.Chance(0.1) ? 50_000 : 5_000), () =>
-    {
-        if (_values is null && !_world.IsHealing)
         {
-            CreateBatch();
-        }
+            if (_values is null && !_world.IsHealing)
+            {
+                CreateBatch();
+            }
 
-        if (_values is not null)
-        {
-            Send();
-        }
-        else
-        {
-            ActLater();
-        }
-    });
+            if (_values is not null)
+            {
+                Send();
+            }
+            else
+            {
+                ActLater();
+            }
+        });
 
     private void CreateBatch()
     {
         _values = new string[1 + _random.Next(3)];
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
-        builder.Begin(new BatchOptions { ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = _producerId,
+                ProducerEpoch = 0,
+                BaseSequence = _sequence,
+            }
+        );
         for (var i = 0; i < _values.Length; i++)
         {
             _values[i] = $"{_name}-{_number++}-{new string('x', _random.Next(100))}";
@@ -99,8 +106,9 @@ internal sealed class ReplicationProducer
         part.ReplaceBatch(_batch);
         var incarnation = leader.Incarnation;
         var waitsForIsr = _usesAcksAll && _world.Bug != ReplicationBug.AcknowledgedByLeaderAlone;
-        var group = new Group(
-            () => _world.Events.After(_world.DelayUs(), () => leader.Receive(incarnation, () => OnResponse(attempt, part))));
+        var group = new Group(() =>
+            _world.Events.After(_world.DelayUs(), () => leader.Receive(incarnation, () => OnResponse(attempt, part)))
+        );
         var task = new AppendTask();
         task.Begin(replica.Shard, group, waitsForIsr, timeoutMs: 100 + _random.Next(600));
         task.Add(part);
@@ -133,8 +141,11 @@ internal sealed class ReplicationProducer
                 _sequence = 0;
                 _values = null;
                 break;
-            case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut
-                or ErrorCode.NotEnoughReplicas or ErrorCode.NotEnoughReplicasAfterAppend:
+            case ErrorCode.NotLeaderOrFollower
+            or ErrorCode.KafkaStorageError
+            or ErrorCode.RequestTimedOut
+            or ErrorCode.NotEnoughReplicas
+            or ErrorCode.NotEnoughReplicasAfterAppend:
                 break;
             default:
                 throw new ViolationException(Invariant.ExpectedErrors, $"{_name}: {part.Error} for {_values[0]}");
@@ -153,9 +164,7 @@ internal sealed class ReplicationProducer
             Arm(1);
         }
 
-        protected override void OnAppended()
-        {
-        }
+        protected override void OnAppended() { }
 
         protected override void OnAcknowledged() => _done();
     }

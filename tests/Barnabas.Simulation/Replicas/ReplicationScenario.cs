@@ -40,18 +40,19 @@ internal sealed record ReplicationScenario
     public double ListOffsetsChance { get; init; } = 0.3;
 
     /// <summary>Draws random fault rates.</summary>
-    public static ReplicationScenario Draw(Randomness random) => new()
-    {
-        FlushesOnAck = random.Chance(0.4),
-        KillMean = Mean(700, random),
-        PowerLossMean = Mean(900, random),
-        PauseMean = Mean(700, random),
-        ElectionMean = 150 + random.Next(400),
-        BlockedLinkMean = Mean(500, random),
-        DiskErrorMean = Mean(2_500, random),
-        DeleteRecordsMean = Mean(600, random),
-        LateResponsePercent = random.Chance(0.5) ? random.Next(20) : 0,
-    };
+    public static ReplicationScenario Draw(Randomness random) =>
+        new()
+        {
+            FlushesOnAck = random.Chance(0.4),
+            KillMean = Mean(700, random),
+            PowerLossMean = Mean(900, random),
+            PauseMean = Mean(700, random),
+            ElectionMean = 150 + random.Next(400),
+            BlockedLinkMean = Mean(500, random),
+            DiskErrorMean = Mean(2_500, random),
+            DeleteRecordsMean = Mean(600, random),
+            LateResponsePercent = random.Chance(0.5) ? random.Next(20) : 0,
+        };
 
     private static int Mean(int steps, Randomness random) => random.Chance(0.3) ? 0 : (steps / 2) + random.Next(steps);
 }

@@ -5,6 +5,7 @@ using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
+
 namespace Barnabas.Simulation.Replicas;
 
 /// <summary>
@@ -105,7 +106,9 @@ internal sealed class ReplicationWorld
         while (!IsHealed())
         {
             Invariant.Progress.Require(
-                Clock.MonotonicUs < deadlineUs, $"not recovered {MaxHealUs / 1_000_000} s after the last fault: {Describe()}");
+                Clock.MonotonicUs < deadlineUs,
+                $"not recovered {MaxHealUs / 1_000_000} s after the last fault: {Describe()}"
+            );
             Step();
         }
 
@@ -131,12 +134,12 @@ internal sealed class ReplicationWorld
 
     /// <summary>Sends a message between two nodes.</summary>
     public void Send(int from, int to, Action message) => Events.After(DelayUs(), () =>
-    {
-        if (!Faults.IsBlocked(from, to))
         {
-            message();
-        }
-    });
+            if (!Faults.IsBlocked(from, to))
+            {
+                message();
+            }
+        });
 
     /// <summary>Defers a check until the replicas have been checked in this step.</summary>
     public void DeferCheck(Action check) => _deferredChecks.Add(check);
@@ -149,12 +152,14 @@ internal sealed class ReplicationWorld
         {
             History.VerifyAcknowledged(baseOffset, values);
             var end = baseOffset + values.Length;
-            var copies = Nodes.Count(node => _lostEnds.GetValueOrDefault(node) >= end
-                || _checkers.Exists(watch => watch.Node == node && watch.End >= end));
+            var copies = Nodes.Count(node =>
+                _lostEnds.GetValueOrDefault(node) >= end || _checkers.Exists(watch => watch.Node == node && watch.End >= end)
+            );
             var unavailable = Nodes.Count(node => !node.IsUp || node.Replica is null || node.Replica.Failure is not null);
             Invariant.AcknowledgedRecordsReplicated.Require(
                 copies + unavailable >= MinIsr,
-                $"{values[0]} was acknowledged at offset {baseOffset} with {copies} of {MinIsr} required replicas: {Describe()}");
+                $"{values[0]} was acknowledged at offset {baseOffset} with {copies} of {MinIsr} required replicas: {Describe()}"
+            );
         });
     }
 
@@ -196,9 +201,13 @@ internal sealed class ReplicationWorld
     }
 
     private bool IsHealed() =>
-        _producers.TrueForAll(producer => producer.IsDone) && Controller.Isr.Count == 3
-        && Nodes.TrueForAll(node => node.Replica is { Failure: null } replica
-            && replica.View.HighWatermark == History.End && replica.View.LogEndOffset == History.End)
+        _producers.TrueForAll(producer => producer.IsDone)
+        && Controller.Isr.Count == 3
+        && Nodes.TrueForAll(node =>
+            node.Replica is { Failure: null } replica
+            && replica.View.HighWatermark == History.End
+            && replica.View.LogEndOffset == History.End
+        )
         && _consumers.TrueForAll(consumer => consumer.IsDone);
 
     private string Describe() =>
@@ -206,11 +215,14 @@ internal sealed class ReplicationWorld
         + $"consumers {string.Join(' ', _consumers)}, "
         + string.Join("; ", Nodes.Select(node => $"{node.Id}: {DescribeReplica(node.Replica)}"));
 
-    private static string DescribeReplica(Replica? replica) => replica is null
-        ? "nothing"
-        : $"{replica.View.LogStartOffset}, {replica.View.HighWatermark} of {replica.View.LogEndOffset}, "
-            + $"in epoch {replica.State.LeaderEpoch}, on disk {replica.Log.RecoveryPoint}{(replica.Flushes.HasJobs ? ", with jobs" : "")}, "
-            + $"epochs {string.Join(' ', replica.View.Epochs.Entries.Select(e => $"{e.Epoch}@{e.StartOffset}"))} {replica.Failure?.Reason}";
+    private static string DescribeReplica(Replica? replica) =>
+        replica is null
+            ? "nothing"
+            : $"{replica.View.LogStartOffset}, {replica.View.HighWatermark} of {replica.View.LogEndOffset}, "
+                + $"in epoch {replica.State.LeaderEpoch}, on disk "
+                + $"{replica.Log.RecoveryPoint}{(replica.Flushes.HasJobs ? ", with jobs" : "")}, "
+                + $"epochs {string.Join(' ', replica.View.Epochs.Entries.Select(e => $"{e.Epoch}@{e.StartOffset}"))} "
+                + $"{replica.Failure?.Reason}";
 
     private void Step()
     {

@@ -43,8 +43,11 @@ internal static class BugSearch
     {
         var page = File.ReadAllLines(Checkout.At("docs/internals/simulation.md"));
         Assert.Equal(Enum.GetValues<TBug>().Where(bug => $"{bug}" != "None"), rows.Select(row => row.Bug).Order());
-        Assert.All(rows, row => Assert.Contains(page, line =>
-            line.StartsWith($"| `{row.Bug}` |", StringComparison.Ordinal)
-                && line.EndsWith($"| `{row.Expected}` |", StringComparison.Ordinal)));
+        Assert.All(rows, row =>
+            Assert.Contains(page, line =>
+                line.StartsWith($"| `{row.Bug}` |", StringComparison.Ordinal)
+                && line.EndsWith($"| `{row.Expected}` |", StringComparison.Ordinal)
+            )
+        );
     }
 }

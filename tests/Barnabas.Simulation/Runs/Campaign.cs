@@ -13,7 +13,14 @@ namespace Barnabas.Simulation.Runs;
 /// <param name="Steps">The number of steps.</param>
 /// <param name="Faults">The number of faults of each kind.</param>
 internal sealed record SeedResult(
-    ulong Seed, string Scenario, string? Error, string Summary, ulong Hash, long Steps, IReadOnlyDictionary<string, int> Faults)
+    ulong Seed,
+    string Scenario,
+    string? Error,
+    string Summary,
+    ulong Hash,
+    long Steps,
+    IReadOnlyDictionary<string, int> Faults
+)
 {
     /// <summary>The invariant that was violated, or null.</summary>
     public Invariant? Violated { get; init; }
@@ -24,7 +31,11 @@ internal static class Campaign
 {
     /// <summary>Runs one seed. The seed selects the scenario unless one is given.</summary>
     public static SeedResult Run(
-        ulong seed, Scenario? scenario = null, PlantedBug bug = PlantedBug.None, CoordinatorBug coordinatorBug = CoordinatorBug.None)
+        ulong seed,
+        Scenario? scenario = null,
+        PlantedBug bug = PlantedBug.None,
+        CoordinatorBug coordinatorBug = CoordinatorBug.None
+    )
     {
         // A failed check must end the run, not the process.
         Check.OnFailure = _ => { };
@@ -35,16 +46,21 @@ internal static class Campaign
             world = new SimWorld(seed, scenario, bug, coordinatorBug);
             world.Run();
             var lacksActivity = bug == PlantedBug.None && coordinatorBug == CoordinatorBug.None && !world.HasEnoughActivity;
-            return CreateResult(seed, world, scenario, lacksActivity
-                ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}"
-                : null);
+            return CreateResult(
+                seed,
+                world,
+                scenario,
+                lacksActivity ? $"the run had too few faults or requests\n  {string.Join("\n  ", world.Trace.Lines)}" : null
+            );
         }
         catch (Exception e)
         {
             var trace = world is null ? [] : world.Trace.Lines;
             var message = e is ViolationException ? e.Message : $"{e.GetType().Name}: {e}";
-            return CreateResult(
-                seed, world, scenario, $"{message}\n  {string.Join("\n  ", trace)}") with { Violated = ViolationException.Classify(e) };
+            return CreateResult(seed, world, scenario, $"{message}\n  {string.Join("\n  ", trace)}") with
+            {
+                Violated = ViolationException.Classify(e),
+            };
         }
     }
 
@@ -55,7 +71,13 @@ internal static class Campaign
             : $"{world.Steps} steps, {world.Loops.Turns} turns, {world.Disk.Operations} disk operations, "
                 + $"{world.Acknowledged} acknowledgements, {world.Fetched} fetches; {world.Faults}";
         return new SeedResult(
-            seed, scenario.Name, error, summary, world?.Trace.Hash ?? 0, world?.Steps ?? 0,
-            world?.Faults.Kinds ?? new Dictionary<string, int>());
+            seed,
+            scenario.Name,
+            error,
+            summary,
+            world?.Trace.Hash ?? 0,
+            world?.Steps ?? 0,
+            world?.Faults.Kinds ?? new Dictionary<string, int>()
+        );
     }
 }

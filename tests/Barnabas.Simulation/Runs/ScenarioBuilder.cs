@@ -17,34 +17,33 @@ internal static class ScenarioBuilder
     public static string GetTransactionalId(int client) => $"id{(client < 4 ? client / 2 : client)}";
 
     /// <summary>Creates the node's configuration.</summary>
-    public static BrokerConfig CreateConfig(Scenario scenario, bool usesJournal) => BrokerConfig.FromSettings(
-    [
-        .. SimJournal.GetSettings(usesJournal),
-        KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
-        KeyValuePair.Create("log.retention.check.interval.ms", "700"),
-        KeyValuePair.Create("log.initial.task.delay.ms", "500"),
-        KeyValuePair.Create("log.flush.offset.checkpoint.interval.ms", "900"),
-        KeyValuePair.Create("log.flush.start.offset.checkpoint.interval.ms", "900"),
-        KeyValuePair.Create("replica.high.watermark.checkpoint.interval.ms", "400"),
-        KeyValuePair.Create("max.incremental.fetch.session.cache.slots", "4"),
-
-        // A client that acts as its own transaction coordinator cannot pass verification.
-        KeyValuePair.Create("transaction.partition.verification.enable", scenario.TestsCoordinators ? "true" : "false"),
-        KeyValuePair.Create("offsets.topic.num.partitions", $"{GroupModel.PartitionCount}"),
-        KeyValuePair.Create("offsets.topic.replication.factor", "1"),
-        KeyValuePair.Create("group.initial.rebalance.delay.ms", "100"),
-        KeyValuePair.Create("group.min.session.timeout.ms", "500"),
-        KeyValuePair.Create("transaction.state.log.num.partitions", $"{TransactionPartitions}"),
-        KeyValuePair.Create("transaction.state.log.replication.factor", "1"),
-        KeyValuePair.Create("transaction.state.log.min.isr", "1"),
-        KeyValuePair.Create("transaction.abort.timed.out.transaction.cleanup.interval.ms", "300"),
-        KeyValuePair.Create("group.consumer.min.session.timeout.ms", "500"),
-        KeyValuePair.Create("group.consumer.session.timeout.ms", "700"),
-        KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "50"),
-        KeyValuePair.Create("group.consumer.heartbeat.interval.ms", "200"),
-        KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
-        KeyValuePair.Create("barnabas.flush.on.ack", scenario.FlushesAll > 0 ? "true" : "false"),
-    ]);
+    public static BrokerConfig CreateConfig(Scenario scenario, bool usesJournal) =>
+        BrokerConfig.FromSettings([
+            .. SimJournal.GetSettings(usesJournal),
+            KeyValuePair.Create("log.dirs", SimEnvironment.DataPath),
+            KeyValuePair.Create("log.retention.check.interval.ms", "700"),
+            KeyValuePair.Create("log.initial.task.delay.ms", "500"),
+            KeyValuePair.Create("log.flush.offset.checkpoint.interval.ms", "900"),
+            KeyValuePair.Create("log.flush.start.offset.checkpoint.interval.ms", "900"),
+            KeyValuePair.Create("replica.high.watermark.checkpoint.interval.ms", "400"),
+            KeyValuePair.Create("max.incremental.fetch.session.cache.slots", "4"),
+            // A client that acts as its own transaction coordinator cannot pass verification.
+            KeyValuePair.Create("transaction.partition.verification.enable", scenario.TestsCoordinators ? "true" : "false"),
+            KeyValuePair.Create("offsets.topic.num.partitions", $"{GroupModel.PartitionCount}"),
+            KeyValuePair.Create("offsets.topic.replication.factor", "1"),
+            KeyValuePair.Create("group.initial.rebalance.delay.ms", "100"),
+            KeyValuePair.Create("group.min.session.timeout.ms", "500"),
+            KeyValuePair.Create("transaction.state.log.num.partitions", $"{TransactionPartitions}"),
+            KeyValuePair.Create("transaction.state.log.replication.factor", "1"),
+            KeyValuePair.Create("transaction.state.log.min.isr", "1"),
+            KeyValuePair.Create("transaction.abort.timed.out.transaction.cleanup.interval.ms", "300"),
+            KeyValuePair.Create("group.consumer.min.session.timeout.ms", "500"),
+            KeyValuePair.Create("group.consumer.session.timeout.ms", "700"),
+            KeyValuePair.Create("group.consumer.min.heartbeat.interval.ms", "50"),
+            KeyValuePair.Create("group.consumer.heartbeat.interval.ms", "200"),
+            KeyValuePair.Create("group.consumer.assignment.interval.ms", "100"),
+            KeyValuePair.Create("barnabas.flush.on.ack", scenario.FlushesAll > 0 ? "true" : "false"),
+        ]);
 
     /// <summary>Adds the scenario's clients to the world.</summary>
     public static void AddClients(SimWorld world, Randomness workload)

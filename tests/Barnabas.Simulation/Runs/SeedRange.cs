@@ -31,18 +31,23 @@ internal sealed class SeedRange(string test, int percent, int quickSeeds = 200)
     {
         var results = seeds.AsParallel().AsOrdered().WithDegreeOfParallelism(2).Select(run).ToList();
         results.ForEach(result => output.WriteLine($"seed {result.Seed} ({result.Scenario}): {result.Summary}"));
-        var kinds = results.SelectMany(result => result.Faults).GroupBy(fault => fault.Key)
+        var kinds = results
+            .SelectMany(result => result.Faults)
+            .GroupBy(fault => fault.Key)
             .OrderBy(kind => kind.Key, StringComparer.Ordinal);
         output.WriteLine(
             $"{results.Count} seeds, {results.Sum(result => result.Steps)} steps; "
-            + string.Join(", ", kinds.Select(kind => $"{kind.Key} {kind.Sum(fault => fault.Value)}")));
+                + string.Join(", ", kinds.Select(kind => $"{kind.Key} {kind.Sum(fault => fault.Value)}"))
+        );
         var failed = results.FindAll(result => result.Error is not null);
         Assert.True(
             failed.Count == 0,
             $"{failed.Count} of {results.Count} seeds failed. Replay the first with: {GetReplayCommand(failed.FirstOrDefault()?.Seed)}\n"
-            + string.Join("\n", failed.Take(30).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error!.Split('\n')[0]}")) + "\n"
-            + string.Join("\n", failed.Take(3).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error}\n  {f.Summary}"))
-            + $"\nall failed seeds: {string.Join(' ', failed.Select(f => f.Seed))}");
+                + string.Join("\n", failed.Take(30).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error!.Split('\n')[0]}"))
+                + "\n"
+                + string.Join("\n", failed.Take(3).Select(f => $"seed {f.Seed} ({f.Scenario}): {f.Error}\n  {f.Summary}"))
+                + $"\nall failed seeds: {string.Join(' ', failed.Select(f => f.Seed))}"
+        );
         return results;
     }
 

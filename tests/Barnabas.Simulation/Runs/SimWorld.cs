@@ -8,6 +8,7 @@ using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 using Barnabas.Simulation.Workloads;
+
 namespace Barnabas.Simulation.Runs;
 
 /// <summary>
@@ -27,8 +28,7 @@ internal sealed class SimWorld
     private readonly AgedProducers? _agedProducers;
     private bool _endedCleanly;
 
-    public SimWorld(
-        ulong seed, Scenario scenario, PlantedBug bug = PlantedBug.None, CoordinatorBug coordinatorBug = CoordinatorBug.None)
+    public SimWorld(ulong seed, Scenario scenario, PlantedBug bug = PlantedBug.None, CoordinatorBug coordinatorBug = CoordinatorBug.None)
     {
         var random = new Randomness(seed);
         Scenario = scenario;
@@ -55,8 +55,10 @@ internal sealed class SimWorld
             LeadsLate = scenario.LeadsLate > 0,
             MarksCleanTooEarly = bug == PlantedBug.CleanFlagEarly,
         };
-        _environment =
-            environment with { Shape = environment.Shape with { Log = PlantedBugs.AdjustLogConfig(bug, scenario.SegmentBytes) } };
+        _environment = environment with
+        {
+            Shape = environment.Shape with { Log = PlantedBugs.AdjustLogConfig(bug, scenario.SegmentBytes) },
+        };
         _faults = new FaultInjector(this, random.Split());
         PlantedBugs.Prepare(bug, Disk);
         ScenarioBuilder.AddClients(this, random.Split());
@@ -308,9 +310,10 @@ internal sealed class SimWorld
         Invariant.NodeHealthy.Require(node.HandlerErrors.Count == 0, $"a handler failed: {node.HandlerErrors.FirstOrDefault()}");
         // A restart may rename a partly created or deleted directory as stray. A healthy node logs no other warning.
         Invariant.NodeHealthy.Require(
-            node.Failure is not null || node.Reports.All(
-                report => report.Contains("-stray; ", StringComparison.Ordinal) || SimJournal.IsReplayWarning(report)),
-            $"{node.Reports.LastOrDefault()}");
+            node.Failure is not null
+                || node.Reports.All(report => report.Contains("-stray; ", StringComparison.Ordinal) || SimJournal.IsReplayWarning(report)),
+            $"{node.Reports.LastOrDefault()}"
+        );
         Disk.IsInspected = true;
         if (Scenario.TestsCoordinators)
         {
@@ -354,7 +357,8 @@ internal sealed class SimWorld
         Trace.Log(Clock.MonotonicUs, "a process starts");
         Invariant.CleanShutdownMarker.Require(
             _endedCleanly || !Disk.FileExists(SimEnvironment.DataPath + "/.kafka_cleanshutdown"),
-            $"the clean-shutdown file exists, but the logs were not closed");
+            $"the clean-shutdown file exists, but the logs were not closed"
+        );
         try
         {
             Node = new SimNode(_environment, OnNodeOpening);
@@ -402,15 +406,23 @@ internal sealed class SimWorld
         }
 
         var (deadlineUs, startsBefore) = (Clock.MonotonicUs + MaxHealUs, Incarnation);
-        while (!Clients.TrueForAll(client => client.IsDone) || RepeatsInFlight > 0
-            || Node is not { IsOpen: true } node || !node.Replicas.TrueForAll(IsFullyCommitted))
+        while (
+            !Clients.TrueForAll(client => client.IsDone)
+            || RepeatsInFlight > 0
+            || Node is not { IsOpen: true } node
+            || !node.Replicas.TrueForAll(IsFullyCommitted)
+        )
         {
             Invariant.Progress.Require(
-                Clock.MonotonicUs < deadlineUs, $"still unfinished after the faults stopped: {DescribeUnfinished()}");
+                Clock.MonotonicUs < deadlineUs,
+                $"still unfinished after the faults stopped: {DescribeUnfinished()}"
+            );
 
             // A node that fails at every start would otherwise restart thousands of times before the deadline.
             Invariant.Restartable.Require(
-                Incarnation - startsBefore < 20, $"the node keeps exiting after the faults stopped: {Node?.Failure}");
+                Incarnation - startsBefore < 20,
+                $"the node keeps exiting after the faults stopped: {Node?.Failure}"
+            );
             Step();
         }
     }
@@ -423,17 +435,27 @@ internal sealed class SimWorld
         while (Clock.MonotonicUs < untilUs || !Shadows.IsSettled)
         {
             Invariant.Progress.Require(
-                Clock.MonotonicUs < untilUs + MaxHealUs, $"still active after all timeouts: {Shadows.DescribeActive()}");
+                Clock.MonotonicUs < untilUs + MaxHealUs,
+                $"still active after all timeouts: {Shadows.DescribeActive()}"
+            );
             Step();
         }
 
         Ledger.CheckAll();
     }
 
-    private string DescribeUnfinished() => string.Join(
-        ", ", Clients.Where(client => !client.IsDone).Select(client => $"{client}")
-            .Concat((Node?.Replicas ?? []).Where(replica => !IsFullyCommitted(replica))
-                .Select(replica => $"{replica.Partition} has uncommitted records")));
+    private string DescribeUnfinished() =>
+        string.Join(
+            ", ",
+            Clients
+                .Where(client => !client.IsDone)
+                .Select(client => $"{client}")
+                .Concat(
+                    (Node?.Replicas ?? [])
+                        .Where(replica => !IsFullyCommitted(replica))
+                        .Select(replica => $"{replica.Partition} has uncommitted records")
+                )
+        );
 
     // The node is the only ISR member, so its high watermark must reach the log end offset.
     private static bool IsFullyCommitted(Replica replica) => replica.View.HighWatermark == replica.View.LogEndOffset;

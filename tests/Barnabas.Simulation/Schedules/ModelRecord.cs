@@ -81,9 +81,18 @@ internal sealed class ModelRecord(long offset, TextRecord content, long appendMs
     public long GetDueMs(long defaultDelayMs) => Math.Max(NotBeforeMs, GetRequestedMs(AppendMs, defaultDelayMs));
 
     /// <summary>Returns the time that the headers request, if the record was appended at the given time.</summary>
-    public long GetRequestedMs(long appendedAtMs, long defaultDelayMs) => Content.GetNumber(ScheduleHeaders.DeliverAt)
-        ?? appendedAtMs + (Content.GetNumber(ScheduleHeaders.DelayMs)
-            ?? Content[ScheduleHeaders.DelayLevel] switch { "1" => 1_000, "2" => 5_000, _ => defaultDelayMs });
+    public long GetRequestedMs(long appendedAtMs, long defaultDelayMs) =>
+        Content.GetNumber(ScheduleHeaders.DeliverAt)
+        ?? appendedAtMs
+            + (
+                Content.GetNumber(ScheduleHeaders.DelayMs)
+                ?? Content[ScheduleHeaders.DelayLevel] switch
+                {
+                    "1" => 1_000,
+                    "2" => 5_000,
+                    _ => defaultDelayMs,
+                }
+            );
 
     /// <summary>Whether a leader's time equals a stored time, or is earlier only by what that leader may have distrusted.</summary>
     public bool Matches(long leaderMs, long storedMs) => leaderMs <= storedMs && leaderMs >= storedMs - DoubtMs;

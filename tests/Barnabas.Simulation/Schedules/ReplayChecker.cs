@@ -46,15 +46,28 @@ internal static class ReplayChecker
         Invariant.ReplayMatchesModel.Require(
             (state.OpenRelease?.Offset, state.Transactions.FirstOffset) == (model.OpenRelease?.Offset, model.FirstUncommittedOffset),
             $"{source} has release {state.OpenRelease?.Offset} and transaction {state.Transactions.FirstOffset} open, "
-                + $"but the model has {model.OpenRelease?.Offset} and {model.FirstUncommittedOffset}");
+                + $"but the model has {model.OpenRelease?.Offset} and {model.FirstUncommittedOffset}"
+        );
         Compare(
-            GetEntries(state.Held).Select(entry =>
-                (entry.OriginalOffset, entry.Location.Offset, entry.DueMs, entry.TimeMs, (int)entry.Attempts, entry.IsParked)),
-            model.Live.Where(record => record is { Stage: RecordStage.Held or RecordStage.Parked, IsUncommitted: false }).Select(record =>
-                (record.Offset, record.Location, record.GetDueMs(state.Settings.DelayMs),
-                    record.Stage == RecordStage.Held ? record.NextCheckMs : long.MaxValue, record.Attempts,
-                    record.Stage == RecordStage.Parked)),
-            "held records", source);
+            GetEntries(state.Held)
+                .Select(entry =>
+                    (entry.OriginalOffset, entry.Location.Offset, entry.DueMs, entry.TimeMs, (int)entry.Attempts, entry.IsParked)
+                ),
+            model
+                .Live.Where(record => record is { Stage: RecordStage.Held or RecordStage.Parked, IsUncommitted: false })
+                .Select(record =>
+                    (
+                        record.Offset,
+                        record.Location,
+                        record.GetDueMs(state.Settings.DelayMs),
+                        record.Stage == RecordStage.Held ? record.NextCheckMs : long.MaxValue,
+                        record.Attempts,
+                        record.Stage == RecordStage.Parked
+                    )
+                ),
+            "held records",
+            source
+        );
     }
 
     // Removes the records before the horizon from the state and from the list, as their releases would.
@@ -65,7 +78,10 @@ internal static class ReplayChecker
         Compare(GetEntries(index.Next).Select(Describe), waiting.Take(count).Select(Expect), "waiting records", source);
         Compare(
             GetEntries(index.Distant).Select(Describe),
-            waiting.Skip(count).Where(record => record.Location < index.CompleteBelowOffset).Select(Expect), "distant records", source);
+            waiting.Skip(count).Where(record => record.Location < index.CompleteBelowOffset).Select(Expect),
+            "distant records",
+            source
+        );
         foreach (var record in waiting.Take(count))
         {
             var first = index.Next.RemoveFirst().OriginalOffset;
@@ -87,6 +103,7 @@ internal static class ReplayChecker
         Invariant.ReplayMatchesModel.Require(
             actual.SequenceEqual(expected),
             $"{source} has the extra {what} [{string.Join(' ', actual.Except(expected))}] "
-                + $"and lacks [{string.Join(' ', expected.Except(actual))}]");
+                + $"and lacks [{string.Join(' ', expected.Except(actual))}]"
+        );
     }
 }

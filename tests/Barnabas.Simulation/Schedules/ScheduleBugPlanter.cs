@@ -39,17 +39,18 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
         }
     }
 
-    private SchedulerDependencies Break(SchedulerDependencies real, int node) => bug switch
-    {
-        ScheduleBug.NewProducerIdOnResend => real with
+    private SchedulerDependencies Break(SchedulerDependencies real, int node) =>
+        bug switch
         {
-            Send = (destination, partition, batch, done) => real.Send(destination, partition, ChangeProducerId(batch, node), done),
-        },
-        ScheduleBug.FailedReleaseNotRetried => IgnoreErrors(real, ScheduleWorld.Target),
-        ScheduleBug.UnsentCheckCounted => IgnoreErrors(real, ScheduleWorld.Checks),
-        ScheduleBug.ClockJumpTrusted => real with { GetTrustedMs = loop => loop.NowWallMs },
-        _ => real,
-    };
+            ScheduleBug.NewProducerIdOnResend => real with
+            {
+                Send = (destination, partition, batch, done) => real.Send(destination, partition, ChangeProducerId(batch, node), done),
+            },
+            ScheduleBug.FailedReleaseNotRetried => IgnoreErrors(real, ScheduleWorld.Target),
+            ScheduleBug.UnsentCheckCounted => IgnoreErrors(real, ScheduleWorld.Checks),
+            ScheduleBug.ClockJumpTrusted => real with { GetTrustedMs = loop => loop.NowWallMs },
+            _ => real,
+        };
 
     private void Corrupt(ScheduleLeader leader, ScheduleState state)
     {
@@ -94,17 +95,21 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
         return copy;
     }
 
-    private static SchedulerDependencies IgnoreErrors(SchedulerDependencies real, string topic) => real with
-    {
-        Send = (destination, partition, batch, done) =>
-            real.Send(destination, partition, batch, error => done(destination.Topic.Name == topic ? ErrorCode.None : error)),
-    };
+    private static SchedulerDependencies IgnoreErrors(SchedulerDependencies real, string topic) =>
+        real with
+        {
+            Send = (destination, partition, batch, done) =>
+                real.Send(destination, partition, batch, error => done(destination.Topic.Name == topic ? ErrorCode.None : error)),
+        };
 
     private static void SendOpenRelease(ScheduleLeader leader)
     {
-        if (leader.State?.OpenRelease is { Identity.IsCheck: false } release && release.Offset >= leader.Replica.View.HighWatermark
+        if (
+            leader.State?.OpenRelease is { Identity.IsCheck: false } release
+            && release.Offset >= leader.Replica.View.HighWatermark
             && PrivateField<ScheduleLeader, ReleaseSender>.Get(leader) is { IsBusy: false } sender
-            && leader.Dependencies.FindDestination(ScheduleWorld.Target) is { } target)
+            && leader.Dependencies.FindDestination(ScheduleWorld.Target) is { } target
+        )
         {
             Send(sender, release, target);
         }

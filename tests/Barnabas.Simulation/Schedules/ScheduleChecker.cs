@@ -32,8 +32,12 @@ internal sealed class ScheduleChecker
     public List<(TextRecord Record, bool IsCommitted)> Outcomes { get; } = [];
 
     /// <summary>A time at which every live record is due for its release or its next check.</summary>
-    public long LatestDueMs => Partitions.SelectMany(partition => partition.Model.Live)
-        .Select(record => Math.Max(record.GetDueMs(ScheduleWorkload.LongDelayMs), record.NextCheckMs)).DefaultIfEmpty().Max();
+    public long LatestDueMs =>
+        Partitions
+            .SelectMany(partition => partition.Model.Live)
+            .Select(record => Math.Max(record.GetDueMs(ScheduleWorkload.LongDelayMs), record.NextCheckMs))
+            .DefaultIfEmpty()
+            .Max();
 
     /// <summary>Runs the simulation until no partition has a problem, for at most 30 s.</summary>
     public void Await(Func<SchedulePartitionChecker, string?> findProblem)
@@ -51,9 +55,11 @@ internal sealed class ScheduleChecker
         foreach (var (record, isCommitted) in Outcomes)
         {
             Invariant.TransactionAtomic.Require(
-                Partitions.Any(partition => partition.Model.Outcomes.TryGetValue(record[ScheduleWorkload.Serial]!, out var logged)
-                    && logged == isCommitted),
-                $"{record} was reported as {(isCommitted ? "committed" : "aborted")}, but the log disagrees");
+                Partitions.Any(partition =>
+                    partition.Model.Outcomes.TryGetValue(record[ScheduleWorkload.Serial]!, out var logged) && logged == isCommitted
+                ),
+                $"{record} was reported as {(isCommitted ? "committed" : "aborted")}, but the log disagrees"
+            );
         }
     }
 
@@ -79,8 +85,12 @@ internal sealed class ScheduleChecker
         }
     }
 
-    private static List<TextRecord> Read(LogView view, long from, long to) => [.. CommittedLogModel.Read(view, from, to)
-        .SelectMany(batch => RecordBatchHeader.TryRead(batch, out var header) ? TextRecord.Decode(batch, header) : [])];
+    private static List<TextRecord> Read(LogView view, long from, long to) =>
+        [
+            .. CommittedLogModel
+                .Read(view, from, to)
+                .SelectMany(batch => RecordBatchHeader.TryRead(batch, out var header) ? TextRecord.Decode(batch, header) : []),
+        ];
 
     private (int Partition, ModelRecord Original) VerifySent(TopicPartition destination, TextRecord record)
     {
@@ -90,7 +100,8 @@ internal sealed class ScheduleChecker
             destination.Topic == ScheduleWorld.Target
                 ? original?.ReleaseNumber >= 0
                 : original?.LastCheck.Listed >= record.GetNumber(ScheduleHeaders.CheckAttempt),
-            $"{destination} has {record}, but no committed release lists it");
+            $"{destination} has {record}, but no committed release lists it"
+        );
         return (partition, original!);
     }
 
@@ -99,8 +110,8 @@ internal sealed class ScheduleChecker
         _world.Cluster.Log($"{destination} commits {record}");
         var (partition, original) = VerifySent(destination, record);
         var isCheck = destination.Topic == ScheduleWorld.Checks;
-        var expected = original.Content
-            .Without(ScheduleHeaders.DeliverAt, ScheduleHeaders.DelayMs, ScheduleHeaders.DelayLevel, ScheduleHeaders.Action)
+        var expected = original
+            .Content.Without(ScheduleHeaders.DeliverAt, ScheduleHeaders.DelayMs, ScheduleHeaders.DelayLevel, ScheduleHeaders.Action)
             .With(ScheduleHeaders.ScheduledDue, isCheck ? record[ScheduleHeaders.ScheduledDue]! : original.ReleasedDueMs)
             .With(ScheduleHeaders.ScheduledOffset, original.Offset);
         if (!isCheck)
@@ -108,7 +119,9 @@ internal sealed class ScheduleChecker
             Invariant.ReleasedOnce.Require(!original.IsDelivered, $"{destination} has {record} twice");
             Invariant.ReleasedOnce.Require(record.IsSame(expected), $"{destination} has {record} instead of {expected}");
             Invariant.ReleaseOrder.Require(
-                original.ReleaseNumber >= _nextReleaseNumbers[partition], $"{destination} has {record} after a record of a later release");
+                original.ReleaseNumber >= _nextReleaseNumbers[partition],
+                $"{destination} has {record} after a record of a later release"
+            );
             (original.IsDelivered, _nextReleaseNumbers[partition]) = (true, original.ReleaseNumber + 1);
             return;
         }
@@ -124,7 +137,9 @@ internal sealed class ScheduleChecker
             original.LastCheck = (original.LastCheck.Listed, (int)attempt);
         }
 
-        expected = expected.With(ScheduleHeaders.ScheduledTopic, ScheduleWorld.Schedule).With(ScheduleHeaders.ScheduledPartition, partition)
+        expected = expected
+            .With(ScheduleHeaders.ScheduledTopic, ScheduleWorld.Schedule)
+            .With(ScheduleHeaders.ScheduledPartition, partition)
             .With(ScheduleHeaders.CheckAttempt, attempt);
         Invariant.ChecksCounted.Require(record.IsSame(expected), $"{destination} has {record} instead of {expected}");
         _world.Workload.OnCheck(partition, original.Name!);

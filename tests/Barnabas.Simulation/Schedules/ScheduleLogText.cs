@@ -7,10 +7,11 @@ namespace Barnabas.Simulation.Schedules;
 /// <summary>Formats the batches of a schedule partition for the trace. Stateless.</summary>
 internal static class ScheduleLogText
 {
-    public static string Describe(RecordBatchHeader header, List<TextRecord> records) => header.IsControl
-        ? $"producer {header.ProducerId} {(records[0].Key![3] == 1 ? "commits" : "aborts")}"
-        : (header.IsTransactional ? $"transaction of {header.ProducerId}: " : "")
-            + string.Join(", ", records.Select((record, index) => Describe(record, header.BaseOffset + index)));
+    public static string Describe(RecordBatchHeader header, List<TextRecord> records) =>
+        header.IsControl
+            ? $"producer {header.ProducerId} {(records[0].Key![3] == 1 ? "commits" : "aborts")}"
+            : (header.IsTransactional ? $"transaction of {header.ProducerId}: " : "")
+                + string.Join(", ", records.Select((record, index) => Describe(record, header.BaseOffset + index)));
 
     private static string Describe(TextRecord record, long offset)
     {

@@ -36,7 +36,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
     private readonly Dictionary<long, ModelRecord> _all = [];
     private readonly List<ModelRecord> _live = [];
     private readonly List<(long ProducerId, long Offset, TextRecord Record)> _uncommitted = [];
-    private int _releasedCount, _releaseEpoch;
+    private int _releasedCount,
+        _releaseEpoch;
     private LeaderContext? _context;
 
     /// <summary>Raised when a record is parked.</summary>
@@ -59,8 +60,11 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
 
     /// <summary>Returns the waiting records in the order in which they must be released.</summary>
     public List<ModelRecord> GetWaiting(long defaultDelayMs) =>
-        [.. _live.Where(record => record is { Stage: RecordStage.Waiting, IsUncommitted: false })
-            .OrderBy(record => record.GetDueMs(defaultDelayMs))];
+        [
+            .. _live
+                .Where(record => record is { Stage: RecordStage.Waiting, IsUncommitted: false })
+                .OrderBy(record => record.GetDueMs(defaultDelayMs)),
+        ];
 
     /// <summary>Applies the next batch. The context is null if the leader crashed during the append.</summary>
     public void Apply(in RecordBatchHeader header, List<TextRecord> records, LeaderContext? context)
@@ -69,7 +73,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         _context = context;
         Invariant.NeverEarly.Require(
             context is null || nowMs <= context.WallMs + 1,
-            $"{_name}: batch {offset} has the time {nowMs}, but its leader's clock shows {context?.WallMs}");
+            $"{_name}: batch {offset} has the time {nowMs}, but its leader's clock shows {context?.WallMs}"
+        );
         foreach (var record in records)
         {
             if (header.IsControl)
@@ -105,14 +110,16 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
 
         if (action is null or ScheduleHeaders.Replace or ScheduleHeaders.Hold)
         {
-            _live.Add(_all[offset] = new ModelRecord(offset, content, nowMs)
-            {
-                Stage = action == ScheduleHeaders.Hold ? RecordStage.Held : RecordStage.Waiting,
-                IsUncommitted = header.IsTransactional,
-                Appender = _context,
-                DoubtMs = _context?.DoubtMs ?? 0,
-                NextCheckMs = nowMs + ScheduleWorld.Settings.CheckAfterMs,
-            });
+            _live.Add(
+                _all[offset] = new ModelRecord(offset, content, nowMs)
+                {
+                    Stage = action == ScheduleHeaders.Hold ? RecordStage.Held : RecordStage.Waiting,
+                    IsUncommitted = header.IsTransactional,
+                    Appender = _context,
+                    DoubtMs = _context?.DoubtMs ?? 0,
+                    NextCheckMs = nowMs + ScheduleWorld.Settings.CheckAfterMs,
+                }
+            );
         }
     }
 
@@ -178,7 +185,9 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         else
         {
             Invariant.ReleasedOnce.Require(
-                OpenRelease is null, $"{_name}: release {offset} begins before release {OpenRelease?.Offset} ends");
+                OpenRelease is null,
+                $"{_name}: release {offset} begins before release {OpenRelease?.Offset} ends"
+            );
             (OpenRelease, _releaseEpoch) = (ScheduleRelease.TryRead(journal, offset)!, header.PartitionLeaderEpoch);
             if (OpenRelease.Identity.IsCheck)
             {
@@ -201,7 +210,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             var (dueMs, storedMs) = (entry.DueMs, record.GetDueMs(delayMs));
             Invariant.NeverEarly.Require(
                 record.Matches(dueMs, storedMs) && !(context?.MaxNowMs < dueMs),
-                $"{_name}: release {release.Offset} at {context?.MaxNowMs} lists {record} as due at {dueMs}; it is due at {storedMs}");
+                $"{_name}: release {release.Offset} at {context?.MaxNowMs} lists {record} as due at {dueMs}; it is due at {storedMs}"
+            );
             RequireFullDelay(record, release, context);
             RequireDecided(record, release);
 
@@ -211,7 +221,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                 .FirstOrDefault(other => other is { Stage: RecordStage.Waiting, IsLarge: false } && !GetUndecidedActions(other).Any());
             Invariant.ReleaseOrder.Require(
                 skipped is null,
-                $"{_name}: release {release.Offset} lists {record}, due at {dueMs}, before {skipped}, due at {skipped?.GetDueMs(delayMs)}");
+                $"{_name}: release {release.Offset} lists {record}, due at {dueMs}, before {skipped}, due at {skipped?.GetDueMs(delayMs)}"
+            );
             (record.Stage, record.ReleaseNumber, record.ReleasedDueMs) = (RecordStage.Releasing, _releasedCount++, dueMs);
         }
     }
@@ -223,10 +234,12 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             var record = Find(entry.OriginalOffset, release.Offset, RecordStage.Held);
             RequireDecided(record, release);
             Invariant.ChecksCounted.Require(
-                entry.Attempts == record.Attempts && record.Attempts < ScheduleWorld.Settings.CheckAttempts
+                entry.Attempts == record.Attempts
+                    && record.Attempts < ScheduleWorld.Settings.CheckAttempts
                     && !(context?.MaxNowMs < record.NextCheckMs - record.DoubtMs),
                 $"{_name}: release {release.Offset} at {context?.MaxNowMs} has check {entry.Attempts + 1} of {record}, "
-                    + $"but check {record.Attempts + 1} is due at {record.NextCheckMs}");
+                    + $"but check {record.Attempts + 1} is due at {record.NextCheckMs}"
+            );
             record.LastCheck = (record.Attempts + 1, record.LastCheck.Stored);
         }
     }
@@ -240,7 +253,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             var appendMs = appender.Replica == context.Replica ? appender.MinNowMs : appender.WallMs;
             Invariant.NeverEarly.Require(
                 context.MaxNowMs + StepMs >= record.GetRequestedMs(appendMs, context.DefaultDelayMs),
-                $"{_name}: release {release.Offset} at {context.MaxNowMs} lists {record}, but the clock showed {appendMs} at its append");
+                $"{_name}: release {release.Offset} at {context.MaxNowMs} lists {record}, but the clock showed {appendMs} at its append"
+            );
         }
     }
 
@@ -253,13 +267,17 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         var action = GetUndecidedActions(record).FirstOrDefault(each => each.Offset > record.Offset);
         Invariant.LogOrderDecides.Require(
             action.Record is null,
-            $"{_name}: release {release.Offset} lists {record}, but the commit of {action.Record} at {action.Offset} may have succeeded");
+            $"{_name}: release {release.Offset} lists {record}, but the commit of {action.Record} at {action.Offset} may have succeeded"
+        );
     }
 
-    private IEnumerable<(long Offset, TextRecord Record)> GetUndecidedActions(ModelRecord record) => _uncommitted
-        .Where(each => each.Record[ScheduleHeaders.Action] is not (null or ScheduleHeaders.Hold)
-            && (each.Record[ScheduleHeaders.Id] ?? each.Record.Key) == record.Name)
-        .Select(each => (each.Offset, each.Record));
+    private IEnumerable<(long Offset, TextRecord Record)> GetUndecidedActions(ModelRecord record) =>
+        _uncommitted
+            .Where(each =>
+                each.Record[ScheduleHeaders.Action] is not (null or ScheduleHeaders.Hold)
+                && (each.Record[ScheduleHeaders.Id] ?? each.Record.Key) == record.Name
+            )
+            .Select(each => (each.Offset, each.Record));
 
     private void EndRelease(ReleaseOutcome outcome, long offset, in RecordBatchHeader header)
     {
@@ -278,7 +296,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                     outcome == ReleaseOutcome.Sent
                         ? record is { IsDelivered: true, Stage: RecordStage.Releasing }
                         : record.Stage != RecordStage.Releasing,
-                    $"{_name}: release {OpenRelease.Offset} ends as {outcome}, but {record} is neither delivered nor parked");
+                    $"{_name}: release {OpenRelease.Offset} ends as {outcome}, but {record} is neither delivered nor parked"
+                );
                 if (record.Stage == RecordStage.Releasing)
                 {
                     events.Add(ScheduleEvents.Released);
@@ -294,7 +313,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
                 // The check topic accepts every record of the workload.
                 Invariant.ChecksCounted.Require(
                     outcome == ReleaseOutcome.Sent && record.LastCheck.Stored == record.Attempts + 1,
-                    $"{_name}: check {record.Attempts + 1} of {record} ends as {outcome}; the topic has check {record.LastCheck.Stored}");
+                    $"{_name}: check {record.Attempts + 1} of {record} ends as {outcome}; the topic has check {record.LastCheck.Stored}"
+                );
                 events.Add(ScheduleEvents.Checked);
                 AddDoubt(record);
                 (record.Attempts, record.NextCheckMs) = (record.Attempts + 1, header.MaxTimestamp + ScheduleWorld.Settings.CheckIntervalMs);
@@ -306,8 +326,10 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
 
     private void ApplyCarry(in CarriedRecord carried, TextRecord copy, long offset, LeaderContext? context)
     {
-        var stage = (carried.Traits & ScheduleTraits.Parked) != 0 ? RecordStage.Parked
-            : (carried.Traits & ScheduleTraits.Held) != 0 ? RecordStage.Held : RecordStage.Waiting;
+        var stage =
+            (carried.Traits & ScheduleTraits.Parked) != 0 ? RecordStage.Parked
+            : (carried.Traits & ScheduleTraits.Held) != 0 ? RecordStage.Held
+            : RecordStage.Waiting;
         var record = Find(carried.OriginalOffset, offset, stage == RecordStage.Parked ? null : stage);
         var isParking = stage != record.Stage;
         if (isParking && record.Name is null)
@@ -319,10 +341,14 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         ApplyCorrection(record, carried.AppendMs, offset, context);
         record.NotBeforeMs = carried.NotBeforeMs;
         Invariant.ReleasedOnce.Require(
-            copy.IsSame(record.Content) && (context is null || record.Matches(record.GetDueMs(context.DefaultDelayMs), dueMs))
-                && (stage != RecordStage.Held
-                    || (carried.Attempts == record.Attempts && record.Matches(carried.NextCheckMs, record.NextCheckMs))),
-            $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, check {record.Attempts}");
+            copy.IsSame(record.Content)
+                && (context is null || record.Matches(record.GetDueMs(context.DefaultDelayMs), dueMs))
+                && (
+                    stage != RecordStage.Held
+                    || (carried.Attempts == record.Attempts && record.Matches(carried.NextCheckMs, record.NextCheckMs))
+                ),
+            $"{_name}: copy {offset} is {copy} with {carried}, but the original is {record}, due at {dueMs}, check {record.Attempts}"
+        );
         record.NextCheckMs = stage == RecordStage.Held ? carried.NextCheckMs : record.NextCheckMs;
         if (isParking)
         {
@@ -352,7 +378,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         Invariant.NeverEarly.Require(
             record.Matches(appendMs, record.AppendMs)
                 && (context is null || (context.Replica == record.Appender?.Replica && context.WallMs <= context.MaxNowMs + 1)),
-            $"{_name}: copy {offset} at {context?.WallMs} changes the append time of {record} to {appendMs}");
+            $"{_name}: copy {offset} at {context?.WallMs} changes the append time of {record} to {appendMs}"
+        );
         record.AppendMs = appendMs;
         record.Appender = null;
     }
@@ -364,7 +391,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             events.Add(ScheduleEvents.ParkedUnresolved);
             Invariant.ChecksCounted.Require(
                 record.Attempts == ScheduleWorld.Settings.CheckAttempts && nowMs >= record.NextCheckMs - record.DoubtMs,
-                $"{_name}: copy {offset} at {nowMs} parks {record}, with {record.Attempts} checks and time until {record.NextCheckMs}");
+                $"{_name}: copy {offset} at {nowMs} parks {record}, with {record.Attempts} checks and time until {record.NextCheckMs}"
+            );
         }
         else
         {
@@ -372,7 +400,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
             Invariant.ReleasedOnce.Require(!record.IsDelivered, $"{_name}: copy {offset} parks {record}, which the target has stored");
             Invariant.ReleasedOnce.Require(
                 record.IsLarge || record.Stage == RecordStage.Releasing,
-                $"{_name}: copy {offset} parks {record}, which the target accepts");
+                $"{_name}: copy {offset} parks {record}, which the target accepts"
+            );
         }
     }
 
@@ -382,7 +411,8 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         var record = _all.GetValueOrDefault(originalOffset);
         (record?.Stage == RecordStage.Released ? Invariant.ReleasedOnce : Invariant.LogOrderDecides).Require(
             record is { IsUncommitted: false, Stage: < RecordStage.Released } && (stage is null || record.Stage == stage),
-            $"{_name}: journal record {journalOffset} treats offset {originalOffset} as {stage?.ToString() ?? "live"}, but it is {record}");
+            $"{_name}: journal record {journalOffset} treats offset {originalOffset} as {stage?.ToString() ?? "live"}, but it is {record}"
+        );
         return record!;
     }
 }

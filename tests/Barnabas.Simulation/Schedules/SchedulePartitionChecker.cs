@@ -24,7 +24,8 @@ internal sealed class SchedulePartitionChecker
     private readonly Dictionary<Replica, long> _seenEnds = [];
     private readonly Dictionary<(int Epoch, long Offset), LeaderContext?> _contexts = [];
     private readonly HashSet<ScheduleState> _bounded = [];
-    private long _start, _end;
+    private long _start,
+        _end;
 
     public SchedulePartitionChecker(ScheduleWorld world, int partition)
     {
@@ -44,10 +45,17 @@ internal sealed class SchedulePartitionChecker
         host.TrustedTime.IsInUse = true;
 
         // The first replica to show a record is the leader that appended it, unless that leader crashed and has restarted since.
-        var context = _seenEnds.TryGetValue(replica, out var seenEnd) && replica.State.Config.Schedule is { } settings
-            ? new LeaderContext(host.TrustedTime.MaxMs, host.TrustedTime.PeakMs, settings.DelayMs, host.TrustedTime.MinMs,
-                host.Clock.WallMs, replica)
-            : null;
+        var context =
+            _seenEnds.TryGetValue(replica, out var seenEnd) && replica.State.Config.Schedule is { } settings
+                ? new LeaderContext(
+                    host.TrustedTime.MaxMs,
+                    host.TrustedTime.PeakMs,
+                    settings.DelayMs,
+                    host.TrustedTime.MinMs,
+                    host.Clock.WallMs,
+                    replica
+                )
+                : null;
         for (var offset = Math.Max(seenEnd, _end); offset < view.LogEndOffset; offset++)
         {
             _contexts.TryAdd((view.Epochs.GetEpochAt(offset), offset), context);
@@ -60,7 +68,9 @@ internal sealed class SchedulePartitionChecker
         }
 
         Invariant.ScheduledRecordsKept.Require(
-            view.LogStartOffset <= _end, $"node {host.Id} trims {Name} to {view.LogStartOffset}, but only {_end} is committed");
+            view.LogStartOffset <= _end,
+            $"node {host.Id} trims {Name} to {view.LogStartOffset}, but only {_end} is committed"
+        );
         CommittedLogModel.Read(view, _end, view.HighWatermark).ForEach(Commit);
         if (view.LogStartOffset > _start)
         {
@@ -69,13 +79,16 @@ internal sealed class SchedulePartitionChecker
     }
 
     /// <summary>Verifies that acknowledged records are committed at the offset that the producer received.</summary>
-    public void VerifyAcknowledged(long offset, TextRecord[] records) => Invariant.AcknowledgedRecordsPresent.Require(
-        records.Index().All(each => _produced.GetValueOrDefault(offset + each.Index)?.IsSame(each.Item) == true),
-        $"{records[0]} was acknowledged at offset {offset} of {Name}, but {_produced.GetValueOrDefault(offset)} is committed there");
+    public void VerifyAcknowledged(long offset, TextRecord[] records) =>
+        Invariant.AcknowledgedRecordsPresent.Require(
+            records.Index().All(each => _produced.GetValueOrDefault(offset + each.Index)?.IsSame(each.Item) == true),
+            $"{records[0]} was acknowledged at offset {offset} of {Name}, but {_produced.GetValueOrDefault(offset)} is committed there"
+        );
 
     /// <summary>Whether a record is committed and not trimmed, and every broker's log has it.</summary>
     public bool IsOnAllReplicas(TextRecord record) =>
-        _offsetsBySerial.TryGetValue(record[ScheduleWorkload.Serial]!, out var offset) && offset >= _start
+        _offsetsBySerial.TryGetValue(record[ScheduleWorkload.Serial]!, out var offset)
+        && offset >= _start
         && _cluster.GetReplicas(_partition, ScheduleWorld.Schedule).All(replica => replica.View.HighWatermark > offset);
 
     /// <summary>Verifies a replay from an offset, with a random default delay and often with little memory.</summary>
@@ -83,9 +96,15 @@ internal sealed class SchedulePartitionChecker
     {
         var random = _cluster.Random;
         ReplayChecker.Verify(
-            Model, [.. _log.Where(batch => batch.LastOffset >= start).Select(batch => batch.Bytes)], start,
-            ScheduleWorld.Settings with { DelayMs = random.Next(4) * 700 },
-            random.Chance(0.15) ? WaitingRecords.MinLimit + random.Next(24) : int.MaxValue);
+            Model,
+            [.. _log.Where(batch => batch.LastOffset >= start).Select(batch => batch.Bytes)],
+            start,
+            ScheduleWorld.Settings with
+            {
+                DelayMs = random.Next(4) * 700,
+            },
+            random.Chance(0.15) ? WaitingRecords.MinLimit + random.Next(24) : int.MaxValue
+        );
     }
 
     /// <summary>Verifies a replay from the log start offset.</summary>
@@ -100,12 +119,19 @@ internal sealed class SchedulePartitionChecker
         }
 
         var (soonMs, delayMs) = (host.TrustedTime.MinMs + 2_000, leader.State.Config.Schedule!.DelayMs);
-        return Model.Live.FirstOrDefault(record => record.IsUncommitted || record.Stage switch
-        {
-            RecordStage.Waiting => record.GetDueMs(delayMs) < soonMs,
-            RecordStage.Held => record.NextCheckMs < soonMs,
-            _ => false,
-        }) is { } overdue ? $"{Name} on node {host.Id} at {host.TrustedTime.MinMs} has {overdue}" : null;
+        return
+            Model.Live.FirstOrDefault(record =>
+                record.IsUncommitted
+                || record.Stage switch
+                {
+                    RecordStage.Waiting => record.GetDueMs(delayMs) < soonMs,
+                    RecordStage.Held => record.NextCheckMs < soonMs,
+                    _ => false,
+                }
+            )
+                is { } overdue
+            ? $"{Name} on node {host.Id} at {host.TrustedTime.MinMs} has {overdue}"
+            : null;
     }
 
     /// <summary>Describes a log that is much larger than its live records, or returns null.</summary>
@@ -113,9 +139,17 @@ internal sealed class SchedulePartitionChecker
     {
         // A leader does not trim while it distrusts its clock. It trims slowly while records that were released during a jump have stored
         // times in the future, because its replays cannot skip them.
-        if (FindLeader() is var (host, _) && (host.Clock.WallMs - host.TrustedTime.MinMs > AgeClock.MaxStepMs
-            || Model.All.Values.Any(record => record is { Stage: RecordStage.Released, DoubtMs: > 0 } && record.Location >= _start
-                && record.GetDueMs(0) > host.TrustedTime.MinMs)))
+        if (
+            FindLeader() is var (host, _)
+            && (
+                host.Clock.WallMs - host.TrustedTime.MinMs > AgeClock.MaxStepMs
+                || Model.All.Values.Any(record =>
+                    record is { Stage: RecordStage.Released, DoubtMs: > 0 }
+                    && record.Location >= _start
+                    && record.GetDueMs(0) > host.TrustedTime.MinMs
+                )
+            )
+        )
         {
             return null;
         }
@@ -132,17 +166,23 @@ internal sealed class SchedulePartitionChecker
     private static ScheduleState? GetState(Replica? replica) =>
         replica?.StateMachine is Scheduler scheduler ? PrivateField<Scheduler, ScheduleLeader?>.Get(scheduler)?.State : null;
 
-    private (ClusterHost Host, Replica Replica)? FindLeader() => _cluster.Hosts
-        .SelectMany(host => host.Node?.Replicas ?? [], (host, replica) => ((ClusterHost, Replica Replica)?)(host, replica))
-        .FirstOrDefault(each => each!.Value.Replica is { State.IsLeader: true, Partition: var partition }
-            && partition.Topic == ScheduleWorld.Schedule && partition.Partition == _partition);
+    private (ClusterHost Host, Replica Replica)? FindLeader() =>
+        _cluster
+            .Hosts.SelectMany(host => host.Node?.Replicas ?? [], (host, replica) => ((ClusterHost, Replica Replica)?)(host, replica))
+            .FirstOrDefault(each =>
+                each!.Value.Replica is { State.IsLeader: true, Partition: var partition }
+                && partition.Topic == ScheduleWorld.Schedule
+                && partition.Partition == _partition
+            );
 
     private void Commit(byte[] batch)
     {
         RecordBatchHeader.TryRead(batch, out var header);
         var records = TextRecord.Decode(batch, header);
-        _cluster.Log($"{Name} commits {header.BaseOffset} of epoch {header.PartitionLeaderEpoch} at {header.MaxTimestamp}: "
-            + ScheduleLogText.Describe(header, records));
+        _cluster.Log(
+            $"{Name} commits {header.BaseOffset} of epoch {header.PartitionLeaderEpoch} at {header.MaxTimestamp}: "
+                + ScheduleLogText.Describe(header, records)
+        );
         _log.Add((header.LastOffset, batch));
         _end = header.NextOffset;
         foreach (var (index, record) in records.Index().Where(_ => header is { HasProducerId: true, IsControl: false }))
@@ -151,7 +191,8 @@ internal sealed class SchedulePartitionChecker
             var serial = record[ScheduleWorkload.Serial]!;
             Invariant.NoDuplicates.Require(
                 !_offsetsBySerial.TryGetValue(serial, out var earlier) || earlier < _start,
-                $"{Name} has {record} at the offsets {earlier} and {header.BaseOffset + index}");
+                $"{Name} has {record} at the offsets {earlier} and {header.BaseOffset + index}"
+            );
             _offsetsBySerial[serial] = header.BaseOffset + index;
             _produced.Add(header.BaseOffset + index, record);
         }
@@ -168,11 +209,13 @@ internal sealed class SchedulePartitionChecker
         Invariant.ScheduledRecordsKept.Require(
             start <= Math.Min(Model.FirstUncommittedOffset, Model.OpenRelease?.Offset ?? long.MaxValue),
             $"node {host.Id} trims {Name} to {start}, past transaction {Model.FirstUncommittedOffset} "
-                + $"or release {Model.OpenRelease?.Offset}");
+                + $"or release {Model.OpenRelease?.Offset}"
+        );
 
         // Otherwise a power loss on all nodes could take a record that has been on disk for months.
-        var unflushed = Model.Live.FirstOrDefault(
-            record => record.PreviousLocation >= _start && record.PreviousLocation < start && record.Location >= recoveryPoint);
+        var unflushed = Model.Live.FirstOrDefault(record =>
+            record.PreviousLocation >= _start && record.PreviousLocation < start && record.Location >= recoveryPoint
+        );
         Invariant.LogDurable.Require(unflushed is null, $"node {host.Id} trims {Name} to {start}, but has not flushed {unflushed}");
 
         // A follower may lag, and a power loss moves its log start offset back to a segment boundary, which differs between replicas.

@@ -65,8 +65,10 @@ internal sealed class ScheduleWorkload(SimClock clock, Randomness random)
                 undecided.Remove(id);
             }
 
-            var action = random.Chance(0.6) ? ScheduleHeaders.Commit
-                : random.Chance(0.75) ? ScheduleHeaders.Rollback : ScheduleHeaders.Cancel;
+            var action =
+                random.Chance(0.6) ? ScheduleHeaders.Commit
+                : random.Chance(0.75) ? ScheduleHeaders.Rollback
+                : ScheduleHeaders.Cancel;
             records.Insert(random.Next(records.Count + 1), CreateAction(id, action));
         }
 
@@ -86,7 +88,8 @@ internal sealed class ScheduleWorkload(SimClock clock, Randomness random)
             case < 8:
                 return AddTime(CreateNamed(name, CreateValue())).With(ScheduleHeaders.Action, ScheduleHeaders.Replace);
             case < 9:
-                return CreateNamed(lasting, CreateValue()).With(ScheduleHeaders.DelayMs, LongDelayMs)
+                return CreateNamed(lasting, CreateValue())
+                    .With(ScheduleHeaders.DelayMs, LongDelayMs)
                     .With(ScheduleHeaders.Action, ScheduleHeaders.Replace);
             case < 12:
                 return CreateNamed(lasting, CreateValue()).With(ScheduleHeaders.DelayMs, LongDelayMs - random.Next(3));
@@ -110,23 +113,24 @@ internal sealed class ScheduleWorkload(SimClock clock, Randomness random)
     private TextRecord CreateAction(string name, string action) => CreateNamed(name, null).With(ScheduleHeaders.Action, action);
 
     // With an ID, the key is that of other records, whose actions must not match.
-    private TextRecord CreateNamed(string name, string? value) => random.Chance(0.7)
-        ? new TextRecord(name, value)
-        : new TextRecord($"k{random.Next(12)}", value).With(ScheduleHeaders.Id, name);
+    private TextRecord CreateNamed(string name, string? value) =>
+        random.Chance(0.7) ? new TextRecord(name, value) : new TextRecord($"k{random.Next(12)}", value).With(ScheduleHeaders.Id, name);
 
-    private string? CreateValue() => random.Next(30) switch
-    {
-        0 => null,
-        1 => $"v{_serial}{new string('x', LargeBytes)}",
-        _ => $"v{_serial}{new string('x', random.Next(60))}",
-    };
+    private string? CreateValue() =>
+        random.Next(30) switch
+        {
+            0 => null,
+            1 => $"v{_serial}{new string('x', LargeBytes)}",
+            _ => $"v{_serial}{new string('x', random.Next(60))}",
+        };
 
     // Times are coarse, so that many records are due together.
-    private TextRecord AddTime(TextRecord record) => random.Next(10) switch
-    {
-        < 3 => record,
-        < 5 => record.With(ScheduleHeaders.DeliverAt, ((clock.WallMs / 1000) + random.Next(6) - 1) * 1000),
-        < 6 => record.With(ScheduleHeaders.DelayLevel, 1 + random.Next(2)),
-        _ => record.With(ScheduleHeaders.DelayMs, random.Next(7) * 500),
-    };
+    private TextRecord AddTime(TextRecord record) =>
+        random.Next(10) switch
+        {
+            < 3 => record,
+            < 5 => record.With(ScheduleHeaders.DeliverAt, ((clock.WallMs / 1000) + random.Next(6) - 1) * 1000),
+            < 6 => record.With(ScheduleHeaders.DelayLevel, 1 + random.Next(2)),
+            _ => record.With(ScheduleHeaders.DelayMs, random.Next(7) * 500),
+        };
 }

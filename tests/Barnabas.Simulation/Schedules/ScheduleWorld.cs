@@ -14,27 +14,45 @@ namespace Barnabas.Simulation.Schedules;
 /// </summary>
 internal sealed class ScheduleWorld
 {
-    public const string Schedule = "later", Target = "orders", Checks = "checks";
+    public const string Schedule = "later",
+        Target = "orders",
+        Checks = "checks";
 
     /// <summary>The settings that stay the same throughout a run.</summary>
-    public static readonly ScheduleSettings Settings =
-        new(Target) { CheckTopic = Checks, CheckAfterMs = 500, CheckIntervalMs = 400, CheckAttempts = 3 };
+    public static readonly ScheduleSettings Settings = new(Target)
+    {
+        CheckTopic = Checks,
+        CheckAfterMs = 500,
+        CheckIntervalMs = 400,
+        CheckAttempts = 3,
+    };
 
-    private const int Rounds = 3, EntryBytes = 96;
+    private const int Rounds = 3,
+        EntryBytes = 96;
     private readonly ScheduleProducer[] _producers;
     private readonly ClusterReassigner _reassigner;
 
     /// <summary>Creates a cluster that has not started yet.</summary>
     public ScheduleWorld(ulong seed, ScheduleBug bug = ScheduleBug.None)
     {
-        var kind = (seed % 4) switch { 1 => ClusterKind.DedicatedControllers, 3 => ClusterKind.DynamicQuorum, _ => ClusterKind.Combined };
-        Cluster = new WholeClusterWorld(seed, cutsPowerOfAll: false, kind, settings: new Dictionary<string, string>
+        var kind = (seed % 4) switch
         {
-            ["barnabas.schedule.trim.delay.ms"] = "0",
-            ["barnabas.schedule.memory.bytes"] = $"{EntryBytes * (seed % 3) switch { 0 => 48, 1 => 96, _ => 100_000 }}",
-            ["log.retention.check.interval.ms"] = "200",
-            ["transaction.max.timeout.ms"] = Format(ClusterProducer.TimeoutMs),
-        })
+            1 => ClusterKind.DedicatedControllers,
+            3 => ClusterKind.DynamicQuorum,
+            _ => ClusterKind.Combined,
+        };
+        Cluster = new WholeClusterWorld(
+            seed,
+            cutsPowerOfAll: false,
+            kind,
+            settings: new Dictionary<string, string>
+            {
+                ["barnabas.schedule.trim.delay.ms"] = "0",
+                ["barnabas.schedule.memory.bytes"] = $"{EntryBytes * (seed % 3) switch { 0 => 48, 1 => 96, _ => 100_000 }}",
+                ["log.retention.check.interval.ms"] = "200",
+                ["transaction.max.timeout.ms"] = Format(ClusterProducer.TimeoutMs),
+            }
+        )
         {
             Topics = [Schedule, Target, Checks],
         };
@@ -66,7 +84,12 @@ internal sealed class ScheduleWorld
         Cluster.RunUnderLoad(500);
         for (var round = 0; round < Rounds; round++)
         {
-            Cluster.FaultedTopic = Random.Next(10) switch { < 6 => Schedule, < 9 => Target, _ => Checks };
+            Cluster.FaultedTopic = Random.Next(10) switch
+            {
+                < 6 => Schedule,
+                < 9 => Target,
+                _ => Checks,
+            };
             Workload.AreCheckersDown = Random.Chance(0.4);
             for (var changes = Random.Next(5); changes > 0; changes--)
             {
@@ -114,8 +137,10 @@ internal sealed class ScheduleWorld
     private void AwaitProgress()
     {
         var before = Array.ConvertAll(_producers, producer => producer.CompletedCount);
-        Cluster.RunUntil(() => _producers.Zip(before).All(pair => pair.First.CompletedCount > pair.Second),
-            "the healed cluster responds to producers");
+        Cluster.RunUntil(
+            () => _producers.Zip(before).All(pair => pair.First.CompletedCount > pair.Second),
+            "the healed cluster responds to producers"
+        );
     }
 
     private void Disturb()
@@ -160,21 +185,35 @@ internal sealed class ScheduleWorld
     {
         var request = new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = topic, Configs = [new() { Name = key, Value = Format(value) }] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 2,
+                    ResourceName = topic,
+                    Configs = [new() { Name = key, Value = Format(value) }],
+                },
+            ],
         };
-        Cluster.Send<IncrementalAlterConfigsResponse>(request, 1 + Random.Next(Cluster.Size), 9092,
-            reply => Cluster.Log($"setting {key}={value} on {topic}: {reply?.Responses[0].ErrorCode}"));
+        Cluster.Send<IncrementalAlterConfigsResponse>(request, 1 + Random.Next(Cluster.Size), 9092, reply =>
+            Cluster.Log($"setting {key}={value} on {topic}: {reply?.Responses[0].ErrorCode}")
+        );
     }
 
     private void CreateTopics()
     {
         Cluster.CreateTopic(Target, WholeClusterWorld.Partitions);
         Cluster.CreateTopic(Checks, 1 + Random.Next(WholeClusterWorld.Partitions));
-        Cluster.CreateTopic(Schedule, WholeClusterWorld.Partitions,
-            (ScheduleSettings.TargetKey, Target), (ScheduleSettings.CheckTopicKey, Checks),
-            (ScheduleSettings.DelayKey, Format(Random.Next(3) * 700)), (ScheduleSettings.CheckAfterKey, Format(Settings.CheckAfterMs)),
+        Cluster.CreateTopic(
+            Schedule,
+            WholeClusterWorld.Partitions,
+            (ScheduleSettings.TargetKey, Target),
+            (ScheduleSettings.CheckTopicKey, Checks),
+            (ScheduleSettings.DelayKey, Format(Random.Next(3) * 700)),
+            (ScheduleSettings.CheckAfterKey, Format(Settings.CheckAfterMs)),
             (ScheduleSettings.CheckIntervalKey, Format(Settings.CheckIntervalMs)),
-            (ScheduleSettings.CheckAttemptsKey, Format(Settings.CheckAttempts)));
+            (ScheduleSettings.CheckAttemptsKey, Format(Settings.CheckAttempts))
+        );
         Cluster.RunUntil(Cluster.AreInSync, "all nodes have the topics");
         ScheduleId = Cluster.Hosts[0].Node!.Image.Topics.Find(Schedule)!.Id;
     }

@@ -19,7 +19,7 @@ internal sealed record TextRecord(string? Key, string? Value, params (string Nam
         while (reader.TryRead(out var record))
         {
             var headers = new List<(string, string?)>();
-            for (var each = record.Headers; each.TryRead(out var name, out var value);)
+            for (var each = record.Headers; each.TryRead(out var name, out var value); )
             {
                 headers.Add((Encoding.Latin1.GetString(name), ToText(value)));
             }
@@ -53,19 +53,28 @@ internal sealed record TextRecord(string? Key, string? Value, params (string Nam
 
     /// <summary>Returns a copy with one more header.</summary>
     public TextRecord With(string name, object value) =>
-        this with { Headers = [.. Headers, (name, Convert.ToString(value, CultureInfo.InvariantCulture))] };
+        this with
+        {
+            Headers = [.. Headers, (name, Convert.ToString(value, CultureInfo.InvariantCulture))],
+        };
 
     /// <summary>Returns a copy without the headers of those names.</summary>
     public TextRecord Without(params string[] names) =>
-        this with { Headers = Array.FindAll(Headers, header => !names.Contains(header.Name)) };
+        this with
+        {
+            Headers = Array.FindAll(Headers, header => !names.Contains(header.Name)),
+        };
 
     /// <summary>Whether both records have the same key, value and headers.</summary>
     public bool IsSame(TextRecord other) => Key == other.Key && Value == other.Value && Headers.SequenceEqual(other.Headers);
 
     /// <inheritdoc/>
     public override string ToString() =>
-        $"{Key}={Value?.TrimEnd('x')}({string.Join(' ', Headers.Select(header => $"{header.Name}={header.Value}"))})"
-            .Replace("barnabas.", "", StringComparison.Ordinal);
+        $"{Key}={Value?.TrimEnd('x')}({string.Join(' ', Headers.Select(header => $"{header.Name}={header.Value}"))})".Replace(
+            "barnabas.",
+            "",
+            StringComparison.Ordinal
+        );
 
     private static string? ToText(OptionalBytes bytes) => bytes.HasValue ? Encoding.Latin1.GetString(bytes.Span) : null;
 

@@ -126,11 +126,12 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
         });
     }
 
-    void ISimPeer.OnClosed() => EnqueueInbound(() =>
-    {
-        _ended = true;
-        Notify();
-    });
+    void ISimPeer.OnClosed() =>
+        EnqueueInbound(() =>
+        {
+            _ended = true;
+            Notify();
+        });
 
     private void Connect()
     {
@@ -191,13 +192,15 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
     {
         if (!_closed)
         {
-            _loop.Post(new ActionTask(() =>
-            {
-                if (!_closed)
+            _loop.Post(
+                new ActionTask(() =>
                 {
-                    callback();
-                }
-            }));
+                    if (!_closed)
+                    {
+                        callback();
+                    }
+                })
+            );
         }
     }
 }

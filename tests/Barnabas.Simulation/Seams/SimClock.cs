@@ -12,12 +12,11 @@ internal sealed class SimClock : IClock
     private const long Million = 1_000_000;
     private readonly SimClock? _reference;
     private readonly long _usPerSecond = Million;
-    private long _wallShiftMs, _nowUs = 1_000_000;
+    private long _wallShiftMs,
+        _nowUs = 1_000_000;
 
     /// <summary>Creates the reference clock of a world.</summary>
-    public SimClock()
-    {
-    }
+    public SimClock() { }
 
     /// <summary>Creates a host's clock, which follows the reference clock and has its own wall-clock offset.</summary>
     /// <param name="reference">The reference clock.</param>

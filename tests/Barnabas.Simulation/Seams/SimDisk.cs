@@ -146,9 +146,15 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     public IReadOnlyList<DiskEntry> List(string path)
     {
         Begin("readdir", path);
-        return [.. GetFolder(path).Entries.Select(entry => entry.Value is SimInode file
-            ? new DiskEntry(entry.Key, false, file.Length, file.ModifiedMs)
-            : new DiskEntry(entry.Key, true, 0, 0))];
+        return
+        [
+            .. GetFolder(path)
+                .Entries.Select(entry =>
+                    entry.Value is SimInode file
+                        ? new DiskEntry(entry.Key, false, file.Length, file.ModifiedMs)
+                        : new DiskEntry(entry.Key, true, 0, 0)
+                ),
+        ];
     }
 
     /// <inheritdoc/>
@@ -345,9 +351,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
             disk.SyncTree(disk._root, "");
         }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     /// <summary>A lock that lasts until it is disposed or its process exits.</summary>

@@ -85,7 +85,5 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     }
 
     /// <inheritdoc/>
-    public void Dispose()
-    {
-    }
+    public void Dispose() { }
 }

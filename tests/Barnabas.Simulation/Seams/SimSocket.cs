@@ -86,10 +86,10 @@ internal sealed class SimSocket : ITransportSocket
 
     /// <summary>Closes the client end. The server reads the remaining bytes and then the end of the stream.</summary>
     public void CloseByClient() => Deliver(ref _toServerUs, () =>
-    {
-        _clientHasEnded = true;
-        Notify();
-    });
+        {
+            _clientHasEnded = true;
+            Notify();
+        });
 
     /// <summary>Breaks the connection at both ends and discards the data in flight.</summary>
     public void Break()

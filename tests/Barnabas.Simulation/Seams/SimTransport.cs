@@ -46,8 +46,12 @@ internal sealed class SimTransport(SimClock clock, SimEvents events, Randomness 
 
     /// <inheritdoc/>
     public ITransportListener Listen(
-        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
-        _listeners[endPoint.Port] = new SimListener(endPoint, loops, acceptor) { Paused = paused };
+        IPEndPoint endPoint,
+        int maxBacklog,
+        IReadOnlyList<Loop> loops,
+        ITransportAcceptor acceptor,
+        bool paused
+    ) => _listeners[endPoint.Port] = new SimListener(endPoint, loops, acceptor) { Paused = paused };
 
     /// <inheritdoc/>
     public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>

@@ -31,7 +31,7 @@ internal sealed class Trace
     public void Log(long nowUs, string line)
     {
         AddToHash(line, nowUs);
-        _lines.Enqueue($"{nowUs / 1000.0,12:F3} ms  {line}");
+        _lines.Enqueue($"{nowUs / 1000.0, 12:F3} ms  {line}");
         if (_lines.Count > MaxLines)
         {
             _lines.Dequeue();

@@ -33,26 +33,38 @@ internal enum ShareBug
 /// <summary>Plants the <see cref="ShareBug"/> bugs that affect a handler. Stateless.</summary>
 internal static class ShareBugs
 {
-    public static IRequestHandler Wrap(ShareBug bug, IRequestHandler handler) => (bug, handler.Key) switch
-    {
-        (ShareBug.AcknowledgementNotStored, ApiKey.WriteShareGroupState) => RewriteWrite(handler, partition =>
+    public static IRequestHandler Wrap(ShareBug bug, IRequestHandler handler) =>
+        (bug, handler.Key) switch
         {
-            partition.StartOffset = -1;
-            partition.StateBatches.ForEach(batch => batch.DeliveryState = (sbyte)DeliveryState.Available);
-        }),
-        (ShareBug.StartOffsetPassesHoles, ApiKey.WriteShareGroupState) => RewriteWrite(
-            handler, partition => partition.StartOffset = partition.StateBatches.LastOrDefault()?.FirstOffset ?? partition.StartOffset),
-        (ShareBug.ReleaseAccepts, ApiKey.ShareAcknowledge) => RewriteType(handler, AcknowledgeType.Release, AcknowledgeType.Accept),
-        (ShareBug.DeadLetterSkipped, ApiKey.ShareAcknowledge) => RewriteType(handler, AcknowledgeType.Reject, AcknowledgeType.Gap),
-        _ => handler,
-    };
+            (ShareBug.AcknowledgementNotStored, ApiKey.WriteShareGroupState) => RewriteWrite(handler, partition =>
+            {
+                partition.StartOffset = -1;
+                partition.StateBatches.ForEach(batch => batch.DeliveryState = (sbyte)DeliveryState.Available);
+            }),
+            (ShareBug.StartOffsetPassesHoles, ApiKey.WriteShareGroupState) => RewriteWrite(handler, partition =>
+                partition.StartOffset = partition.StateBatches.LastOrDefault()?.FirstOffset ?? partition.StartOffset
+            ),
+            (ShareBug.ReleaseAccepts, ApiKey.ShareAcknowledge) => RewriteType(handler, AcknowledgeType.Release, AcknowledgeType.Accept),
+            (ShareBug.DeadLetterSkipped, ApiKey.ShareAcknowledge) => RewriteType(handler, AcknowledgeType.Reject, AcknowledgeType.Gap),
+            _ => handler,
+        };
 
     private static RewritingHandler<WriteShareGroupStateRequest> RewriteWrite(
-        IRequestHandler handler, Action<WriteShareGroupStateRequest.PartitionData> rewrite) =>
-        new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(rewrite)));
+        IRequestHandler handler,
+        Action<WriteShareGroupStateRequest.PartitionData> rewrite
+    ) => new(handler, message => message.Topics.ForEach(topic => topic.Partitions.ForEach(rewrite)));
 
     private static RewritingHandler<ShareAcknowledgeRequest> RewriteType(
-        IRequestHandler handler, AcknowledgeType from, AcknowledgeType to) =>
-        new(handler, message => message.Topics[0].Partitions[0].AcknowledgementBatches.ForEach(
-            batch => batch.AcknowledgeTypes = batch.AcknowledgeTypes.ConvertAll(type => type == (sbyte)from ? (sbyte)to : type)));
+        IRequestHandler handler,
+        AcknowledgeType from,
+        AcknowledgeType to
+    ) =>
+        new(handler, message =>
+            message
+                .Topics[0]
+                .Partitions[0]
+                .AcknowledgementBatches.ForEach(batch =>
+                    batch.AcknowledgeTypes = batch.AcknowledgeTypes.ConvertAll(type => type == (sbyte)from ? (sbyte)to : type)
+                )
+        );
 }

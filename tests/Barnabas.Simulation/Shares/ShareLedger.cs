@@ -43,15 +43,25 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
         var entry = _entries.TryGetValue(offset, out var known) ? known : _entries[offset] = new Entry();
         Invariant.NoDeliveryAfterAcknowledgement.Require(
             entry.Confirmed is not { } confirmed || fetch.TimeUs <= confirmed.TimeUs || fetch.LeaderEpoch < confirmed.LeaderEpoch,
-            $"{member} receives offset {offset} of partition {partition}, whose acknowledgement was confirmed");
+            $"{member} receives offset {offset} of partition {partition}, whose acknowledgement was confirmed"
+        );
         Invariant.SingleHolder.Require(
-            deliveryCount <= ShareWorkload.DeliveryLimit, $"offset {offset} of partition {partition} is delivered {deliveryCount} times");
+            deliveryCount <= ShareWorkload.DeliveryLimit,
+            $"offset {offset} of partition {partition} is delivered {deliveryCount} times"
+        );
 
         // The overlap is a violation only if the holder's session was still open, which the holder's next response shows. A
         // move between log directories replaces the replica, and so ends its locks like a change of the leader.
-        if (entry.Holder is var (holder, held, receivedUs) && holder != member && fetch.TimeUs > receivedUs
-            && world.Clock.MonotonicUs < held.TimeUs + SureLockUs && held is { LeaderEpoch: not null, Replica: { } replica }
-            && fetch.Replica == replica && replica.Failure is null && replica.State.LeaderEpoch == held.LeaderEpoch)
+        if (
+            entry.Holder is var (holder, held, receivedUs)
+            && holder != member
+            && fetch.TimeUs > receivedUs
+            && world.Clock.MonotonicUs < held.TimeUs + SureLockUs
+            && held is { LeaderEpoch: not null, Replica: { } replica }
+            && fetch.Replica == replica
+            && replica.Failure is null
+            && replica.State.LeaderEpoch == held.LeaderEpoch
+        )
         {
             holder.Overlap = $"{member} received offset {offset} of partition {partition} while {holder} held it";
         }
@@ -81,8 +91,10 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
         log.Used |= Feature.ShareGroups;
 
         // A response can arrive while all nodes are down. No deposed leader is left then.
-        _entries[offset].Confirmed ??=
-            (world.Clock.MonotonicUs, world.GetReplicas(partition).Max(replica => (int?)replica.State.LeaderEpoch) ?? 0);
+        _entries[offset].Confirmed ??= (
+            world.Clock.MonotonicUs,
+            world.GetReplicas(partition).Max(replica => (int?)replica.State.LeaderEpoch) ?? 0
+        );
     }
 
     /// <summary>Verifies that each record of the log was finished for a reason, after the stored state says that all are.</summary>
@@ -101,10 +113,12 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
 
             Invariant.EveryRecordFinished.Require(
                 MayBeFinished(offset) || (offset < log.MirroredEnd && origin!.MayBeFinished(offset)),
-                $"offset {offset} of {log} is finished after {entry?.HighestCount ?? 0} deliveries and no acknowledgement");
+                $"offset {offset} of {log} is finished after {entry?.HighestCount ?? 0} deliveries and no acknowledgement"
+            );
             Invariant.DeadLetterWritten.Require(
                 letters is null || log.MayBeGone(offset) || entry!.MayBeAccepted || letters.Contains(record.Value),
-                $"offset {offset} of {log} has no dead letter");
+                $"offset {offset} of {log} has no dead letter"
+            );
         }
     }
 
@@ -113,12 +127,18 @@ internal sealed class ShareLedger(WholeClusterWorld world, int partition, Partit
     {
         var repeated = _entries.Keys.Where(offset => offset < Math.Min(startOffset, log.MirroredEnd));
         Invariant.PromotionComplete.Require(
-            !repeated.Any(), $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}");
+            !repeated.Any(),
+            $"the share group was at {startOffset} in the source, but receives offset {repeated.First()} of {log}"
+        );
     }
 
     // The responses of the last deliveries before the limit may have been lost.
-    private bool MayBeFinished(long offset) => log.MayBeGone(offset) || _entries.GetValueOrDefault(offset)
-        is { MayBeAccepted: true } or { MayBeRejected: true } or { HighestCount: >= ShareWorkload.DeliveryLimit - 2 };
+    private bool MayBeFinished(long offset) =>
+        log.MayBeGone(offset)
+        || _entries.GetValueOrDefault(offset)
+            is { MayBeAccepted: true }
+                or { MayBeRejected: true }
+                or { HighestCount: >= ShareWorkload.DeliveryLimit - 2 };
 
     /// <summary>The history of one offset. Owned by the ledger.</summary>
     private sealed class Entry

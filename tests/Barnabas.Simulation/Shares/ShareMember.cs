@@ -15,7 +15,9 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
     : ClusterClient(shares.Cluster, shares.Cluster.Connections, random)
 {
     private readonly List<(long Offset, bool IsGap)> _held = [];
-    private int _node, _epoch, _sessions;
+    private int _node,
+        _epoch,
+        _sessions;
 
     /// <inheritdoc/>
     public override bool IsDone => _node == 0;
@@ -57,8 +59,14 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
         var (origin, overlap) = (Ledger.Observe(_node), Overlap);
         var request = new ShareFetchRequest
         {
-            GroupId = ShareWorkload.Group, MemberId = ToString(), ShareSessionEpoch = _epoch++, MaxWaitMs = _held.Count > 0 ? 0 : 300,
-            MinBytes = 1, MaxBytes = 50 + Random.Next(shares.MaxFetchBytes), MaxRecords = 1 + Random.Next(20), BatchSize = 5,
+            GroupId = ShareWorkload.Group,
+            MemberId = ToString(),
+            ShareSessionEpoch = _epoch++,
+            MaxWaitMs = _held.Count > 0 ? 0 : 300,
+            MinBytes = 1,
+            MaxBytes = 50 + Random.Next(shares.MaxFetchBytes),
+            MaxRecords = 1 + Random.Next(20),
+            BatchSize = 5,
             ShareAcquireMode = (sbyte)Random.Next(2),
             Topics = [new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition }] }],
         };
@@ -71,12 +79,15 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
                 foreach (var range in result.AcquiredRecords)
                 {
                     World.Log(
-                        $"{this} acquires {range.FirstOffset}-{range.LastOffset} of partition {partition}, delivery {range.DeliveryCount}");
+                        $"{this} acquires {range.FirstOffset}-{range.LastOffset} of partition {partition}, delivery {range.DeliveryCount}"
+                    );
                     for (var offset = range.FirstOffset; offset <= range.LastOffset; offset++)
                     {
                         var batch = batches.Find(batch => batch.Offsets.Contains(offset));
                         Invariant.EveryRecordFinished.Require(
-                            batch is not null || Ledger.Log.MayBeGone(offset), $"{this} acquires offset {offset} without its record");
+                            batch is not null || Ledger.Log.MayBeGone(offset),
+                            $"{this} acquires offset {offset} without its record"
+                        );
                         Ledger.OnDelivered(this, origin, offset, range.DeliveryCount, hasRecord: batch is not null);
                         _held.RemoveAll(record => record.Offset == offset);
                         _held.Add((offset, batch?.IsControl != false));
@@ -101,15 +112,20 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
         decisions.RemoveAll(decision => decision.Type is null);
         var batches = decisions.ConvertAll(decision => new ShareAcknowledgeRequest.AcknowledgementBatch
         {
-            FirstOffset = decision.Offset, LastOffset = decision.Offset, AcknowledgeTypes = [(sbyte)decision.Type!],
+            FirstOffset = decision.Offset,
+            LastOffset = decision.Offset,
+            AcknowledgeTypes = [(sbyte)decision.Type!],
         });
         var request = new ShareAcknowledgeRequest
         {
-            GroupId = ShareWorkload.Group, MemberId = ToString(), ShareSessionEpoch = isClosing ? -1 : _epoch++, IsRenewAck = true,
-            Topics = [new()
-            {
-                TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, AcknowledgementBatches = batches }],
-            }],
+            GroupId = ShareWorkload.Group,
+            MemberId = ToString(),
+            ShareSessionEpoch = isClosing ? -1 : _epoch++,
+            IsRenewAck = true,
+            Topics =
+            [
+                new() { TopicId = World.TopicId, Partitions = [new() { PartitionIndex = partition, AcknowledgementBatches = batches }] },
+            ],
         };
         Send<ShareAcknowledgeResponse>(_node, request, response =>
         {
@@ -117,7 +133,8 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
             World.Log($"{this} acknowledges {string.Join(' ', decisions)} of partition {partition}: {response?.ErrorCode}, {error}");
             if (Continue(response?.ErrorCode, error, overlap))
             {
-                decisions.FindAll(decision => decision.Type is AcknowledgeType.Accept or AcknowledgeType.Reject or AcknowledgeType.Gap)
+                decisions
+                    .FindAll(decision => decision.Type is AcknowledgeType.Accept or AcknowledgeType.Reject or AcknowledgeType.Gap)
                     .ForEach(decision => Ledger.OnConfirmed(decision.Offset));
                 if (isClosing)
                 {
@@ -131,14 +148,16 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
 
     // Null leaves the record to its lock timeout.
     private AcknowledgeType? Decide(bool isGap) =>
-        isGap ? AcknowledgeType.Gap : !World.IsWriting ? AcknowledgeType.Accept : Random.Next(100) switch
-    {
-        < 75 => AcknowledgeType.Accept,
-        < 85 => AcknowledgeType.Release,
-        < 90 => AcknowledgeType.Reject,
-        < 98 => AcknowledgeType.Renew,
-        _ => null,
-    };
+        isGap ? AcknowledgeType.Gap
+        : !World.IsWriting ? AcknowledgeType.Accept
+        : Random.Next(100) switch
+        {
+            < 75 => AcknowledgeType.Accept,
+            < 85 => AcknowledgeType.Release,
+            < 90 => AcknowledgeType.Reject,
+            < 98 => AcknowledgeType.Renew,
+            _ => null,
+        };
 
     /// <summary>Returns whether a response has no error. Otherwise ends the session.</summary>
     private bool Continue(ErrorCode? error, ErrorCode partitionError, string? overlap)
@@ -146,10 +165,15 @@ internal sealed class ShareMember(ShareWorkload shares, int number, int partitio
         Invariant.SingleHolder.Require(error != ErrorCode.None || overlap is null, $"{overlap}");
         Invariant.ExpectedErrors.Require(
             error is null or ErrorCode.None or ErrorCode.ShareSessionNotFound
-                && partitionError is ErrorCode.None or ErrorCode.NotLeaderOrFollower
-                or ErrorCode.InvalidRecordState or ErrorCode.InvalidRequest or ErrorCode.UnknownTopicOrPartition
-                or ErrorCode.CoordinatorNotAvailable,
-            $"{this} on node {_node}: {error}, {partitionError}");
+                && partitionError
+                    is ErrorCode.None
+                        or ErrorCode.NotLeaderOrFollower
+                        or ErrorCode.InvalidRecordState
+                        or ErrorCode.InvalidRequest
+                        or ErrorCode.UnknownTopicOrPartition
+                        or ErrorCode.CoordinatorNotAvailable,
+            $"{this} on node {_node}: {error}, {partitionError}"
+        );
         if (error == ErrorCode.None && partitionError == ErrorCode.None)
         {
             return true;

@@ -15,8 +15,11 @@ namespace Barnabas.Simulation.Shares;
 /// <summary>A share group that consumes the main topic of one cluster. Owned by the simulator's thread.</summary>
 internal sealed class ShareWorkload
 {
-    public const string Group = "workers", Redelivery = "share redelivery", Trimmed = "share state trimmed";
-    public const int LockMs = 2_000, DeliveryLimit = 10;
+    public const string Group = "workers",
+        Redelivery = "share redelivery",
+        Trimmed = "share state trimmed";
+    public const int LockMs = 2_000,
+        DeliveryLimit = 10;
 
     /// <summary>The broker settings that share groups need.</summary>
     public static readonly IReadOnlyDictionary<string, string> Settings = new Dictionary<string, string>
@@ -38,7 +41,8 @@ internal sealed class ShareWorkload
 
     private readonly FeatureSite _site;
     private readonly ShareWorkload? _origin;
-    private readonly bool _isReadCommitted, _hasDeadLetters;
+    private readonly bool _isReadCommitted,
+        _hasDeadLetters;
     private readonly ShareMember[] _members;
     private readonly Dictionary<int, long> _promotedStarts = [];
 
@@ -49,10 +53,16 @@ internal sealed class ShareWorkload
         (_site, _origin) = (site, origin);
         _isReadCommitted = origin?._isReadCommitted ?? Cluster.Random.Chance(0.5);
         _hasDeadLetters = !site.Plan.Has(Feature.Mirror) && Cluster.Random.Chance(0.7);
-        Ledgers = [.. site.Logs.GetAll(WholeClusterWorld.Topic)
-            .Select((log, partition) => new ShareLedger(Cluster, partition, log, origin?.Ledgers[partition]))];
+        Ledgers =
+        [
+            .. site
+                .Logs.GetAll(WholeClusterWorld.Topic)
+                .Select((log, partition) => new ShareLedger(Cluster, partition, log, origin?.Ledgers[partition])),
+        ];
         _members =
-            [.. Enumerable.Range(0, 3 * Ledgers.Length).Select(i => new ShareMember(this, i, i % Ledgers.Length, Cluster.Random.Split()))];
+        [
+            .. Enumerable.Range(0, 3 * Ledgers.Length).Select(i => new ShareMember(this, i, i % Ledgers.Length, Cluster.Random.Split())),
+        ];
     }
 
     public WholeClusterWorld Cluster => _site.Cluster;
@@ -110,7 +120,8 @@ internal sealed class ShareWorkload
         var before = Array.ConvertAll(Ledgers, ledger => ledger.ConfirmedCount);
         Cluster.RunUntil(
             () => !IsConsuming || !Cluster.IsWriting || Ledgers.Zip(before).All(pair => pair.First.ConfirmedCount > pair.Second),
-            "the healed cluster confirms acknowledgements");
+            "the healed cluster confirms acknowledgements"
+        );
     }
 
     /// <summary>Lets the group finish all records, and verifies why each was finished. The producers must have stopped.</summary>
@@ -121,11 +132,13 @@ internal sealed class ShareWorkload
         for (var partition = 0; partition < Ledgers.Length; partition++)
         {
             // An abandoned lock delays the records after it, so each step gets its own time limit.
-            for (var position = -1L; position < _site.Logs.Get(WholeClusterWorld.Topic, partition).End;)
+            for (var position = -1L; position < _site.Logs.Get(WholeClusterWorld.Topic, partition).End; )
             {
                 var before = position;
                 Cluster.RunUntil(
-                    () => (position = GetFinishedEnd(partition)) > before, $"the records of partition {partition} are finished");
+                    () => (position = GetFinishedEnd(partition)) > before,
+                    $"the records of partition {partition} are finished"
+                );
             }
 
             var letters = _hasDeadLetters ? _site.Logs.Get(DeadLetterTopic, 0).Records.Select(each => each.Record.Value).ToHashSet() : null;
@@ -165,17 +178,31 @@ internal sealed class ShareWorkload
                 new UpdateFeaturesRequest
                 {
                     TimeoutMs = 10_000,
-                    FeatureUpdates = [new() { Feature = SupportedFeatures.ShareVersion, MaxVersionLevel = 2, UpgradeType = 1 }],
+                    FeatureUpdates =
+                    [
+                        new()
+                        {
+                            Feature = SupportedFeatures.ShareVersion,
+                            MaxVersionLevel = 2,
+                            UpgradeType = 1,
+                        },
+                    ],
                 },
-                reply => reply.ErrorCode);
+                reply => reply.ErrorCode
+            );
         }
 
-        var resource =
-            new IncrementalAlterConfigsRequest.AlterConfigsResource { ResourceType = (sbyte)ConfigKind.Group, ResourceName = Group };
+        var resource = new IncrementalAlterConfigsRequest.AlterConfigsResource
+        {
+            ResourceType = (sbyte)ConfigKind.Group,
+            ResourceName = Group,
+        };
         resource.Configs.AddRange(
-            settings.Select(entry => new IncrementalAlterConfigsRequest.AlterableConfig { Name = entry.Key, Value = entry.Value }));
-        Cluster.SendAndWait<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest { Resources = [resource] }, reply => reply.Responses[0].ErrorCode);
+            settings.Select(entry => new IncrementalAlterConfigsRequest.AlterableConfig { Name = entry.Key, Value = entry.Value })
+        );
+        Cluster.SendAndWait<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [resource] }, reply =>
+            reply.Responses[0].ErrorCode
+        );
     }
 
     // The first subscription initializes the share partitions. The members then choose their partitions themselves.
@@ -187,7 +214,10 @@ internal sealed class ShareWorkload
             Invariant.Progress.Require(attempt < 200, $"the share group gets no assignment");
             var request = new ShareGroupHeartbeatRequest
             {
-                GroupId = Group, MemberId = "first", MemberEpoch = epoch, SubscribedTopicNames = [WholeClusterWorld.Topic],
+                GroupId = Group,
+                MemberId = "first",
+                MemberEpoch = epoch,
+                SubscribedTopicNames = [WholeClusterWorld.Topic],
             };
             Cluster.SendAndWait<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [Group] }, _ => ErrorCode.None);
             Cluster.SendAndWait<ShareGroupHeartbeatResponse>(
@@ -198,7 +228,8 @@ internal sealed class ShareWorkload
                     isAssigned = reply.Assignment?.TopicPartitions.Sum(topic => topic.Partitions.Count) == Ledgers.Length;
                     return ErrorCode.None;
                 },
-                Math.Max(1, Cluster.Checker.GroupCoordinator));
+                Math.Max(1, Cluster.Checker.GroupCoordinator)
+            );
             Cluster.RunFor(100);
         }
 
@@ -206,7 +237,9 @@ internal sealed class ShareWorkload
     }
 
     private Replica? FindLeader(string topic, int partition) =>
-        Cluster.GetReplicas(partition, topic).Where(replica => replica.CheckLeader(-1) == ErrorCode.None)
+        Cluster
+            .GetReplicas(partition, topic)
+            .Where(replica => replica.CheckLeader(-1) == ErrorCode.None)
             .MaxBy(replica => replica.State.LeaderEpoch);
 
     /// <summary>Returns the stored state of a partition, or null while its coordinator is not ready.</summary>
@@ -214,8 +247,10 @@ internal sealed class ShareWorkload
     {
         var key = new SharePartitionKey(Group, _site.GetTopicId(WholeClusterWorld.Topic), partition);
         var leader = FindLeader(SharePartitionKey.StateTopic, CoordinatorPartition.GetPartition(key.ToString(), StatePartitions));
-        if (leader?.StateMachine
-            is not PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: { State: StateMachineStatus.Active } host })
+        if (
+            leader?.StateMachine
+            is not PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: { State: StateMachineStatus.Active } host }
+        )
         {
             return null;
         }
@@ -237,6 +272,7 @@ internal sealed class ShareWorkload
         return state.Ranges.Aggregate(start, (end, range) =>
             range.FirstOffset <= end && range.State is DeliveryState.Acknowledged or DeliveryState.Archived
                 ? Math.Max(end, range.LastOffset + 1)
-                : end);
+                : end
+        );
     }
 }

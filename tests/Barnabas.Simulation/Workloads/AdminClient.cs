@@ -118,7 +118,15 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
                 {
                     ResourceType = 2,
                     ResourceName = topic.Name,
-                    Configs = [new() { Name = "retention.bytes", ConfigOperation = 0, Value = value }],
+                    Configs =
+                    [
+                        new()
+                        {
+                            Name = "retention.bytes",
+                            ConfigOperation = 0,
+                            Value = value,
+                        },
+                    ],
                 },
             ],
         };
@@ -137,7 +145,8 @@ internal sealed class AdminClient(SimWorld world, string name, Randomness worklo
         Invariant.ExpectedErrors.Require(
             error is ErrorCode.None or ErrorCode.NotController or ErrorCode.KafkaStorageError
                 || (error == ErrorCode.TopicAlreadyExists && description.Contains(TopicModel.ReusedNamePrefix, StringComparison.Ordinal)),
-            $"{Name}: {error} for {description}");
+            $"{Name}: {error} for {description}"
+        );
         return error == ErrorCode.None;
     }
 }

@@ -14,29 +14,38 @@ internal static class ClassicAssignor
     private const short Version = 3;
 
     /// <summary>Encodes a member's subscription.</summary>
-    public static byte[] Subscribe(List<string> topics, IEnumerable<(string Topic, int Partition)> owned, int generation) => Write(
-        new ConsumerProtocolSubscription
-        {
-            Topics = topics,
-            OwnedPartitions =
-            [
-                .. owned.GroupBy(at => at.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).Select(
-                    topic => new Owned { Topic = topic.Key, Partitions = [.. topic.Select(at => at.Partition).Order()] }),
-            ],
-            GenerationId = generation,
-        });
+    public static byte[] Subscribe(List<string> topics, IEnumerable<(string Topic, int Partition)> owned, int generation) =>
+        Write(
+            new ConsumerProtocolSubscription
+            {
+                Topics = topics,
+                OwnedPartitions =
+                [
+                    .. owned
+                        .GroupBy(at => at.Topic)
+                        .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                        .Select(topic => new Owned { Topic = topic.Key, Partitions = [.. topic.Select(at => at.Partition).Order()] }),
+                ],
+                GenerationId = generation,
+            }
+        );
 
     /// <summary>Decodes a member's assignment.</summary>
-    public static IEnumerable<(string Topic, int Partition)> Read(byte[] assignment) => assignment.Length == 0 ? []
-        : Read<ConsumerProtocolAssignment>(assignment).AssignedPartitions
-            .SelectMany(topic => topic.Partitions.Select(partition => (topic.Topic, partition)));
+    public static IEnumerable<(string Topic, int Partition)> Read(byte[] assignment) =>
+        assignment.Length == 0
+            ? []
+            : Read<ConsumerProtocolAssignment>(assignment)
+                .AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => (topic.Topic, partition)));
 
     /// <summary>
     /// Assigns partitions round-robin among each topic's subscribers. In a cooperative group, a moving partition stays unassigned until its
     /// owner has rejoined without it.
     /// </summary>
     public static List<SyncGroupRequest.SyncGroupRequestAssignment> Assign(
-        List<Joined> members, IEnumerable<TopicModel> topics, bool isCooperative)
+        List<Joined> members,
+        IEnumerable<TopicModel> topics,
+        bool isCooperative
+    )
     {
         var subscriptions = members.ToDictionary(member => member.MemberId, member => Read<ConsumerProtocolSubscription>(member.Metadata));
         var latestGeneration = subscriptions.Values.Max(each => each.GenerationId);
@@ -48,8 +57,9 @@ internal static class ClassicAssignor
             for (var partition = 0; partition < topic.Partitions && subscribers.Count > 0; partition++)
             {
                 var target = subscribers[next++ % subscribers.Count].MemberId;
-                var owner = subscriptions.FirstOrDefault(
-                    each => each.Value.GenerationId == latestGeneration && Owns(each.Value, topic.Name, partition)).Key;
+                var owner = subscriptions
+                    .FirstOrDefault(each => each.Value.GenerationId == latestGeneration && Owns(each.Value, topic.Name, partition))
+                    .Key;
                 if (!isCooperative || owner is null || owner == target)
                 {
                     assignments[target].AssignedPartitions.Add(new() { Topic = topic.Name, Partitions = [partition] });
@@ -57,10 +67,14 @@ internal static class ClassicAssignor
             }
         }
 
-        return [.. assignments.Select(share => new SyncGroupRequest.SyncGroupRequestAssignment
-        {
-            MemberId = share.Key, Assignment = Write(share.Value),
-        })];
+        return
+        [
+            .. assignments.Select(share => new SyncGroupRequest.SyncGroupRequestAssignment
+            {
+                MemberId = share.Key,
+                Assignment = Write(share.Value),
+            }),
+        ];
     }
 
     private static bool Owns(ConsumerProtocolSubscription member, string topic, int partition) =>

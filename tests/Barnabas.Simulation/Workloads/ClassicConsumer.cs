@@ -23,8 +23,10 @@ internal sealed class ClassicConsumer : OwnerClient
         : base(world, name, group, workload)
     {
         _isCooperative = isCooperative;
-        _protocols = isCooperative ? ["cooperative-sticky"]
-            : workload.Chance(0.5) ? ["range", "roundrobin"] : ["roundrobin", "range"];
+        _protocols =
+            isCooperative ? ["cooperative-sticky"]
+            : workload.Chance(0.5) ? ["range", "roundrobin"]
+            : ["roundrobin", "range"];
     }
 
     /// <inheritdoc/>
@@ -106,7 +108,14 @@ internal sealed class ClassicConsumer : OwnerClient
     {
         var sentUs = World.Clock.MonotonicUs;
         SendRequest<HeartbeatResponse>(
-            new HeartbeatRequest { GroupId = Group.Name, GenerationId = Epoch, MemberId = MemberId, GroupInstanceId = Instance }, 4,
+            new HeartbeatRequest
+            {
+                GroupId = Group.Name,
+                GenerationId = Epoch,
+                MemberId = MemberId,
+                GroupInstanceId = Instance,
+            },
+            4,
             reply =>
             {
                 // A heartbeat does not extend the deadline while a revocation is pending.
@@ -114,15 +123,14 @@ internal sealed class ClassicConsumer : OwnerClient
                 {
                     _memberUntilUs = sentUs + (_timeoutMs * 1000L);
                 }
-            }, repeatable: true);
+            },
+            repeatable: true
+        );
     }
 
     private void Leave()
     {
-        var request = new LeaveGroupRequest
-        {
-            GroupId = Group.Name, Members = [new() { MemberId = MemberId, GroupInstanceId = Instance }],
-        };
+        var request = new LeaveGroupRequest { GroupId = Group.Name, Members = [new() { MemberId = MemberId, GroupInstanceId = Instance }] };
         Reset();
         SendRequest<LeaveGroupResponse>(request, 5, reply => HandleError(reply.ErrorCode, "leaving"));
     }
@@ -145,7 +153,10 @@ internal sealed class ClassicConsumer : OwnerClient
         }
 
         var subscription = ClassicAssignor.Subscribe(
-            topics, Owned.Select(at => (World.Topics.Find(topic => topic.Id == at.Topic)!.Name, at.Partition)), Epoch);
+            topics,
+            Owned.Select(at => (World.Topics.Find(topic => topic.Id == at.Topic)!.Name, at.Partition)),
+            Epoch
+        );
         var request = new JoinGroupRequest
         {
             GroupId = Group.Name,
@@ -154,8 +165,10 @@ internal sealed class ClassicConsumer : OwnerClient
             ProtocolType = "consumer",
             SessionTimeoutMs = 800 + Random.Next(1_000),
             RebalanceTimeoutMs = 600 + Random.Next(1_500),
-            Protocols = [.. _protocols.Select(
-                name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = subscription })],
+            Protocols =
+            [
+                .. _protocols.Select(name => new JoinGroupRequest.JoinGroupRequestProtocol { Name = name, Metadata = subscription }),
+            ],
         };
         var sentUs = World.Clock.MonotonicUs;
         SendRequest<JoinGroupResponse>(request, 9, reply =>
@@ -213,8 +226,9 @@ internal sealed class ClassicConsumer : OwnerClient
     {
         Epoch = generation;
         _mustJoin = false;
-        ApplyAssignment(ClassicAssignor.Read(reply.Assignment)
-            .Select(at => (World.Topics.FindLast(each => each.Name == at.Topic)!.Id, at.Partition)));
+        ApplyAssignment(
+            ClassicAssignor.Read(reply.Assignment).Select(at => (World.Topics.FindLast(each => each.Name == at.Topic)!.Id, at.Partition))
+        );
         var keepsAll = Target!.SetEquals(Owned);
         if (keepsAll || hasLeader)
         {

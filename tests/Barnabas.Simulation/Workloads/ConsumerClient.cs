@@ -21,11 +21,22 @@ internal sealed class ConsumerClient : OwnerClient
 
     public ConsumerClient(SimWorld world, string name, OwnershipModel group, Randomness workload)
         : base(world, name, group, workload) =>
-        _assignor = workload.Next(3) switch { 0 => "range", 1 => "uniform", _ => null };
+        _assignor = workload.Next(3) switch
+        {
+            0 => "range",
+            1 => "uniform",
+            _ => null,
+        };
 
     /// <inheritdoc/>
     protected override int ThinkUs() =>
-        World.IsHealing ? 100_000 : Random.Next(Random.Chance(0.03) ? 2_000_000 : Random.Chance(0.2) ? 300_000 : 40_000);
+        World.IsHealing
+            ? 100_000
+            : Random.Next(
+                Random.Chance(0.03) ? 2_000_000
+                : Random.Chance(0.2) ? 300_000
+                : 40_000
+            );
 
     /// <inheritdoc/>
     protected override void OnDisconnected()
@@ -70,8 +81,11 @@ internal sealed class ConsumerClient : OwnerClient
                 // The response that raised the epoch was lost.
                 _sendsFullState = true;
                 return true;
-            case ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId or ErrorCode.GroupIdNotFound
-                or ErrorCode.UnreleasedInstanceId:
+            case ErrorCode.FencedMemberEpoch
+            or ErrorCode.UnknownMemberId
+            or ErrorCode.FencedInstanceId
+            or ErrorCode.GroupIdNotFound
+            or ErrorCode.UnreleasedInstanceId:
                 Reset();
                 return true;
             default:
@@ -115,27 +129,37 @@ internal sealed class ConsumerClient : OwnerClient
             SubscribedTopicNames = sendsFullState ? _names : null,
             SubscribedTopicRegex = sendsFullState ? _pattern : null,
             ServerAssignor = sendsFullState ? _assignor : null,
-            TopicPartitions = joins ? [] : sendsFullState || Random.Chance(0.7) ? GetOwnedPartitions() : null,
+            TopicPartitions =
+                joins ? []
+                : sendsFullState || Random.Chance(0.7) ? GetOwnedPartitions()
+                : null,
         };
         var id = MemberId;
-        SendRequest<ConsumerGroupHeartbeatResponse>(request, 1, reply =>
-        {
-            if (!HandleError(reply.ErrorCode, $"a heartbeat in epoch {request.MemberEpoch}"))
+        SendRequest<ConsumerGroupHeartbeatResponse>(
+            request,
+            1,
+            reply =>
             {
-                // The coordinator may or may not have processed the heartbeat.
-                _sendsFullState = true;
-            }
-            else if (id == MemberId)
-            {
-                OnHeartbeatResponse(reply);
-            }
-        }, repeatable: request.TopicPartitions is null);
+                if (!HandleError(reply.ErrorCode, $"a heartbeat in epoch {request.MemberEpoch}"))
+                {
+                    // The coordinator may or may not have processed the heartbeat.
+                    _sendsFullState = true;
+                }
+                else if (id == MemberId)
+                {
+                    OnHeartbeatResponse(reply);
+                }
+            },
+            repeatable: request.TopicPartitions is null
+        );
     }
 
     private void OnHeartbeatResponse(ConsumerGroupHeartbeatResponse reply)
     {
         Invariant.EpochsMonotonic.Require(
-            reply.MemberEpoch >= Epoch, $"{Name}: the member epoch decreased from {Epoch} to {reply.MemberEpoch}");
+            reply.MemberEpoch >= Epoch,
+            $"{Name}: the member epoch decreased from {Epoch} to {reply.MemberEpoch}"
+        );
         Epoch = reply.MemberEpoch;
         if (reply.Assignment is { } assignment)
         {
@@ -149,15 +173,20 @@ internal sealed class ConsumerClient : OwnerClient
     {
         var request = new ConsumerGroupHeartbeatRequest
         {
-            GroupId = Group.Name, MemberId = MemberId, InstanceId = Instance, MemberEpoch = epoch,
+            GroupId = Group.Name,
+            MemberId = MemberId,
+            InstanceId = Instance,
+            MemberEpoch = epoch,
         };
         Reset();
         SendRequest<ConsumerGroupHeartbeatResponse>(request, 1, reply => HandleError(reply.ErrorCode, "leaving"));
     }
 
     private List<OwnedTopic> GetOwnedPartitions() =>
-        [.. Owned.GroupBy(at => at.Topic).OrderBy(topic => topic.Key.ToString(), StringComparer.Ordinal).Select(topic => new OwnedTopic
-        {
-            TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition).Order()],
-        })];
+        [
+            .. Owned
+                .GroupBy(at => at.Topic)
+                .OrderBy(topic => topic.Key.ToString(), StringComparer.Ordinal)
+                .Select(topic => new OwnedTopic { TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition).Order()] }),
+        ];
 }

@@ -13,7 +13,8 @@ namespace Barnabas.Simulation.Workloads;
 /// </summary>
 internal sealed class ExactlyOnceClient : SimClient
 {
-    private const short ProduceVersionV1 = 11, ProduceVersionV2 = 12;
+    private const short ProduceVersionV1 = 11,
+        ProduceVersionV2 = 12;
     private readonly ProducerIdentity _identity;
     private readonly bool _usesV1;
     private readonly Queue<TransactionStep> _plan = new();
@@ -40,7 +41,8 @@ internal sealed class ExactlyOnceClient : SimClient
     public override bool IsDone => !_isWaiting && _transaction is null;
 
     /// <inheritdoc/>
-    protected override int ThinkUs() => World.IsHealing ? 100_000
+    protected override int ThinkUs() =>
+        World.IsHealing ? 100_000
         : _transaction is not null && _lingers ? Random.Next(1_500_000)
         : Random.Next(_transaction is null && Random.Chance(0.3) ? 600_000 : 20_000);
 
@@ -121,8 +123,12 @@ internal sealed class ExactlyOnceClient : SimClient
             }
 
             var offsetPartition = Random.Next(GroupModel.PartitionCount);
-            _plan.Enqueue(new TransactionStep.Commit(
-                offsetPartition, World.Ledger.NextOffset(TransactionLedger.GetGroupId(_identity.Id), offsetPartition, transaction)));
+            _plan.Enqueue(
+                new TransactionStep.Commit(
+                    offsetPartition,
+                    World.Ledger.NextOffset(TransactionLedger.GetGroupId(_identity.Id), offsetPartition, transaction)
+                )
+            );
         }
 
         _plan.Enqueue(new TransactionStep.End(Random.Chance(0.65)));
@@ -148,15 +154,24 @@ internal sealed class ExactlyOnceClient : SimClient
         _plan.Enqueue(new TransactionStep.End(IsCommit: false));
     }
 
-    private void FindCoordinators() => SendRequest<FindCoordinatorResponse>(
-        new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_identity.Id] }, 4, "finding the coordinator", reply =>
-        {
-            SendRequest<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GetGroupId(_identity.Id)] }, 4,
-                "finding the group coordinator",
-                group => _hasCoordinators = HandleError(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
-                    && HandleError(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done);
-        });
+    private void FindCoordinators() =>
+        SendRequest<FindCoordinatorResponse>(
+            new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [_identity.Id] },
+            4,
+            "finding the coordinator",
+            reply =>
+            {
+                SendRequest<FindCoordinatorResponse>(
+                    new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [TransactionLedger.GetGroupId(_identity.Id)] },
+                    4,
+                    "finding the group coordinator",
+                    group =>
+                        _hasCoordinators =
+                            HandleError(reply.Coordinators[0].ErrorCode, "finding") is Outcome.Done
+                            && HandleError(group.Coordinators[0].ErrorCode, "finding the group coordinator") is Outcome.Done
+                );
+            }
+        );
 
     private void InitProducerId()
     {
@@ -165,14 +180,18 @@ internal sealed class ExactlyOnceClient : SimClient
         _timeoutMs = 300 + Random.Next(1_200);
         _sequences.Clear();
         SendRequest<InitProducerIdResponse>(
-            ExactlyOnceRequests.InitProducerId(_identity.Id, _timeoutMs), _usesV1 ? (short)4 : (short)5, "beginning", reply =>
-        {
-            if (HandleError(reply.ErrorCode, "beginning") == Outcome.Done)
+            ExactlyOnceRequests.InitProducerId(_identity.Id, _timeoutMs),
+            _usesV1 ? (short)4 : (short)5,
+            "beginning",
+            reply =>
             {
-                _identity.Adopt(reply.ProducerId, reply.ProducerEpoch);
-                _identity.Epochs.OnAssigned(reply.ProducerId, reply.ProducerEpoch, latestWhenSent);
+                if (HandleError(reply.ErrorCode, "beginning") == Outcome.Done)
+                {
+                    _identity.Adopt(reply.ProducerId, reply.ProducerEpoch);
+                    _identity.Epochs.OnAssigned(reply.ProducerId, reply.ProducerEpoch, latestWhenSent);
+                }
             }
-        });
+        );
     }
 
     private void FetchOffset()
@@ -181,17 +200,21 @@ internal sealed class ExactlyOnceClient : SimClient
         var group = TransactionLedger.GetGroupId(_identity.Id);
         var lowerBound = World.Ledger.GetLowerBound(group, offsetPartition);
         SendRequest<OffsetFetchResponse>(
-            ExactlyOnceRequests.Fetch(_identity.Id, offsetPartition, Random.Chance(0.5)), 8, "fetching offsets", reply =>
-        {
-            if (HandleError(reply.Groups[0].ErrorCode, "fetching offsets") == Outcome.Done)
+            ExactlyOnceRequests.Fetch(_identity.Id, offsetPartition, Random.Chance(0.5)),
+            8,
+            "fetching offsets",
+            reply =>
             {
-                var result = reply.Groups[0].Topics[0].Partitions[0];
-                if (result.ErrorCode != ErrorCode.UnstableOffsetCommit)
+                if (HandleError(reply.Groups[0].ErrorCode, "fetching offsets") == Outcome.Done)
                 {
-                    World.Ledger.OnOffsetFetched(group, offsetPartition, result.CommittedOffset, lowerBound);
+                    var result = reply.Groups[0].Topics[0].Partitions[0];
+                    if (result.ErrorCode != ErrorCode.UnstableOffsetCommit)
+                    {
+                        World.Ledger.OnOffsetFetched(group, offsetPartition, result.CommittedOffset, lowerBound);
+                    }
                 }
             }
-        });
+        );
     }
 
     private void RunStep(TrackedTransaction transaction, TransactionStep step)
@@ -200,24 +223,33 @@ internal sealed class ExactlyOnceClient : SimClient
         {
             case TransactionStep.AddPartition join:
                 SendRequest<AddPartitionsToTxnResponse>(
-                    ExactlyOnceRequests.AddPartition(_identity, join.Topic.Name, join.Partition), 3,
+                    ExactlyOnceRequests.AddPartition(_identity, join.Topic.Name, join.Partition),
+                    3,
                     $"adding {join.Topic.Name}-{join.Partition}",
                     reply => OnStepResponse(transaction, step, reply.ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode),
-                    isRepeatable: true);
+                    isRepeatable: true
+                );
                 break;
             case TransactionStep.AddOffsets:
                 SendRequest<AddOffsetsToTxnResponse>(
-                    ExactlyOnceRequests.AddOffsets(_identity), 4, "adding offsets",
-                    reply => OnStepResponse(transaction, step, reply.ErrorCode), isRepeatable: true);
+                    ExactlyOnceRequests.AddOffsets(_identity),
+                    4,
+                    "adding offsets",
+                    reply => OnStepResponse(transaction, step, reply.ErrorCode),
+                    isRepeatable: true
+                );
                 break;
             case TransactionStep.Write write:
                 Write(transaction, write);
                 break;
             case TransactionStep.Commit commit:
                 SendRequest<TxnOffsetCommitResponse>(
-                    ExactlyOnceRequests.Commit(_identity, commit.Partition, commit.Offset), _usesV1 ? (short)4 : (short)5,
+                    ExactlyOnceRequests.Commit(_identity, commit.Partition, commit.Offset),
+                    _usesV1 ? (short)4 : (short)5,
                     "committing offsets",
-                    reply => OnStepResponse(transaction, step, reply.Topics[0].Partitions[0].ErrorCode), isRepeatable: !_usesV1);
+                    reply => OnStepResponse(transaction, step, reply.Topics[0].Partitions[0].ErrorCode),
+                    isRepeatable: !_usesV1
+                );
                 break;
             case TransactionStep.End end:
                 End(transaction, end);
@@ -242,19 +274,25 @@ internal sealed class ExactlyOnceClient : SimClient
         }
 
         var request = ExactlyOnceRequests.Produce(_identity.Id, write.Topic.Name, write.Partition, write.Batch, 500 + Random.Next(2_000));
-        SendRequest<ProduceResponse>(request, _usesV1 ? ProduceVersionV1 : ProduceVersionV2, $"{write.Values[0].TrimEnd('x')}", reply =>
-        {
-            var result = reply.Responses[0].PartitionResponses[0];
-            if (OnStepResponse(transaction, write, result.ErrorCode))
+        SendRequest<ProduceResponse>(
+            request,
+            _usesV1 ? ProduceVersionV1 : ProduceVersionV2,
+            $"{write.Values[0].TrimEnd('x')}",
+            reply =>
             {
-                var history = World.GetHistory(write.Topic.Id, write.Partition, write.Topic.Name);
-                history.VerifyAcknowledged(result.BaseOffset, write.Values);
-                _sequences[(write.Topic.Name, write.Partition)] =
-                    _sequences.GetValueOrDefault((write.Topic.Name, write.Partition)) + write.Values.Length;
-                transaction.Written.Add((write.Topic, history));
-                World.Acknowledged++;
-            }
-        }, isRepeatable: true);
+                var result = reply.Responses[0].PartitionResponses[0];
+                if (OnStepResponse(transaction, write, result.ErrorCode))
+                {
+                    var history = World.GetHistory(write.Topic.Id, write.Partition, write.Topic.Name);
+                    history.VerifyAcknowledged(result.BaseOffset, write.Values);
+                    _sequences[(write.Topic.Name, write.Partition)] =
+                        _sequences.GetValueOrDefault((write.Topic.Name, write.Partition)) + write.Values.Length;
+                    transaction.Written.Add((write.Topic, history));
+                    World.Acknowledged++;
+                }
+            },
+            isRepeatable: true
+        );
     }
 
     private void End(TrackedTransaction transaction, TransactionStep.End end)
@@ -262,7 +300,10 @@ internal sealed class ExactlyOnceClient : SimClient
         var (producerId, epoch) = (_identity.ProducerId, _identity.Epoch);
         var description = end.IsCommit ? "committing" : "aborting";
         SendRequest<EndTxnResponse>(
-            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, end.IsCommit), _usesV1 ? (short)4 : (short)5, description, reply =>
+            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, end.IsCommit),
+            _usesV1 ? (short)4 : (short)5,
+            description,
+            reply =>
             {
                 if (!OnStepResponse(transaction, end, reply.ErrorCode))
                 {
@@ -290,23 +331,33 @@ internal sealed class ExactlyOnceClient : SimClient
                 {
                     RetryEndTxn(producerId, epoch, end.IsCommit, reply);
                 }
-            }, isRepeatable: !_usesV1);
+            },
+            isRepeatable: !_usesV1
+        );
     }
 
     // Retry as if the response had been lost. No other request was sent in between.
     private void RetryEndTxn(long producerId, short epoch, bool isCommit, EndTxnResponse first)
     {
         SendRequest<EndTxnResponse>(
-            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, isCommit), _usesV1 ? (short)4 : (short)5, "retrying EndTxn",
+            ExactlyOnceRequests.EndTxn(_identity.Id, producerId, epoch, isCommit),
+            _usesV1 ? (short)4 : (short)5,
+            "retrying EndTxn",
             reply =>
             {
                 var isSame = reply.ProducerId == first.ProducerId && reply.ProducerEpoch == first.ProducerEpoch;
-                var isRetriable = reply.ErrorCode is ErrorCode.ConcurrentTransactions or ErrorCode.NotCoordinator
-                    or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress;
+                var isRetriable =
+                    reply.ErrorCode
+                    is ErrorCode.ConcurrentTransactions
+                        or ErrorCode.NotCoordinator
+                        or ErrorCode.CoordinatorNotAvailable
+                        or ErrorCode.CoordinatorLoadInProgress;
                 Invariant.IdempotentEndTxn.Require(
                     isRetriable || (reply.ErrorCode == ErrorCode.None && isSame) || _identity.Epochs.MayHaveFenced(_initNumber),
-                    $"{Name}: the retried EndTxn of {_identity.Id} returned {reply.ErrorCode} with epoch {reply.ProducerEpoch}");
-            });
+                    $"{Name}: the retried EndTxn of {_identity.Id} returned {reply.ErrorCode} with epoch {reply.ProducerEpoch}"
+                );
+            }
+        );
     }
 
     // Returns whether the step succeeded. A fatal error aborts the transaction or resets the producer.
@@ -326,7 +377,11 @@ internal sealed class ExactlyOnceClient : SimClient
                 if (step is TransactionStep.Commit commit)
                 {
                     World.Shadows.CheckCommitted(
-                        TransactionLedger.GetGroupId(_identity.Id), GroupPartition.Topic, commit.Partition, commit.Offset);
+                        TransactionLedger.GetGroupId(_identity.Id),
+                        GroupPartition.Topic,
+                        commit.Partition,
+                        commit.Offset
+                    );
                     transaction.Offsets[commit.Partition] = commit.Offset;
                 }
 
@@ -352,22 +407,33 @@ internal sealed class ExactlyOnceClient : SimClient
         var elapsedMs = (World.Clock.MonotonicUs - transaction.StartedUs) / 1000;
         Invariant.Fencing.Require(
             _identity.Epochs.MayHaveFenced(_initNumber) || elapsedMs >= _timeoutMs || World.Faults.Has("clock jump"),
-            $"{Name}: {error} for {transaction}, which has no rival and used only {elapsedMs} of {_timeoutMs} ms");
+            $"{Name}: {error} for {transaction}, which has no rival and used only {elapsedMs} of {_timeoutMs} ms"
+        );
     }
 
     // Sends one request at a time, and records whether the producer was already fenced.
     private void SendRequest<TResponse>(
-        IMessage request, short version, string description, Action<TResponse> done, bool isRepeatable = false)
+        IMessage request,
+        short version,
+        string description,
+        Action<TResponse> done,
+        bool isRepeatable = false
+    )
         where TResponse : IMessage<TResponse>
     {
         _isWaiting = true;
         _wasFenced = _transaction is not null && _identity.IsFenced;
         World.Trace.Log(World.Clock.MonotonicUs, $"{Name}: {description} as ({_identity.ProducerId}, {_identity.Epoch})");
-        Call<TResponse>(request, version, reply =>
-        {
-            _isWaiting = false;
-            done(reply);
-        }, isRepeatable);
+        Call<TResponse>(
+            request,
+            version,
+            reply =>
+            {
+                _isWaiting = false;
+                done(reply);
+            },
+            isRepeatable
+        );
     }
 
     private Outcome HandleError(ErrorCode error, string description)
@@ -380,14 +446,21 @@ internal sealed class ExactlyOnceClient : SimClient
             case ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress:
                 _hasCoordinators = false;
                 return Outcome.Retry;
-            case ErrorCode.ConcurrentTransactions or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
-                or ErrorCode.RequestTimedOut or ErrorCode.NotEnoughReplicas:
+            case ErrorCode.ConcurrentTransactions
+            or ErrorCode.NotLeaderOrFollower
+            or ErrorCode.KafkaStorageError
+            or ErrorCode.RequestTimedOut
+            or ErrorCode.NotEnoughReplicas:
                 return Outcome.Retry;
-            case ErrorCode.UnknownTopicOrPartition or ErrorCode.OutOfOrderSequenceNumber or ErrorCode.InvalidTimestamp
-                or ErrorCode.TransactionAbortable:
+            case ErrorCode.UnknownTopicOrPartition
+            or ErrorCode.OutOfOrderSequenceNumber
+            or ErrorCode.InvalidTimestamp
+            or ErrorCode.TransactionAbortable:
                 return Outcome.Abort;
-            case ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidTxnState
-                or ErrorCode.InvalidProducerIdMapping:
+            case ErrorCode.ProducerFenced
+            or ErrorCode.InvalidProducerEpoch
+            or ErrorCode.InvalidTxnState
+            or ErrorCode.InvalidProducerIdMapping:
                 return Outcome.Fenced;
             default:
                 throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for {description}");

@@ -53,7 +53,8 @@ internal sealed class FetchClient : SimClient
 
         Invariant.FetchWakeUp.Require(
             bytes == 0 || bytes < _pending.MinBytes,
-            $"{Name}: a fetch is parked for {_pending.MinBytes} bytes although {bytes} are available");
+            $"{Name}: a fetch is parked for {_pending.MinBytes} bytes although {bytes} are available"
+        );
     }
 
     /// <inheritdoc/>
@@ -95,7 +96,8 @@ internal sealed class FetchClient : SimClient
 
     private bool IsAtEnd(Cursor cursor) =>
         cursor.Topic.IsDeleteRequested
-        || World.FindReplica(cursor.Topic.Id, cursor.Partition) is not { } replica || cursor.Offset >= replica.View.GetOffset(Limit);
+        || World.FindReplica(cursor.Topic.Id, cursor.Partition) is not { } replica
+        || cursor.Offset >= replica.View.GetOffset(Limit);
 
     private ReadLimit Limit => _readsCommitted ? ReadLimit.LastStable : ReadLimit.HighWatermark;
 
@@ -130,7 +132,15 @@ internal sealed class FetchClient : SimClient
         {
             ReplicaId = -1,
             IsolationLevel = (sbyte)(_readsCommitted ? 1 : 0),
-            MaxWaitMs = World.IsHealing ? 100 : Random.Next(4) switch { 0 => 0, 1 => 100, 2 => 1_000, _ => 30_000 },
+            MaxWaitMs = World.IsHealing
+                ? 100
+                : Random.Next(4) switch
+                {
+                    0 => 0,
+                    1 => 100,
+                    2 => 1_000,
+                    _ => 30_000,
+                },
             MinBytes = Random.Chance(0.7) ? 1 : Random.Next(800),
             MaxBytes = Random.Chance(0.8) ? 1 << 20 : 200 + Random.Next(2_000),
             SessionId = _sessionId,
@@ -138,18 +148,23 @@ internal sealed class FetchClient : SimClient
         };
         foreach (var group in _cursors.GroupBy(cursor => cursor.Topic))
         {
-            request.Topics.Add(new FetchRequest.FetchTopic
-            {
-                Topic = group.Key.Name,
-                TopicId = group.Key.Id,
-                Partitions = [.. group.Select(cursor => new FetchRequest.FetchPartition
+            request.Topics.Add(
+                new FetchRequest.FetchTopic
                 {
-                    Partition = cursor.Partition,
-                    FetchOffset = cursor.Offset,
-                    CurrentLeaderEpoch = -1,
-                    PartitionMaxBytes = cursor.MaxBytes,
-                })],
-            });
+                    Topic = group.Key.Name,
+                    TopicId = group.Key.Id,
+                    Partitions =
+                    [
+                        .. group.Select(cursor => new FetchRequest.FetchPartition
+                        {
+                            Partition = cursor.Partition,
+                            FetchOffset = cursor.Offset,
+                            CurrentLeaderEpoch = -1,
+                            PartitionMaxBytes = cursor.MaxBytes,
+                        }),
+                    ],
+                }
+            );
         }
 
         _pending = request;
@@ -174,10 +189,13 @@ internal sealed class FetchClient : SimClient
         {
             foreach (var partition in topic.Partitions)
             {
-                var cursor = _cursors.Find(c => c.Partition == partition.PartitionIndex
-                    && (_version >= 13 ? c.Topic.Id == topic.TopicId : c.Topic.Name == topic.Topic));
+                var cursor = _cursors.Find(c =>
+                    c.Partition == partition.PartitionIndex && (_version >= 13 ? c.Topic.Id == topic.TopicId : c.Topic.Name == topic.Topic)
+                );
                 Invariant.FetchResult.Require(
-                    cursor is not null, $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not requested");
+                    cursor is not null,
+                    $"{Name}: {topic.Topic}{topic.TopicId}-{partition.PartitionIndex} was not requested"
+                );
                 HandlePartition(cursor!, partition);
             }
         }
@@ -194,10 +212,12 @@ internal sealed class FetchClient : SimClient
 
         Invariant.LastStableOffset.Require(
             reply.LastStableOffset == history.Transactions.GetLastStableOffset(reply.HighWatermark, reply.LogStartOffset),
-            $"{history.Name}: a fetch returned the wrong last stable offset {reply.LastStableOffset} for HW {reply.HighWatermark}");
+            $"{history.Name}: a fetch returned the wrong last stable offset {reply.LastStableOffset} for HW {reply.HighWatermark}"
+        );
         Invariant.FetchResult.Require(
             reply.HighWatermark <= history.End,
-            $"{history.Name}: a fetch returned high watermark {reply.HighWatermark}, but the log ends at {history.End}");
+            $"{history.Name}: a fetch returned high watermark {reply.HighWatermark}, but the log ends at {history.End}"
+        );
         var limit = _readsCommitted ? reply.LastStableOffset : reply.HighWatermark;
         var aborted = new AbortedFilter(reply.AbortedTransactions ?? []);
         foreach (var batch in LoggedBatch.Read(reply.Records ?? [], $"{Name}, {history.Name}"))
@@ -205,13 +225,16 @@ internal sealed class FetchClient : SimClient
             history.Verify(batch, "a fetch");
             Invariant.FetchResult.Require(
                 !_readsCommitted || aborted.Drops(batch) == history.Transactions.IsAborted(batch),
-                $"{history.Name}: the aborted transactions of a read_committed fetch misclassify {batch}");
+                $"{history.Name}: the aborted transactions of a read_committed fetch misclassify {batch}"
+            );
             Invariant.FetchResult.Require(
                 batch.LastOffset >= cursor.Offset && (batch.BaseOffset <= cursor.Offset || IsGap(history, cursor.Offset, batch.BaseOffset)),
-                $"{history.Name}: a fetch at offset {cursor.Offset} returned {batch}");
+                $"{history.Name}: a fetch at offset {cursor.Offset} returned {batch}"
+            );
             Invariant.FetchResult.Require(
                 batch.LastOffset < limit,
-                $"{history.Name}: a fetch returned {batch} beyond its limit {limit} (high watermark {reply.HighWatermark})");
+                $"{history.Name}: a fetch returned {batch} beyond its limit {limit} (high watermark {reply.HighWatermark})"
+            );
             cursor.Offset = batch.LastOffset + 1;
         }
     }
@@ -226,7 +249,9 @@ internal sealed class FetchClient : SimClient
             case ErrorCode.OffsetOutOfRange:
                 var start = World.FindReplica(cursor.Topic.Id, cursor.Partition)?.View.LogStartOffset ?? 0;
                 Invariant.ExpectedErrors.Require(
-                    cursor.Offset < start || history.Losses > cursor.Losses, $"{history.Name}: offset {cursor.Offset} is out of range");
+                    cursor.Offset < start || history.Losses > cursor.Losses,
+                    $"{history.Name}: offset {cursor.Offset} is out of range"
+                );
                 cursor.Offset = start;
                 cursor.Losses = history.Losses;
                 break;

@@ -129,7 +129,8 @@ internal sealed class GroupMember : MemberClient
         {
             for (var i = 0; i < joined.Members.Count; i++)
             {
-                var share = Enumerable.Range(0, GroupModel.PartitionCount)
+                var share = Enumerable
+                    .Range(0, GroupModel.PartitionCount)
                     .Where(partitionIndex => partitionIndex % joined.Members.Count == i);
                 var assignment = share.Select(partitionIndex => (byte)partitionIndex).ToArray();
                 request.Assignments.Add(new() { MemberId = joined.Members[i].MemberId, Assignment = assignment });
@@ -150,18 +151,32 @@ internal sealed class GroupMember : MemberClient
         });
     }
 
-    private void Heartbeat() => SendRequest<HeartbeatResponse>(
-        new HeartbeatRequest { GroupId = _group.Name, GenerationId = _generation, MemberId = _id, GroupInstanceId = _instance }, 4, reply =>
-        {
-            HandleError(reply.ErrorCode, "a heartbeat");
-        });
+    private void Heartbeat() =>
+        SendRequest<HeartbeatResponse>(
+            new HeartbeatRequest
+            {
+                GroupId = _group.Name,
+                GenerationId = _generation,
+                MemberId = _id,
+                GroupInstanceId = _instance,
+            },
+            4,
+            reply =>
+            {
+                HandleError(reply.ErrorCode, "a heartbeat");
+            }
+        );
 
-    private void Leave() => SendRequest<LeaveGroupResponse>(
-        new LeaveGroupRequest { GroupId = _group.Name, Members = [new() { MemberId = _id, GroupInstanceId = _instance }] }, 5, reply =>
-        {
-            HandleError(reply.ErrorCode, "leaving");
-            Reset();
-        });
+    private void Leave() =>
+        SendRequest<LeaveGroupResponse>(
+            new LeaveGroupRequest { GroupId = _group.Name, Members = [new() { MemberId = _id, GroupInstanceId = _instance }] },
+            5,
+            reply =>
+            {
+                HandleError(reply.ErrorCode, "leaving");
+                Reset();
+            }
+        );
 
     private void Commit()
     {
@@ -208,10 +223,10 @@ internal sealed class GroupMember : MemberClient
                 new()
                 {
                     GroupId = _group.Name,
-                    Topics = [new()
-                    {
-                        Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.PartitionCount)],
-                    }],
+                    Topics =
+                    [
+                        new() { Name = GroupPartition.Topic, PartitionIndexes = [.. Enumerable.Range(0, GroupModel.PartitionCount)] },
+                    ],
                 },
             ],
         };
@@ -226,7 +241,9 @@ internal sealed class GroupMember : MemberClient
             foreach (var partition in result.Topics[0].Partitions)
             {
                 Invariant.ExpectedErrors.Require(
-                    partition.ErrorCode == ErrorCode.None, $"{Name}: {partition.ErrorCode} for a committed offset");
+                    partition.ErrorCode == ErrorCode.None,
+                    $"{Name}: {partition.ErrorCode} for a committed offset"
+                );
                 _group.OnFetched(partition.PartitionIndex, partition.CommittedOffset, lowerBounds[partition.PartitionIndex], losses);
             }
         });

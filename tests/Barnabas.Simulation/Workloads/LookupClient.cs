@@ -45,7 +45,15 @@ internal sealed class LookupClient(SimWorld world, string name, Randomness workl
                 new()
                 {
                     Name = topic.Name,
-                    Partitions = [new() { PartitionIndex = partition, CurrentLeaderEpoch = -1, Timestamp = timestamp }],
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = partition,
+                            CurrentLeaderEpoch = -1,
+                            Timestamp = timestamp,
+                        },
+                    ],
                 },
             ],
         };
@@ -60,9 +68,14 @@ internal sealed class LookupClient(SimWorld world, string name, Randomness workl
             }
 
             Invariant.ExpectedErrors.Require(
-                result.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError
-                    or ErrorCode.OffsetNotAvailable || World.MayBeMissing(topic),
-                $"{Name}: {result.ErrorCode} for {history.Name}");
+                result.ErrorCode
+                    is ErrorCode.None
+                        or ErrorCode.NotLeaderOrFollower
+                        or ErrorCode.KafkaStorageError
+                        or ErrorCode.OffsetNotAvailable
+                    || World.MayBeMissing(topic),
+                $"{Name}: {result.ErrorCode} for {history.Name}"
+            );
         });
     }
 }

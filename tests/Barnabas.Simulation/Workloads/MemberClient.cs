@@ -30,9 +30,9 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
 
         if (!_hasCoordinator)
         {
-            SendRequest<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [group] }, 4,
-                reply => _hasCoordinator = HandleError(reply.Coordinators[0].ErrorCode, "finding the coordinator"));
+            SendRequest<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = [group] }, 4, reply =>
+                _hasCoordinator = HandleError(reply.Coordinators[0].ErrorCode, "finding the coordinator")
+            );
         }
         else
         {
@@ -51,11 +51,16 @@ internal abstract class MemberClient(SimWorld world, string name, string group, 
         where TResponse : IMessage<TResponse>
     {
         IsWaiting = true;
-        Call<TResponse>(request, version, reply =>
-        {
-            IsWaiting = false;
-            done(reply);
-        }, repeatable);
+        Call<TResponse>(
+            request,
+            version,
+            reply =>
+            {
+                IsWaiting = false;
+                done(reply);
+            },
+            repeatable
+        );
     }
 
     /// <summary>Handles an error as a client library would. Returns true if there was no error.</summary>

@@ -76,10 +76,11 @@ internal abstract class OwnerClient : MemberClient
 
     /// <summary>Returns the names of a random subset of the topics.</summary>
     protected List<string> ChooseTopics(double chance) =>
-    [
-        .. World.Topics.Where(topic => topic is { NeedsId: false, IsDeleteRequested: false } && Random.Chance(chance))
-            .Select(topic => topic.Name),
-    ];
+        [
+            .. World
+                .Topics.Where(topic => topic is { NeedsId: false, IsDeleteRequested: false } && Random.Chance(chance))
+                .Select(topic => topic.Name),
+        ];
 
     /// <summary>Commits an offset of an owned partition. Returns false if the topic's name is ambiguous.</summary>
     protected bool TryCommit()
@@ -132,7 +133,9 @@ internal abstract class OwnerClient : MemberClient
             [
                 new()
                 {
-                    GroupId = Group.Name, MemberEpoch = -1, Topics = [new() { Name = topic.Name, PartitionIndexes = [owned.Partition] }],
+                    GroupId = Group.Name,
+                    MemberEpoch = -1,
+                    Topics = [new() { Name = topic.Name, PartitionIndexes = [owned.Partition] }],
                 },
             ],
         };

@@ -110,13 +110,18 @@ internal sealed class ProducerClient : SimClient
         _isInitPending = true;
         var request = new InitProducerIdRequest
         {
-            TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000,
+            TransactionalId = null,
+            ProducerId = -1,
+            ProducerEpoch = -1,
+            TransactionTimeoutMs = 60_000,
         };
         Call<InitProducerIdResponse>(request, 4, reply =>
         {
             _isInitPending = false;
             Invariant.ExpectedErrors.Require(
-                reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress, $"{Name}: {reply.ErrorCode} for InitProducerId");
+                reply.ErrorCode is ErrorCode.None or ErrorCode.CoordinatorLoadInProgress,
+                $"{Name}: {reply.ErrorCode} for InitProducerId"
+            );
             if (reply.ErrorCode == ErrorCode.None)
             {
                 World.Metadata.OnProducerIdAssigned(reply.ProducerId);
@@ -137,12 +142,14 @@ internal sealed class ProducerClient : SimClient
 
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
-        builder.Begin(new BatchOptions
-        {
-            ProducerId = _producerId,
-            ProducerEpoch = _isIdempotent ? (short)0 : (short)-1,
-            BaseSequence = _isIdempotent ? _nextSequence : -1,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = _producerId,
+                ProducerEpoch = _isIdempotent ? (short)0 : (short)-1,
+                BaseSequence = _isIdempotent ? _nextSequence : -1,
+            }
+        );
         for (var i = 0; i < values.Length; i++)
         {
             OptionalBytes key = _topic!.IsCompacted ? Encoding.UTF8.GetBytes($"key{Random.Next(KeyCount)}") : default;
@@ -207,16 +214,20 @@ internal sealed class ProducerClient : SimClient
                 break;
             case ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId:
                 Invariant.ExpectedErrors.Require(
-                    World.MayBeMissing(_topic!), $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists");
+                    World.MayBeMissing(_topic!),
+                    $"{Name}: {reply.ErrorCode} for {_topic!.Name}, which exists"
+                );
                 ChooseTopic();
                 break;
             case ErrorCode.OutOfOrderSequenceNumber:
                 // Like Kafka, a restarted node remembers only the last batch of each producer, and rejects retries of earlier batches.
                 Invariant.ProducerState.Require(
-                    _history.Losses > _lossesAtStart || World.Scenario.MayRejectBatches
-                    || (batch.Incarnation != World.Incarnation && _history.Has(batch.Values)),
+                    _history.Losses > _lossesAtStart
+                        || World.Scenario.MayRejectBatches
+                        || (batch.Incarnation != World.Incarnation && _history.Has(batch.Values)),
                     $"{Name}: {reply.ErrorCode} for {batch} of {_producerId} although nothing was lost; "
-                        + $"{_history.DescribeProducer(_producerId)}");
+                        + $"{_history.DescribeProducer(_producerId)}"
+                );
                 ChooseTopic();
                 break;
             case ErrorCode.InvalidTimestamp:
@@ -243,7 +254,8 @@ internal sealed class ProducerClient : SimClient
         {
             Invariant.AcknowledgedRecordsReplicated.Require(
                 replica.View.HighWatermark >= end,
-                $"{_history.Name}: {batch} was acknowledged up to {end}, but the high watermark is {replica.View.HighWatermark}");
+                $"{_history.Name}: {batch} was acknowledged up to {end}, but the high watermark is {replica.View.HighWatermark}"
+            );
         }
 
         if (_topic!.FlushesOnAck)

@@ -104,24 +104,24 @@ internal abstract class SimClient
     }
 
     private void ActLater() => World.Events.After(ThinkUs(), () =>
-    {
-        if (_connection is null && World.Node is { IsOpen: true })
         {
-            var connection = new ClientConnection(this);
-            connection.Socket = World.Wire.Connect(connection);
-            _connection = connection.Socket is null ? null : connection;
-        }
+            if (_connection is null && World.Node is { IsOpen: true })
+            {
+                var connection = new ClientConnection(this);
+                connection.Socket = World.Wire.Connect(connection);
+                _connection = connection.Socket is null ? null : connection;
+            }
 
-        if (_connection is not null)
-        {
-            Act();
-        }
+            if (_connection is not null)
+            {
+                Act();
+            }
 
-        if (!World.IsSettling)
-        {
-            ActLater();
-        }
-    });
+            if (!World.IsSettling)
+            {
+                ActLater();
+            }
+        });
 
     /// <summary>The client end of one connection.</summary>
     private sealed class ClientConnection(SimClient client) : ISimPeer

@@ -101,7 +101,10 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         _isWaiting = true;
         var request = new InitProducerIdRequest
         {
-            TransactionalId = null, ProducerId = -1, ProducerEpoch = -1, TransactionTimeoutMs = 60_000,
+            TransactionalId = null,
+            ProducerId = -1,
+            ProducerEpoch = -1,
+            TransactionTimeoutMs = 60_000,
         };
         Call<InitProducerIdResponse>(request, 4, reply =>
         {
@@ -151,10 +154,15 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
         _values = new string[1 + Random.Next(3)];
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
-        builder.Begin(new BatchOptions
-        {
-            ProducerId = _producerId, ProducerEpoch = 0, BaseSequence = _sequence, IsTransactional = true,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = _producerId,
+                ProducerEpoch = 0,
+                BaseSequence = _sequence,
+                IsTransactional = true,
+            }
+        );
         for (var i = 0; i < _values.Length; i++)
         {
             _values[i] = $"{Name}-{_number++}-{new string('x', Random.Next(120))}";
@@ -230,14 +238,17 @@ internal sealed class TransactionClient(SimWorld world, string name, Randomness 
                 case ErrorCode.None:
                     Invariant.MarkersComplete.Require(
                         !_history.Transactions.IsOpen(_producerId),
-                        $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open");
+                        $"{Name}: the marker of {_producerId} was acknowledged, but the transaction is still open"
+                    );
                     Reset();
                     break;
                 case ErrorCode.UnknownTopicOrPartition:
                     Invariant.ExpectedErrors.Require(World.MayBeMissing(topic), $"{Name}: {error} for {topic.Name}, which exists");
                     break;
-                case ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError or ErrorCode.RequestTimedOut
-                    or ErrorCode.NotEnoughReplicas:
+                case ErrorCode.NotLeaderOrFollower
+                or ErrorCode.KafkaStorageError
+                or ErrorCode.RequestTimedOut
+                or ErrorCode.NotEnoughReplicas:
                     break;
                 default:
                     throw new ViolationException(Invariant.ExpectedErrors, $"{Name}: {error} for a marker");

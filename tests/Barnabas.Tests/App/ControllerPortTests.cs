@@ -42,15 +42,25 @@ public sealed class ControllerPortTests : IDisposable
         var listeners = $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}";
         var inputs = new ConfigInputs { Data = _folder.Path, Flags = [new("listeners", listeners)] };
         var exception = Assert.Throws<StartupException>(() => Start(inputs));
-        Assert.StartsWith($"the controller cannot listen on 127.0.0.1:{port}: the port is in use; stop the process that uses it, or give "
-            + "CONTROLLER another port", exception.Message);
+        Assert.StartsWith(
+            $"the controller cannot listen on 127.0.0.1:{port}: the port is in use; stop the process that uses it, or give "
+                + "CONTROLLER another port",
+            exception.Message
+        );
     }
 
     [PeerFact(Need.PrivateNetwork)]
     public void Wildcard_listener_accepts_IPv4_and_IPv6()
     {
         KeyValuePair<string, string> listeners = new("listeners", "PLAINTEXT://:0,CONTROLLER://127.0.0.1:0");
-        Start(new ConfigInputs { Data = _folder.Path, AllowPublic = true, Flags = [listeners] });
+        Start(
+            new ConfigInputs
+            {
+                Data = _folder.Path,
+                AllowPublic = true,
+                Flags = [listeners],
+            }
+        );
         foreach (var address in Socket.OSSupportsIPv6 ? [IPAddress.Loopback, IPAddress.IPv6Loopback] : new[] { IPAddress.Loopback })
         {
             using var client = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -92,7 +102,15 @@ public sealed class ControllerPortTests : IDisposable
         using var client = new WireClient(_broker!.Clients[0].Port);
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = [Servers, "listeners"] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "1",
+                    ConfigurationKeys = [Servers, "listeners"],
+                },
+            ],
         };
         var configs = client.Call<DescribeConfigsResponse>(request, 4).Results[0].Configs;
         return configs.ToDictionary(config => config.Name, config => config.Value);

@@ -33,14 +33,19 @@ public sealed class EventPipeTests : IDisposable
         client.Send(TestClient.Frame(ApiKey.ApiVersions, 0, 1, []));
         client.Receive();
 
-        var provider = new EventPipeProvider("System.Diagnostics.Metrics", EventLevel.Informational, 2, new Dictionary<string, string>
-        {
-            ["SessionId"] = Guid.NewGuid().ToString(),
-            ["Metrics"] = "Barnabas",
-            ["RefreshInterval"] = "1",
-            ["MaxTimeSeries"] = "1000",
-            ["MaxHistograms"] = "10",
-        });
+        var provider = new EventPipeProvider(
+            "System.Diagnostics.Metrics",
+            EventLevel.Informational,
+            2,
+            new Dictionary<string, string>
+            {
+                ["SessionId"] = Guid.NewGuid().ToString(),
+                ["Metrics"] = "Barnabas",
+                ["RefreshInterval"] = "1",
+                ["MaxTimeSeries"] = "1000",
+                ["MaxHistograms"] = "10",
+            }
+        );
         var session = await Task.Run(() => new DiagnosticsClient(process.Id).StartEventPipeSession(provider)).WaitAsync(Timeout);
         await ReadUntil(session.EventStream, "barnabas.requests", "ApiVersions", "barnabas.loop.turns").WaitAsync(Timeout);
 

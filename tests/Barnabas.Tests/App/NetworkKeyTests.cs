@@ -46,8 +46,10 @@ public sealed class NetworkKeyTests : IAsyncLifetime
     public void Controller_listener_is_not_a_client_listener()
     {
         var broker = Start(
-            "listeners=A://127.0.0.1:0,B://127.0.0.1:0", "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT",
-            "controller.listener.names=B");
+            "listeners=A://127.0.0.1:0,B://127.0.0.1:0",
+            "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT",
+            "controller.listener.names=B"
+        );
         Assert.Single(broker.Clients);
     }
 
@@ -103,12 +105,14 @@ public sealed class NetworkKeyTests : IAsyncLifetime
 
     private StartedBroker Start(params string[] settings)
     {
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Listen = settings.Any(setting => setting.StartsWith("listeners=", StringComparison.Ordinal)) ? null : "127.0.0.1:0",
-            Data = _folder.Path,
-            Flags = settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Listen = settings.Any(setting => setting.StartsWith("listeners=", StringComparison.Ordinal)) ? null : "127.0.0.1:0",
+                Data = _folder.Path,
+                Flags = settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
+            }
+        );
         return _broker = BrokerStarter.Start(config, OperatorLog.None);
     }
 }

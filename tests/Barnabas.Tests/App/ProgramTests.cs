@@ -62,8 +62,12 @@ public sealed class ProgramTests : IDisposable
             process.Kill();
             await process.WaitForExitAsync().WaitAsync(Timeout);
             Assert.Contains("--config: unknown key 'foo.bar' has no effect", messages);
-            Assert.Equal(warnings - 1, messages.Count(message =>
-                message.StartsWith($"CLUSTER_ID is another, but {data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk and keeps that ID")));
+            Assert.Equal(
+                warnings - 1,
+                messages.Count(message =>
+                    message.StartsWith($"CLUSTER_ID is another, but {data} belongs to cluster MkU3OEVBNTcwNTJENDM2Qk and keeps that ID")
+                )
+            );
             Assert.Contains("cluster.id=MkU3OEVBNTcwNTJENDM2Qk\n", File.ReadAllText(Path.Combine(data, "meta.properties")));
         }
     }
@@ -104,8 +108,14 @@ public sealed class ProgramTests : IDisposable
     public async Task Network_threads_wait_in_epoll_only_with_the_epoll_transport(string transport, bool waitsInEpoll)
     {
         using var process = Start(
-            "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d"), "--config",
-            $"barnabas.network.transport={transport}");
+            "start",
+            "--listen",
+            "127.0.0.1:0",
+            "--data",
+            _folder.At("d"),
+            "--config",
+            $"barnabas.network.transport={transport}"
+        );
         var address = await WaitUntilReady(process);
         using var client = new TcpClient();
         await client.ConnectAsync(address).WaitAsync(Timeout);
@@ -114,7 +124,8 @@ public sealed class ProgramTests : IDisposable
         // The thread may be about to wait, or briefly blocked on a lock.
         var waiting = Polling.Retry(
             () => File.ReadAllText(Path.Combine(thread, "wchan")),
-            channel => channel == "0" || (waitsInEpoll && !channel.Contains("epoll", StringComparison.Ordinal)));
+            channel => channel == "0" || (waitsInEpoll && !channel.Contains("epoll", StringComparison.Ordinal))
+        );
         Assert.Equal(waitsInEpoll, waiting.Contains("epoll", StringComparison.Ordinal));
         process.Kill();
         await process.WaitForExitAsync().WaitAsync(Timeout);
@@ -126,9 +137,10 @@ public sealed class ProgramTests : IDisposable
     {
         const int BeforeMs = 4000;
         var clock = Stopwatch.StartNew();
-        using var process = Launch("/bin/sh", [
-            "-c", $"sleep {BeforeMs / 1000}; exec \"$0\" \"$@\"",
-            Program, "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d")]);
+        using var process = Launch(
+            "/bin/sh",
+            ["-c", $"sleep {BeforeMs / 1000}; exec \"$0\" \"$@\"", Program, "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d")]
+        );
         var readyMs = (await ReadReadyLine(process)).GetProperty("readyMs").GetInt64();
         Assert.InRange(readyMs, 0, clock.ElapsedMilliseconds - BeforeMs + 20); // The kernel counts in steps of 10 ms.
         process.Kill();
@@ -154,7 +166,8 @@ public sealed class ProgramTests : IDisposable
     /// <summary>
     /// The executable under test: BARNABAS_PROGRAM if set (the native build in a full run of ./test), otherwise the managed build.
     /// </summary>
-    internal static string Program { get; } = Environment.GetEnvironmentVariable("BARNABAS_PROGRAM")
+    internal static string Program { get; } =
+        Environment.GetEnvironmentVariable("BARNABAS_PROGRAM")
         ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "barnabas.exe" : "barnabas");
 
     internal static Process Start(params string[] arguments) => Start([], arguments);

@@ -63,7 +63,8 @@ public sealed class ResourceLimitTests : IDisposable
         Assert.Equal((ErrorCode.None, null), Create(first, "large", MaxOpenFiles));
         Polling.Until(
             () => first.Produce("large", MaxOpenFiles - 1, PartitionServer.Batch("x")).ErrorCode == ErrorCode.None,
-            "the last partition accepts a record");
+            "the last partition accepts a record"
+        );
         Assert.Equal(ErrorCode.None, first.Produce("small", 0, PartitionServer.Batch("x")).ErrorCode);
         held.ForEach(client => client.Dispose());
         Polling.Until(
@@ -72,7 +73,8 @@ public sealed class ResourceLimitTests : IDisposable
                 using var late = new TestClient(address);
                 return IsServed(late);
             },
-            "a new connection is accepted after the others were closed");
+            "a new connection is accepted after the others were closed"
+        );
         var (code, output, errors) = await Terminate(process);
         Assert.Equal((0, ""), (code, errors));
         Assert.Equal(2, output.Split("rejecting new connections:").Length);
@@ -82,7 +84,8 @@ public sealed class ResourceLimitTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Three_times_more_partitions_than_descriptors_survive_a_crash_and_a_clean_restart()
     {
-        const int Limit = 400, Partitions = 3 * Limit; // The managed runtime alone holds about 130 descriptors.
+        const int Limit = 400,
+            Partitions = 3 * Limit; // The managed runtime alone holds about 130 descriptors.
         var indexes = Enumerable.Range(0, Partitions).ToList();
         for (var run = 0; run < 3; run++)
         {
@@ -93,7 +96,8 @@ public sealed class ResourceLimitTests : IDisposable
             var fetched = client.Call<FetchResponse>(PartitionServer.Fetch(0, [.. indexes.Select(i => (i, 0L))]), 12);
             Assert.Equal(
                 indexes.SelectMany(i => Enumerable.Range(0, run + 1).Select(earlier => $"{i} {earlier}")),
-                fetched.Responses[0].Partitions.SelectMany(partition => PartitionServer.Values(partition.Records!)));
+                fetched.Responses[0].Partitions.SelectMany(partition => PartitionServer.Values(partition.Records!))
+            );
             if (run == 0)
             {
                 process.Kill();
@@ -118,9 +122,14 @@ public sealed class ResourceLimitTests : IDisposable
         Assert.Equal((ErrorCode.None, null), Create(client, "t", 40));
         ProduceToAll(client, [.. Enumerable.Range(0, 40)], suffix: "");
         Polling.Until(
-            () => Directory.GetFiles($"/proc/{process.Id}/fd")
-                .Count(link => new FileInfo(link).LinkTarget?.Contains("/d/t-", StringComparison.Ordinal) == true) is > 0 and <= 6,
-            "at most six segment files are open");
+            () =>
+                Directory
+                    .GetFiles($"/proc/{process.Id}/fd")
+                    .Count(link => new FileInfo(link).LinkTarget?.Contains("/d/t-", StringComparison.Ordinal) == true)
+                    is > 0
+                        and <= 6,
+            "at most six segment files are open"
+        );
     }
 
     [PeerFact(Need.Linux)]
@@ -134,7 +143,8 @@ public sealed class ResourceLimitTests : IDisposable
             {
                 Topics = [.. Enumerable.Range(0, 1_000_000).Select(i => new MetadataRequest.MetadataRequestTopic { Name = "t" })],
             },
-            9);
+            9
+        );
         await process.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(1, process.ExitCode);
         Assert.StartsWith("barnabas: out of memory", await errors);
@@ -143,24 +153,40 @@ public sealed class ResourceLimitTests : IDisposable
 
     private static (ErrorCode Error, string? Message) Create(TestClient client, string name, int partitions)
     {
-        var created = client.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest
-            {
-                TimeoutMs = 30_000, Topics = [new() { Name = name, NumPartitions = partitions, ReplicationFactor = 1 }],
-            },
-            7).Topics[0];
+        var created = client
+            .Call<CreateTopicsResponse>(
+                new CreateTopicsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = name,
+                            NumPartitions = partitions,
+                            ReplicationFactor = 1,
+                        },
+                    ],
+                },
+                7
+            )
+            .Topics[0];
         return (created.ErrorCode, created.ErrorMessage);
     }
 
     // Writes one record to each partition of topic t, and retries those that are not served yet.
-    private static void ProduceToAll(TestClient client, List<int> partitions, string suffix) => Polling.Until(() =>
-    {
-        var request = PartitionServer.Produce(-1, [.. partitions.Select(i => (i, PartitionServer.Batch($"{i} {suffix}")))]);
-        var failed = client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses.FindAll(r => r.ErrorCode != ErrorCode.None);
-        Assert.All(failed, response => Assert.Equal(ErrorCode.NotLeaderOrFollower, response.ErrorCode));
-        partitions = failed.ConvertAll(response => response.Index);
-        return partitions.Count == 0;
-    });
+    private static void ProduceToAll(TestClient client, List<int> partitions, string suffix) =>
+        Polling.Until(() =>
+        {
+            var request = PartitionServer.Produce(-1, [.. partitions.Select(i => (i, PartitionServer.Batch($"{i} {suffix}")))]);
+            var failed = client
+                .Call<ProduceResponse>(request, 9)
+                .Responses[0]
+                .PartitionResponses.FindAll(r => r.ErrorCode != ErrorCode.None);
+            Assert.All(failed, response => Assert.Equal(ErrorCode.NotLeaderOrFollower, response.ErrorCode));
+            partitions = failed.ConvertAll(response => response.Index);
+            return partitions.Count == 0;
+        });
 
     private static bool IsServed(TestClient client)
     {
@@ -201,15 +227,16 @@ public sealed class ResourceLimitTests : IDisposable
 
     private Process Start(string limit)
     {
-        var process = Programs.Start(new ProcessStartInfo(
-            "/bin/sh",
-            [
-                "-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data",
-                _folder.At("d"),
-            ])
-        {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
+        var process = Programs.Start(
+            new ProcessStartInfo(
+                "/bin/sh",
+                ["-c", $"{limit}; exec \"$0\" \"$@\"", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", _folder.At("d")]
+            )
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         _processes.Add(process);
         return process;
     }

@@ -21,15 +21,31 @@ public sealed class ScriptTests : IDisposable
         Directory.CreateDirectory(GetPath("checkout/bench"));
         Directory.CreateDirectory(GetPath("checkout/tests"));
         Directory.CreateDirectory(GetPath("bin"));
-        foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators", "bench/build",
-            "tests/isolate", "global.json", "Directory.Build.props", "Directory.Packages.props", ".editorconfig" })
+        foreach (
+            var name in new[]
+            {
+                "barnabas",
+                "test",
+                "package",
+                "bench/cleaner-latency",
+                "bench/coordinators",
+                "bench/build",
+                "tests/isolate",
+                "global.json",
+                "Directory.Build.props",
+                "Directory.Packages.props",
+                ".editorconfig",
+            }
+        )
         {
             File.Copy(Checkout.At(name), GetPath($"checkout/{name}"));
         }
 
         // The fake build produces a script that prints its arguments. A managed build also produces a DLL. A marker file makes native
         // builds fail.
-        WriteScript("bin/dotnet", """
+        WriteScript(
+            "bin/dotnet",
+            """
             [ "$1" != --list-runtimes ] || { echo 'Microsoft.NETCore.App 10.0.0 [/my sdk/shared/Microsoft.NETCore.App]'; exit; }
             echo "dotnet $*" >>"$CALLS"
             [ "$1" = publish ] || exit 0
@@ -39,7 +55,8 @@ public sealed class ScriptTests : IDisposable
             printf '#!/bin/sh\necho "\\"ready\\": $*"\n' >"$2/barnabas"
             chmod +x "$2/barnabas"
             [ "$native" ] || : >"$2/barnabas.dll"
-            """);
+            """
+        );
     }
 
     public void Dispose() => _folder.Dispose();
@@ -60,7 +77,9 @@ public sealed class ScriptTests : IDisposable
     public void Build_logs_each_stage_to_standard_error_and_leaves_no_process_after_Ctrl_C()
     {
         // The fake compiler advances only after the launcher has reported the stage. It then signals its process group, as Ctrl-C does.
-        WriteScript("bin/dotnet", """
+        WriteScript(
+            "bin/dotnet",
+            """
             await() { until grep -q "$1" "$CALLS.stderr"; do sleep 0.05; done; }
             await 'restoring packages'
             echo '  Barnabas.Base -> Barnabas.Base.dll'
@@ -68,19 +87,25 @@ public sealed class ScriptTests : IDisposable
             echo '  Generating native code'
             await 'generating native code'
             kill -INT 0
-            """);
-        WriteScript("bin/interrupt", """
+            """
+        );
+        WriteScript(
+            "bin/interrupt",
+            """
             setsid env --default-signal=INT BARNABAS_BUILD=native checkout/barnabas version 2>"$CALLS.stderr" &
             wait $!
             echo "exit code $?"
             if kill -0 -$! 2>/dev/null; then echo 'the process group still exists'; fi
-            """);
+            """
+        );
         Assert.Equal("exit code 130\n", Run("bin/interrupt"));
         Assert.Equal(
             ["[1/3] restoring packages", "[2/3] compiling C#", "[3/3] generating native code"],
-            File.ReadLines(GetPath("calls.stderr")).Skip(1)
+            File.ReadLines(GetPath("calls.stderr"))
+                .Skip(1)
                 .Select(line => Regex.Match(line, @"^barnabas: (.*), \d+ s elapsed$").Groups[1].Value)
-                .Distinct());
+                .Distinct()
+        );
     }
 
     [PeerFact(Need.Linux)]
@@ -200,10 +225,13 @@ public sealed class ScriptTests : IDisposable
     [InlineData("test", @"printf 'Total tests: 1\n Failed: 1\n'; exit 1", "1 failed")]
     public void Failure_of_one_project_fails_the_run(string step, string failure, string message)
     {
-        WriteScript("bin/dotnet", $"""
+        WriteScript(
+            "bin/dotnet",
+            $"""
             case "$1 $2" in {step}*Client*) {failure} ;; esac
             printf 'Total tests: 1\n Passed: 1\n'
-            """);
+            """
+        );
         WriteScript("bin/run", "checkout/test --quick; echo \"exit code $?\"");
         var output = Run("bin/run");
         Assert.Contains(message, output);
@@ -215,11 +243,14 @@ public sealed class ScriptTests : IDisposable
     public void Ctrl_C_stops_the_tests(string project)
     {
         WriteScript("bin/dotnet", """[ "$1" != test ] || { kill -INT 0; : >"$CALLS"; }""");
-        WriteScript("bin/interrupt", $"""
+        WriteScript(
+            "bin/interrupt",
+            $"""
             setsid env --default-signal=INT checkout/test --quick --only {project} &
             wait $!
             echo "exit code $?"
-            """);
+            """
+        );
         Assert.Matches("(?s)waiting for the running tests.*exit code 130", Run("bin/interrupt"));
         Assert.False(File.Exists(GetPath("calls")));
     }
@@ -235,14 +266,17 @@ public sealed class ScriptTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Hanging_test_is_named()
     {
-        WriteScript("bin/dotnet", """
+        WriteScript(
+            "bin/dotnet",
+            """
             [ "$1" = test ] || exit 0
             while [ "$1" != --results-directory ]; do shift; done
             mkdir -p "$2/1"
             echo '<Test Name="T.Good" DisplayName="T.Good" Source="t.dll" Completed="True" />' >"$2/1/Sequence_1.xml"
             echo '<Test Name="T.Hangs" DisplayName="T.Hangs" Source="t.dll" Completed="False" />' >>"$2/1/Sequence_1.xml"
             exit 1
-            """);
+            """
+        );
         Directory.CreateDirectory(GetPath("checkout/artifacts/barnabas"));
         WriteScript("checkout/artifacts/barnabas/barnabas", "");
         var output = Run("checkout/test", "--only", "tests");
@@ -253,16 +287,21 @@ public sealed class ScriptTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Skipped_tests_are_counted_by_reason_and_named_in_a_file()
     {
-        WriteScript("bin/dotnet", """
+        WriteScript(
+            "bin/dotnet",
+            """
             [ "$1" = test ] || exit 0
             skip() { printf '[xUnit.net 00:00:01.00]     %s [SKIP]\n[xUnit.net 00:00:01.00]       %s\n' "$1" "$2"; }
             skip T.A 'needs x'; skip T.B 'needs y'; skip T.C 'needs x'
             printf 'Total tests: 4\n     Passed: 1\n    Skipped: 3\n'
-            """);
+            """
+        );
         var output = Run("checkout/test", "--quick", "--only", "tests");
         Assert.Matches(" 2 needs x\n +1 needs y\n1 passed, 0 failed, 3 skipped\n$", output);
         Assert.Equal(
-            ["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"], File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt")));
+            ["needs x\tT.A", "needs x\tT.C", "needs y\tT.B"],
+            File.ReadAllLines(GetPath("checkout/artifacts/test-results/skipped.txt"))
+        );
     }
 
     [PeerFact(Need.Linux)]
@@ -274,7 +313,9 @@ public sealed class ScriptTests : IDisposable
         WriteScript("bin/uname", "echo Linux aarch64");
         WriteScript("bin/gcc", "");
         Assert.Equal(
-            "package: cannot build linux-x64: it cannot be built on Linux aarch64\n", Run("checkout/package", "nuget", "linux-x64"));
+            "package: cannot build linux-x64: it cannot be built on Linux aarch64\n",
+            Run("checkout/package", "nuget", "linux-x64")
+        );
         Assert.False(File.Exists(GetPath("calls")));
 
         var output = Run("checkout/package");

@@ -18,7 +18,8 @@ public sealed class JaasParserTests
     {
         var differences = new List<string>();
         var rows = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl"))
-            .Select(row => JsonDocument.Parse(row).RootElement).ToList();
+            .Select(row => JsonDocument.Parse(row).RootElement)
+            .ToList();
         foreach (var row in rows)
         {
             var line = row.GetProperty("line").GetString()!;
@@ -39,7 +40,8 @@ public sealed class JaasParserTests
     [Fact]
     public void File_is_parsed_into_sections()
     {
-        var sections = JaasParser.ReadFile($$"""
+        var sections = JaasParser.ReadFile(
+            $$"""
             // Of two listeners
             KafkaServer {
               {{Plain}} required username="a" password="b" user_a="b";
@@ -49,22 +51,31 @@ public sealed class JaasParserTests
               {{Plain}} REQUIRED
                 user_c="d";
             };
-            """);
+            """
+        );
         Assert.Equal(["KafkaServer", "external.KafkaServer"], sections.Keys.Order(StringComparer.Ordinal));
         Assert.Equal("b", sections["KafkaServer"][0].Option("user_a"));
         Assert.Equal((Plain, "d"), (sections["external.KafkaServer"][1].Module, sections["external.KafkaServer"][1].Option("user_c")));
     }
 
     [Theory]
-    [InlineData(""), InlineData("s3cret"), InlineData(Plain + " required password=s3cret"), InlineData(
-        Plain + " required password=;s3cret")]
+    [
+        InlineData(""),
+        InlineData("s3cret"),
+        InlineData(Plain + " required password=s3cret"),
+        InlineData(Plain + " required password=;s3cret")
+    ]
     [InlineData(Plain + " s3cret x=y;"), InlineData(Plain + " required password=\"s3cret")]
     public void Error_for_an_invalid_line_does_not_reveal_its_text(string line) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasParser.ReadLine(line)).Message);
 
     [Theory]
-    [InlineData("s3cret"), InlineData("s3cret { x"), InlineData("s3cret { " + Plain + " required; }"), InlineData(
-        "KafkaServer { " + Plain + " s3cret; };")]
+    [
+        InlineData("s3cret"),
+        InlineData("s3cret { x"),
+        InlineData("s3cret { " + Plain + " required; }"),
+        InlineData("KafkaServer { " + Plain + " s3cret; };")
+    ]
     public void Error_for_an_invalid_file_does_not_reveal_its_text(string file) =>
         Assert.DoesNotContain("s3cret", Assert.Throws<FormatException>(() => JaasParser.ReadFile(file)).Message);
 
@@ -73,7 +84,8 @@ public sealed class JaasParserTests
     {
         var fuzzer = new InputFuzzer();
         var lines = File.ReadLines(Checkout.At("tests/Barnabas.Tests/Base/kafka-jaas.jsonl"))
-            .Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!).ToList();
+            .Select(row => JsonDocument.Parse(row).RootElement.GetProperty("line").GetString()!)
+            .ToList();
         var read = 0;
         for (var round = 0; round < InputFuzzer.Rounds(50_000); round++)
         {

@@ -10,8 +10,9 @@ namespace Barnabas.Tests.Bench;
 /// <summary>Runs the program behind bench/compare with tiny workloads. No test asserts a speed.</summary>
 public sealed class CompareTests : IDisposable
 {
-    private static readonly string Compare =
-        Checkout.At($"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll");
+    private static readonly string Compare = Checkout.At(
+        $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll"
+    );
 
     private readonly TempFolder _folder = new();
 
@@ -35,13 +36,19 @@ public sealed class CompareTests : IDisposable
 
         Directory.CreateDirectory(Path.Combine(checkout, "bench"));
         File.WriteAllText(
-            Path.Combine(checkout, "bench/results.json"), """{"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}}}""");
-        File.WriteAllText(_folder.At("part.json"), """
+            Path.Combine(checkout, "bench/results.json"),
+            """{"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}}}"""
+        );
+        File.WriteAllText(
+            _folder.At("part.json"),
+            """
             {"workloads": {"read": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
               "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}},
               "start": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
                 "barnabas": {"start_ms": [9]}, "kafka": {"start_ms": [27]}}}}}
-            """.ReplaceLineEndings("\r\n"), System.Text.Encoding.UTF8);
+            """.ReplaceLineEndings("\r\n"),
+            System.Text.Encoding.UTF8
+        );
         Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish").Succeeded();
 
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
@@ -131,6 +138,8 @@ public sealed class CompareTests : IDisposable
     }
 
     /// <summary>Returns the processes that have a properties file of this test on their command line.</summary>
-    private string[] FindBrokers() => Command.Run("sh", ["-c", "grep -lsa \"$0[/]compare-\" /proc/[0-9]*/cmdline", _folder.At("data")])
-        .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    private string[] FindBrokers() =>
+        Command
+            .Run("sh", ["-c", "grep -lsa \"$0[/]compare-\" /proc/[0-9]*/cmdline", _folder.At("data")])
+            .Text.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 }

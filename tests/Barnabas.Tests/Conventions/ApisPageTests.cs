@@ -57,6 +57,10 @@ public sealed class ApisPageTests
     }
 
     private static Dictionary<short, string> GetVersions(TestClient client) =>
-        client.Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0).ApiKeys.ToDictionary(
-            api => api.ApiKey, api => api.MinVersion == api.MaxVersion ? $"{api.MinVersion}" : $"{api.MinVersion}-{api.MaxVersion}");
+        client
+            .Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0)
+            .ApiKeys.ToDictionary(
+                api => api.ApiKey,
+                api => api.MinVersion == api.MaxVersion ? $"{api.MinVersion}" : $"{api.MinVersion}-{api.MaxVersion}"
+            );
 }

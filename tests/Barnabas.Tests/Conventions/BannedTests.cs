@@ -13,12 +13,25 @@ public sealed class BannedTests
 
     /// <summary>The projects that run unchanged in the simulator. They reach time, files, sockets and threads only through seams.</summary>
     private static readonly string[] Deterministic =
-        ["src/Barnabas.Base", "src/Barnabas.Protocol", "src/Barnabas.Log", "src/Barnabas.Cluster"];
+    [
+        "src/Barnabas.Base",
+        "src/Barnabas.Protocol",
+        "src/Barnabas.Log",
+        "src/Barnabas.Cluster",
+    ];
 
     /// <summary>The parts of the broker that the simulator replaces or does not run. All other broker code is deterministic.</summary>
     private static readonly string[] NotSimulated =
     [
-        "Config/Loading/", "Config/Security/", "Embedded", "Faults/", "Http/", "LocalCluster/", "Logging/", "Metrics/", "Platform/",
+        "Config/Loading/",
+        "Config/Security/",
+        "Embedded",
+        "Faults/",
+        "Http/",
+        "LocalCluster/",
+        "Logging/",
+        "Metrics/",
+        "Platform/",
         "Node/BrokerNode.cs",
     ];
 
@@ -27,13 +40,11 @@ public sealed class BannedTests
     [
         // Explicit formatting generates cluster and directory IDs outside of a running node.
         ("LogManagement/", "Random.Shared"),
-
         // SCRAM nonces and salts must be unpredictable.
         ("Security/Sasl/", "RandomNumberGenerator.GetBytes"),
-
         // These caches are shared between threads. The simulator uses no quotas, SCRAM or OAuth.
-        ("Quotas/", "ConcurrentDictionary"), ("Security/Sasl/", "ConcurrentDictionary"),
-
+        ("Quotas/", "ConcurrentDictionary"),
+        ("Security/Sasl/", "ConcurrentDictionary"),
         // Key stores are read from the host's file system. The simulator passes certificates as configuration values.
         ("Security/Tls/", "File"),
     ];
@@ -42,16 +53,48 @@ public sealed class BannedTests
 
     private static readonly HashSet<string> Types =
     [
-        "Stopwatch", "Thread", "Timer", "PeriodicTimer", "ThreadPool", "ThreadLocal", "AsyncLocal", "Parallel", "TimeProvider", "Process",
-        "File", "FileStream", "FileInfo", "Directory", "DirectoryInfo", "RandomAccess",
-        "Socket", "TcpClient", "TcpListener", "NetworkStream", "HashCode", "ConcurrentDictionary",
+        "Stopwatch",
+        "Thread",
+        "Timer",
+        "PeriodicTimer",
+        "ThreadPool",
+        "ThreadLocal",
+        "AsyncLocal",
+        "Parallel",
+        "TimeProvider",
+        "Process",
+        "File",
+        "FileStream",
+        "FileInfo",
+        "Directory",
+        "DirectoryInfo",
+        "RandomAccess",
+        "Socket",
+        "TcpClient",
+        "TcpListener",
+        "NetworkStream",
+        "HashCode",
+        "ConcurrentDictionary",
     ];
 
     private static readonly HashSet<string> Members =
     [
-        "DateTime.Now", "DateTime.UtcNow", "DateTime.Today", "DateTimeOffset.Now", "DateTimeOffset.UtcNow", "Environment.TickCount",
-        "Environment.TickCount64", "Random.Shared", "Guid.NewGuid", "Guid.CreateVersion7", "Task.Run", "Task.Delay", "Task.Factory",
-        "RandomNumberGenerator.GetBytes", "RandomNumberGenerator.Fill", "RandomNumberGenerator.GetInt32",
+        "DateTime.Now",
+        "DateTime.UtcNow",
+        "DateTime.Today",
+        "DateTimeOffset.Now",
+        "DateTimeOffset.UtcNow",
+        "Environment.TickCount",
+        "Environment.TickCount64",
+        "Random.Shared",
+        "Guid.NewGuid",
+        "Guid.CreateVersion7",
+        "Task.Run",
+        "Task.Delay",
+        "Task.Factory",
+        "RandomNumberGenerator.GetBytes",
+        "RandomNumberGenerator.Fill",
+        "RandomNumberGenerator.GetInt32",
     ];
 
     [Fact]
@@ -75,16 +118,19 @@ public sealed class BannedTests
             from node in file.Tree.DescendantNodes()
             let name = GetBannedName(node)
             where name is not null && !IsHashCodeInOverride(node, name)
-            select (Location: file.GetLocation(node), Name: name)).ToList();
+            select (Location: file.GetLocation(node), Name: name)
+        ).ToList();
         static bool Covers((string Folder, string Name) exception, (string Location, string Name) use) =>
             use.Name == exception.Name && use.Location.StartsWith($"{Broker}/{exception.Folder}", StringComparison.Ordinal);
 
         Sources.AssertNone(
             "Use IClock, IDisk, ITransport and loops for time, randomness, files, sockets and threads:",
-            uses.Where(use => !Exceptions.Any(exception => Covers(exception, use))).Select(use => $"{use.Location}: {use.Name}"));
+            uses.Where(use => !Exceptions.Any(exception => Covers(exception, use))).Select(use => $"{use.Location}: {use.Name}")
+        );
         Sources.AssertNone(
             "Remove the exceptions that are no longer needed:",
-            Exceptions.Where(exception => !uses.Exists(use => Covers(exception, use))).Select(exception => $"{exception}"));
+            Exceptions.Where(exception => !uses.Exists(use => Covers(exception, use))).Select(exception => $"{exception}")
+        );
     }
 
     [Fact]
@@ -104,7 +150,8 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp(SingleWriter)
             from node in file.Tree.DescendantNodes()
-            where node is LockStatementSyntax or AwaitExpressionSyntax
+            where
+                node is LockStatementSyntax or AwaitExpressionSyntax
                 || (node is IdentifierNameSyntax { Identifier.Text: "Monitor" or "SemaphoreSlim" or "Lock" or "ReaderWriterLockSlim" })
                 || GetModifiers(node).Any(SyntaxKind.AsyncKeyword)
             select $"{file.GetLocation(node)}: {node.Kind()}";
@@ -143,15 +190,26 @@ public sealed class BannedTests
     {
         string[] secrets = ["password", "secret", "storedkey", "proof", "hmac", "signature"];
         var findings =
-            from file in Sources.CSharp("src/Barnabas.Broker/Security", "src/Barnabas.Cluster/Security", "src/Barnabas.Cluster/Controller",
-                "src/Barnabas.Protocol/Sasl")
+            from file in Sources.CSharp(
+                "src/Barnabas.Broker/Security",
+                "src/Barnabas.Cluster/Security",
+                "src/Barnabas.Cluster/Controller",
+                "src/Barnabas.Protocol/Sasl"
+            )
             from node in file.Tree.DescendantNodes()
             let compared = node is InvocationExpressionSyntax call
-                && GetMethodName(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo" ? node.ToString()
-                : node is BinaryExpressionSyntax { RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression,
-                    Right: not LiteralExpressionSyntax } ? node.ToString()
-                : ""
-            where Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase))
+            && GetMethodName(call) is "SequenceEqual" or "Equals" or "SequenceCompareTo"
+                ? node.ToString()
+            : node
+                is BinaryExpressionSyntax
+                {
+                    RawKind: (int)SyntaxKind.EqualsExpression or (int)SyntaxKind.NotEqualsExpression,
+                    Right: not LiteralExpressionSyntax
+                }
+                ? node.ToString()
+            : ""
+            where
+                Array.Exists(secrets, secret => compared.Contains(secret, StringComparison.OrdinalIgnoreCase))
                 && !compared.Contains("Length", StringComparison.Ordinal)
             select $"{file.GetLocation(node)}: {compared}";
         Sources.AssertNone("Compare secrets with CryptographicOperations.FixedTimeEquals:", findings);
@@ -164,9 +222,14 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp("src")
             from node in file.Tree.DescendantNodes().OfType<MemberAccessExpressionSyntax>()
-            where $"{LastName(node.Expression)}.{node.Name.Identifier.Text}" is "Type.GetType" or "Activator.CreateInstance"
-                or "Assembly.Load" or "Assembly.LoadFrom"
-                or "Assembly.LoadFile" or "AssemblyLoadContext.Default"
+            where
+                $"{LastName(node.Expression)}.{node.Name.Identifier.Text}"
+                    is "Type.GetType"
+                        or "Activator.CreateInstance"
+                        or "Assembly.Load"
+                        or "Assembly.LoadFrom"
+                        or "Assembly.LoadFile"
+                        or "AssemblyLoadContext.Default"
             select $"{file.GetLocation(node)}: {node}";
         Sources.AssertNone("Settings and requests must not be able to load code:", findings);
     }
@@ -209,48 +272,60 @@ public sealed class BannedTests
         }
 
         // A name after a dot is a member, unless it is fully qualified from System.
-        var isMember = name.Parent is MemberAccessExpressionSyntax parent && parent.Name == name
+        var isMember =
+            name.Parent is MemberAccessExpressionSyntax parent
+            && parent.Name == name
             && !parent.Expression.ToString().StartsWith("System.", StringComparison.Ordinal);
         isMember |= name.Parent is MemberBindingExpressionSyntax;
-        var isLabel = name.Parent is NameColonSyntax or NameEqualsSyntax
+        var isLabel =
+            name.Parent is NameColonSyntax or NameEqualsSyntax
             || name.Ancestors().Any(ancestor => ancestor is CrefSyntax or XmlNameAttributeSyntax);
         return isMember || isLabel ? null : name.Identifier.Text;
     }
 
     /// <summary>A property, parameter or type of the file may have the same name as a banned type.</summary>
-    private static bool IsDeclaredHere(SimpleNameSyntax name) => name.SyntaxTree.GetRoot().DescendantNodes().Any(node => node switch
-    {
-        PropertyDeclarationSyntax property => property.Identifier.Text == name.Identifier.Text,
-        ParameterSyntax parameter => parameter.Identifier.Text == name.Identifier.Text,
-        EnumMemberDeclarationSyntax member => member.Identifier.Text == name.Identifier.Text,
-        BaseTypeDeclarationSyntax type => type.Identifier.Text == name.Identifier.Text,
-        _ => false,
-    });
+    private static bool IsDeclaredHere(SimpleNameSyntax name) =>
+        name
+            .SyntaxTree.GetRoot()
+            .DescendantNodes()
+            .Any(node =>
+                node switch
+                {
+                    PropertyDeclarationSyntax property => property.Identifier.Text == name.Identifier.Text,
+                    ParameterSyntax parameter => parameter.Identifier.Text == name.Identifier.Text,
+                    EnumMemberDeclarationSyntax member => member.Identifier.Text == name.Identifier.Text,
+                    BaseTypeDeclarationSyntax type => type.Identifier.Text == name.Identifier.Text,
+                    _ => false,
+                }
+            );
 
     private static bool IsHashCodeInOverride(SyntaxNode node, string name) => name == "HashCode" && IsInsideGetHashCode(node);
 
     private static bool IsInsideGetHashCode(SyntaxNode node) =>
         node.FirstAncestorOrSelf<MethodDeclarationSyntax>() is { Identifier.Text: "GetHashCode" };
 
-    private static string? LastName(ExpressionSyntax expression) => expression switch
-    {
-        SimpleNameSyntax name => name.Identifier.Text,
-        MemberAccessExpressionSyntax access => access.Name.Identifier.Text,
-        _ => null,
-    };
+    private static string? LastName(ExpressionSyntax expression) =>
+        expression switch
+        {
+            SimpleNameSyntax name => name.Identifier.Text,
+            MemberAccessExpressionSyntax access => access.Name.Identifier.Text,
+            _ => null,
+        };
 
     private static string? GetMethodName(InvocationExpressionSyntax call) => LastName(call.Expression);
 
-    private static SyntaxTokenList GetModifiers(SyntaxNode node) => node switch
-    {
-        MemberDeclarationSyntax member => member.Modifiers,
-        LocalFunctionStatementSyntax local => local.Modifiers,
-        AnonymousFunctionExpressionSyntax lambda => lambda.Modifiers,
-        _ => default,
-    };
+    private static SyntaxTokenList GetModifiers(SyntaxNode node) =>
+        node switch
+        {
+            MemberDeclarationSyntax member => member.Modifiers,
+            LocalFunctionStatementSyntax local => local.Modifiers,
+            AnonymousFunctionExpressionSyntax lambda => lambda.Modifiers,
+            _ => default,
+        };
 
     private static bool HasGeneratedPart(TypeDeclarationSyntax type) =>
-        type.DescendantNodes().OfType<AttributeSyntax>()
+        type.DescendantNodes()
+            .OfType<AttributeSyntax>()
             .Any(attribute => attribute.Name.ToString() is "LibraryImport" or "GeneratedRegex" or "JsonSerializable" or "LoggerMessage")
         || type.DescendantNodes().OfType<TypeDeclarationSyntax>().Any(HasGeneratedPart)
         || (type.BaseList?.Types.Any(t => t.ToString() == "JsonSerializerContext") ?? false);

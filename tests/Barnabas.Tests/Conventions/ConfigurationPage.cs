@@ -2,8 +2,8 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Config.Tables;
 using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.Config.Tables;
 using Barnabas.Broker.Network;
 using Barnabas.Protocol.Schedules;
 
@@ -137,8 +137,10 @@ internal static class ConfigurationPage
         ("Node", @"^(process\.roles|node\.id|broker\.(id|rack)|config\.providers|barnabas\.http\.)"),
         ("Web console", @"^barnabas\.console\."),
         ("Listeners", @"listener|^security\.inter\.broker|^barnabas\.insecure\."),
-        ("Connections and requests",
-            @"^(connections\.max\.idle|max\.(conn|incremental|request)|queued\.|socket\.|fetch\.|barnabas\.network\.)"),
+        (
+            "Connections and requests",
+            @"^(connections\.max\.idle|max\.(conn|incremental|request)|queued\.|socket\.|fetch\.|barnabas\.network\.)"
+        ),
         ("Controller quorum and metadata", @"^(controller\.quorum\.|metadata\.|(initial\.)?broker\.)"),
         ("Topic creation", @"^(auto\.create|num\.partitions|default\.replication|delete\.topic)"),
         ("Replication and leader election", @"^(barnabas\.)?replica\.|^min\.insync|leader\.(election|rebalance|imbalance)|\.throttled\."),
@@ -205,23 +207,30 @@ internal static class ConfigurationPage
 
         return page.ToString();
 
-        IEnumerable<ConfigKey> GetDocumentedKeys(ConfigTable table) => table.Keys
-            .Where(key => !key.IsInternal && workingKeys.Contains(key.Name) && KeyAliases.FindCurrentName(key.Name) is null)
-            .OrderBy(key => key.Name, StringComparer.Ordinal);
+        IEnumerable<ConfigKey> GetDocumentedKeys(ConfigTable table) =>
+            table
+                .Keys.Where(key => !key.IsInternal && workingKeys.Contains(key.Name) && KeyAliases.FindCurrentName(key.Name) is null)
+                .OrderBy(key => key.Name, StringComparer.Ordinal);
     }
 
-    private static string GetSubject(ConfigKey key) => Array.Find(Subjects, subject => Regex.IsMatch(key.Name, subject.Pattern)).Title
+    private static string GetSubject(ConfigKey key) =>
+        Array.Find(Subjects, subject => Regex.IsMatch(key.Name, subject.Pattern)).Title
         ?? throw new InvalidOperationException($"{key.Name} matches no section; extend {nameof(ConfigurationPage)}.{nameof(Subjects)}.");
 
     /// <summary>Returns the Default cell of each broker key whose effective default is not the one in its table.</summary>
     private static Dictionary<string, string> GetEffectiveDefaults()
     {
-        Dictionary<string, ConfigSetting> withFile = [], withoutFile = [];
+        Dictionary<string, ConfigSetting> withFile = [],
+            withoutFile = [];
         SingleNodeProfile.AddRequired(withFile);
         SingleNodeProfile.AddAll(withoutFile);
-        var defaults = withoutFile.Values.ToDictionary(setting => setting.Key, setting => withFile.ContainsKey(setting.Key)
-            ? Code(setting.Value)
-            : $"{FormatValue(ConfigTable.Broker.Find(setting.Key)!.Default)}; without a file, {FormatValue(setting.Value)}");
+        var defaults = withoutFile.Values.ToDictionary(
+            setting => setting.Key,
+            setting =>
+                withFile.ContainsKey(setting.Key)
+                    ? Code(setting.Value)
+                    : $"{FormatValue(ConfigTable.Broker.Find(setting.Key)!.Default)}; without a file, {FormatValue(setting.Value)}"
+        );
 
         defaults["queued.max.request.bytes"] = $"`-1` ({NetworkLimits.DefaultMaxQueuedRequestBytes >> 20} MiB)";
         defaults["broker.id"] = "`node.id`";
@@ -233,7 +242,12 @@ internal static class ConfigurationPage
     }
 
     private static void AppendTable(
-        StringBuilder page, IEnumerable<ConfigKey> keys, string heading, Func<ConfigKey, string> cell, Dictionary<string, string> defaults)
+        StringBuilder page,
+        IEnumerable<ConfigKey> keys,
+        string heading,
+        Func<ConfigKey, string> cell,
+        Dictionary<string, string> defaults
+    )
     {
         page.Append($"\n| Key | Type and valid values | Default | {heading} | Description |\n|---|---|---|---|---|\n");
         foreach (var key in keys)
@@ -252,21 +266,23 @@ internal static class ConfigurationPage
         return valid is "" or "non-null" or "non-empty" or ['[', ..] ? type : $"{type}: {valid}";
     }
 
-    private static string FormatUpdate(ConfigKey key) => key.Update switch
-    {
-        ConfigUpdate.ReadOnly => "restart",
-        ConfigUpdate.PerBroker => "per broker",
-        _ => "cluster-wide",
-    };
+    private static string FormatUpdate(ConfigKey key) =>
+        key.Update switch
+        {
+            ConfigUpdate.ReadOnly => "restart",
+            ConfigUpdate.PerBroker => "per broker",
+            _ => "cluster-wide",
+        };
 
-    private static string FormatValue(string? value) => value switch
-    {
-        "2147483647" or "9223372036854775807" or "1.7976931348623157E308" => "unlimited",
-        null or "" => "",
+    private static string FormatValue(string? value) =>
+        value switch
+        {
+            "2147483647" or "9223372036854775807" or "1.7976931348623157E308" => "unlimited",
+            null or "" => "",
 
-        // Spaces let a long list wrap inside its table cell.
-        _ => Code(value.Length > 40 ? value.Replace(",", ", ") : value),
-    };
+            // Spaces let a long list wrap inside its table cell.
+            _ => Code(value.Length > 40 ? value.Replace(",", ", ") : value),
+        };
 
     private static string Code(string? text) => text is null ? "" : $"`{text}`";
 }

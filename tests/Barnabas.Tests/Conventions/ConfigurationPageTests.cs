@@ -11,10 +11,20 @@ public sealed class ConfigurationPageTests
     /// <summary>Timeouts and sizes that the broker uses, but that no test changes. The page documents them as working.</summary>
     private static readonly string[] Unproven =
     [
-        "add.partitions.to.txn.retry.backoff.max.ms", "controller.quorum.election.backoff.max.ms", "controller.quorum.election.timeout.ms",
-        "controller.quorum.fetch.timeout.ms", "controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
-        "delegation.token.expiry.check.interval.ms", "metadata.log.segment.bytes", "replica.fetch.backoff.ms", "replica.fetch.max.bytes",
-        "replica.fetch.min.bytes", "replica.fetch.response.max.bytes", "replica.fetch.wait.max.ms", "replica.socket.timeout.ms",
+        "add.partitions.to.txn.retry.backoff.max.ms",
+        "controller.quorum.election.backoff.max.ms",
+        "controller.quorum.election.timeout.ms",
+        "controller.quorum.fetch.timeout.ms",
+        "controller.quorum.request.timeout.ms",
+        "controller.quorum.retry.backoff.ms",
+        "delegation.token.expiry.check.interval.ms",
+        "metadata.log.segment.bytes",
+        "replica.fetch.backoff.ms",
+        "replica.fetch.max.bytes",
+        "replica.fetch.min.bytes",
+        "replica.fetch.response.max.bytes",
+        "replica.fetch.wait.max.ms",
+        "replica.socket.timeout.ms",
         "share.coordinator.write.timeout.ms",
     ];
 
@@ -69,30 +79,42 @@ public sealed class ConfigurationPageTests
     public void Implemented_keys_are_not_listed_as_unsupported()
     {
         var proven = ProvenKeys();
-        Sources.AssertNone($"Remove implemented keys from {nameof(SafetyCriticalKeys)}:",
-            SafetyCriticalKeys.Unsupported.Select(key => key.Name).Where(proven.Contains));
+        Sources.AssertNone(
+            $"Remove implemented keys from {nameof(SafetyCriticalKeys)}:",
+            SafetyCriticalKeys.Unsupported.Select(key => key.Name).Where(proven.Contains)
+        );
     }
 
     [Fact]
     public void Every_key_without_effect_is_either_rejected_or_classified_as_harmless()
     {
-        var code = string.Concat(Sources.CSharp("src/Barnabas.Broker").Select(file => file.Text)
-            .Where(text => !text.Contains("class ConfigRelations", StringComparison.Ordinal)));
+        var code = string.Concat(
+            Sources
+                .CSharp("src/Barnabas.Broker")
+                .Select(file => file.Text)
+                .Where(text => !text.Contains("class ConfigRelations", StringComparison.Ordinal))
+        );
         HashSet<string> working = [.. ProvenKeys(), .. Unproven];
-        var ignored = ConfigurationPage.Tables.SelectMany(table => table.Keys)
+        var ignored = ConfigurationPage
+            .Tables.SelectMany(table => table.Keys)
             .Where(key => !working.Contains(key.Name) && !(key.IsInternal && code.Contains($"\"{key.Name}\"", StringComparison.Ordinal)))
-            .Select(key => key.Name).Except(SafetyCriticalKeys.Unsupported.Select(key => key.Name)).Except(TieredStorageSwitches).ToList();
-        Sources.AssertNone($"A key without effect belongs in {nameof(SafetyCriticalKeys)}, or with its reason in HarmlessKeys:",
-            ignored.Except(HarmlessKeys.All));
+            .Select(key => key.Name)
+            .Except(SafetyCriticalKeys.Unsupported.Select(key => key.Name))
+            .Except(TieredStorageSwitches)
+            .ToList();
+        Sources.AssertNone(
+            $"A key without effect belongs in {nameof(SafetyCriticalKeys)}, or with its reason in HarmlessKeys:",
+            ignored.Except(HarmlessKeys.All)
+        );
         Sources.AssertNone("Remove implemented and rejected keys from HarmlessKeys:", HarmlessKeys.All.Except(ignored));
     }
 
     private static HashSet<string> ProvenKeys() =>
-    [
-        .. from file in Sources.CSharp("tests")
-           where file.Text.Contains("ConfigKey(", StringComparison.Ordinal)
-           from attribute in file.Tree.DescendantNodes().OfType<AttributeSyntax>()
-           where attribute.Name.ToString() == "ConfigKey"
-           select ((LiteralExpressionSyntax)attribute.ArgumentList!.Arguments[0].Expression).Token.ValueText,
-    ];
+        [
+            .. from file in Sources.CSharp("tests")
+            where file.Text.Contains("ConfigKey(", StringComparison.Ordinal)
+            from attribute in file.Tree.DescendantNodes().OfType<AttributeSyntax>()
+            where attribute.Name.ToString() == "ConfigKey"
+            select ((LiteralExpressionSyntax)attribute.ArgumentList!.Arguments[0].Expression).Token.ValueText,
+        ];
 }

@@ -14,7 +14,9 @@ internal static class GeneratedPage
             File.WriteAllText(path, expected);
         }
 
-        Assert.True(File.Exists(path) && expected == File.ReadAllText(path),
-            $"{page} is out of date. Regenerate it: BARNABAS_UPDATE=1 ./test --only tests --filter Page_is_up_to_date");
+        Assert.True(
+            File.Exists(path) && expected == File.ReadAllText(path),
+            $"{page} is out of date. Regenerate it: BARNABAS_UPDATE=1 ./test --only tests --filter Page_is_up_to_date"
+        );
     }
 }

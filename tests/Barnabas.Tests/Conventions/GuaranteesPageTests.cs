@@ -9,11 +9,16 @@ public sealed class GuaranteesPageTests
     [Fact]
     public void Every_promise_names_existing_tests_and_invariants()
     {
-        var classes = Directory.EnumerateFiles(Checkout.At("tests"), "*Tests.cs", SearchOption.AllDirectories)
-            .Select(Path.GetFileNameWithoutExtension).ToHashSet();
+        var classes = Directory
+            .EnumerateFiles(Checkout.At("tests"), "*Tests.cs", SearchOption.AllDirectories)
+            .Select(Path.GetFileNameWithoutExtension)
+            .ToHashSet();
         var invariants = File.ReadAllText(Checkout.At("tests/Barnabas.Simulation/Checkers/Invariant.cs"));
-        var cells = File.ReadLines(Checkout.At("docs/reference/guarantees.md")).Select(line => line.Split('|'))
-            .Where(row => row is ["", not (" Promise " or "---"), _, _, ""]).Select(row => row[3]).ToList();
+        var cells = File.ReadLines(Checkout.At("docs/reference/guarantees.md"))
+            .Select(line => line.Split('|'))
+            .Where(row => row is ["", not (" Promise " or "---"), _, _, ""])
+            .Select(row => row[3])
+            .ToList();
 
         Assert.NotEmpty(cells);
         Assert.All(cells, cell =>

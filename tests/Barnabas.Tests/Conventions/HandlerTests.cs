@@ -13,21 +13,27 @@ public sealed class HandlerTests
     private static readonly (string Path, string Class)[] Handlers =
     [
         .. from file in Sources.CSharp("src/Barnabas.Broker/Handlers")
-           from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
-           where type.Identifier.Text.EndsWith("Handler", StringComparison.Ordinal) && !type.Modifiers.Any(SyntaxKind.AbstractKeyword)
-               && type.TypeParameterList is null
-           select (file.Path, type.Identifier.Text),
+        from type in file.Tree.DescendantNodes().OfType<ClassDeclarationSyntax>()
+        where
+            type.Identifier.Text.EndsWith("Handler", StringComparison.Ordinal)
+            && !type.Modifiers.Any(SyntaxKind.AbstractKeyword)
+            && type.TypeParameterList is null
+        select (file.Path, type.Identifier.Text),
     ];
 
     [Fact]
     public void Every_handler_is_named_after_its_API_and_its_file()
     {
         var apis = Enum.GetNames<ApiKey>().ToHashSet(StringComparer.Ordinal);
-        var misplaced = Handlers.Where(handler => Path.GetFileNameWithoutExtension(handler.Path) != handler.Class)
+        var misplaced = Handlers
+            .Where(handler => Path.GetFileNameWithoutExtension(handler.Path) != handler.Class)
             .Select(handler => $"{handler.Path}: {handler.Class} belongs in a file of the same name");
-        var unknown = Handlers.Where(handler => !apis.Contains(GetApiName(TrimSuffix(handler.Class))))
+        var unknown = Handlers
+            .Where(handler => !apis.Contains(GetApiName(TrimSuffix(handler.Class))))
             .Select(handler => $"{handler.Path}: there is no API {GetApiName(TrimSuffix(handler.Class))}");
-        var duplicated = Handlers.GroupBy(handler => handler.Class).Where(group => group.Count() > 1)
+        var duplicated = Handlers
+            .GroupBy(handler => handler.Class)
+            .Where(group => group.Count() > 1)
             .Select(group => $"{group.Key} is declared twice: {string.Join(", ", group.Select(handler => handler.Path))}");
         Sources.AssertNone("One handler file per API:", misplaced.Concat(unknown).Concat(duplicated));
     }

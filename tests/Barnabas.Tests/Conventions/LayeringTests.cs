@@ -30,7 +30,8 @@ public sealed class LayeringTests
         ["Barnabas.Protocol"] = ["K4os.Compression.LZ4", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"],
         ["Barnabas.Extensions.Hosting"] =
         [
-            "Microsoft.Extensions.Diagnostics.HealthChecks.Abstractions", "Microsoft.Extensions.Hosting.Abstractions",
+            "Microsoft.Extensions.Diagnostics.HealthChecks.Abstractions",
+            "Microsoft.Extensions.Hosting.Abstractions",
             "Microsoft.Extensions.Logging.Abstractions",
         ],
         ["Barnabas.Cluster"] = ["System.IO.Hashing"],
@@ -60,7 +61,8 @@ public sealed class LayeringTests
                 continue;
             }
 
-            var references = project.Descendants("ProjectReference")
+            var references = project
+                .Descendants("ProjectReference")
                 .Select(reference => Path.GetFileNameWithoutExtension(((string?)reference.Attribute("Include") ?? "").Replace('\\', '/')));
             findings.AddRange(references.Where(to => !allowed.Contains(to)).Select(to => $"{name} references {to}"));
         }
@@ -86,7 +88,8 @@ public sealed class LayeringTests
     {
         var page = File.ReadAllText(Checkout.At("docs/internals/dependencies.md"));
         var versions = XDocument.Load(Checkout.At("Directory.Packages.props")).Descendants("PackageVersion");
-        var missing = versions.Select(package => (string)package.Attribute("Include")!)
+        var missing = versions
+            .Select(package => (string)package.Attribute("Include")!)
             .Where(id => !page.Contains($"| {id} |", StringComparison.Ordinal));
         Sources.AssertNone("Add the license and purpose of these packages to docs/internals/dependencies.md:", missing);
     }
@@ -96,9 +99,11 @@ public sealed class LayeringTests
     {
         var solution = File.ReadAllText(Checkout.At("Barnabas.slnx"));
         var projects = Sources.All.Select(file => file.Path).Where(path => path.EndsWith(".csproj", StringComparison.Ordinal)).ToList();
-        var missing = projects.Where(path => !File.Exists(Checkout.At(Path.GetDirectoryName(path) + "/packages.lock.json")))
+        var missing = projects
+            .Where(path => !File.Exists(Checkout.At(Path.GetDirectoryName(path) + "/packages.lock.json")))
             .Select(path => $"{path}: packages.lock.json is missing");
-        var outside = projects.Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal))
+        var outside = projects
+            .Where(path => !solution.Contains($"\"{path}\"", StringComparison.Ordinal))
             .Select(path => $"{path}: not in Barnabas.slnx");
         Sources.AssertNone("Every project needs a lock file and an entry in the solution:", missing.Concat(outside));
     }
@@ -113,7 +118,9 @@ public sealed class LayeringTests
             where name is QualifiedNameSyntax && rule.Value.Any(forbidden => IsWithin(name.ToString(), forbidden))
             select $"{file.GetLocation(name)} references {name}";
         Sources.AssertNone(
-            "Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:", findings);
+            "Raft, Groups and Transactions must be independent, and the simulator must not use the platform layer:",
+            findings
+        );
     }
 
     [Fact]
@@ -134,8 +141,7 @@ public sealed class LayeringTests
         return folders[0] == "Shared" ? "Barnabas.Shared" : string.Join('.', folders);
     }
 
-    private static bool IsWithin(string name, string outer) =>
-        name == outer || name.StartsWith(outer + ".", StringComparison.Ordinal);
+    private static bool IsWithin(string name, string outer) => name == outer || name.StartsWith(outer + ".", StringComparison.Ordinal);
 
     private static IEnumerable<(string Name, XDocument Project)> Projects() =>
         from file in Sources.All

@@ -15,7 +15,8 @@ public sealed class MarkdownLinkTests
     [Fact]
     public void Every_relative_link_and_anchor_resolves()
     {
-        var pages = Sources.All.Where(file => file.Path.EndsWith(".md", StringComparison.Ordinal))
+        var pages = Sources
+            .All.Where(file => file.Path.EndsWith(".md", StringComparison.Ordinal))
             .ToDictionary(file => Path.GetFullPath(Checkout.At(file.Path)), file => CodeBlock.Replace(file.Text, ""));
         var anchors = pages.ToDictionary(page => page.Key, page => GetAnchors(page.Value));
         Assert.NotEmpty(pages);

@@ -27,13 +27,16 @@ public sealed class NeedsTests
     public void The_checkout_is_found_from_the_test_binaries() => Assert.True(File.Exists(Checkout.At("src/Barnabas.Base/Check.cs")));
 
     [Fact]
-    public void Tests_start_external_programs_only_through_fixtures_that_skip() => Sources.AssertNone(
-        "Use Programs.Start, ApacheKafka or WireLab, which skip the test where the program is absent:",
-        from file in Sources.CSharp("tests")
-        where !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal)
-            && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
-        from match in DirectUse.Matches(file.Text)
-        select $"{file.Path}: {match.Value}");
+    public void Tests_start_external_programs_only_through_fixtures_that_skip() =>
+        Sources.AssertNone(
+            "Use Programs.Start, ApacheKafka or WireLab, which skip the test where the program is absent:",
+            from file in Sources.CSharp("tests")
+            where
+                !file.Path.StartsWith("tests/Shared/", StringComparison.Ordinal)
+                && !file.Path.EndsWith("/NeedsTests.cs", StringComparison.Ordinal)
+            from match in DirectUse.Matches(file.Text)
+            select $"{file.Path}: {match.Value}"
+        );
 
     /// <summary>Declares no need on purpose. The next test runs it without Kafka.</summary>
     [Fact]
@@ -44,11 +47,14 @@ public sealed class NeedsTests
     public void Test_that_reaches_an_absent_program_without_declaring_it_is_skipped()
     {
         string[] arguments = ["test", typeof(NeedsTests).Assembly.Location, "--filter", nameof(Class_path_of_Kafka_names_jars)];
-        using var run = Programs.Start(new ProcessStartInfo("dotnet", arguments)
-        {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-            Environment = { ["KAFKA_HOME"] = AppContext.BaseDirectory, ["DOTNET_CLI_UI_LANGUAGE"] = "en" },
-        });
+        using var run = Programs.Start(
+            new ProcessStartInfo("dotnet", arguments)
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                Environment = { ["KAFKA_HOME"] = AppContext.BaseDirectory, ["DOTNET_CLI_UI_LANGUAGE"] = "en" },
+            }
+        );
         Assert.Matches("Failed: +0, Passed: +0, Skipped: +1,", run.StandardOutput.ReadToEnd());
         run.WaitForExit();
         Assert.Equal(0, run.ExitCode);

@@ -21,12 +21,19 @@ public sealed class OwnershipTests
             where IsStateful(type) && type.Parent is not ClassDeclarationSyntax && !NamesAnOwner(type)
             select $"{file.GetLocation(type)}: {type.Identifier.Text}";
         Sources.AssertNone(
-            "Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:", findings);
+            "Add \"Owned by ...\", \"Immutable\", \"Stateless\", \"Thread-safe\" or \"Any thread\" to the summary of:",
+            findings
+        );
     }
 
-    private static bool IsStateful(ClassDeclarationSyntax type) => type.Members.OfType<FieldDeclarationSyntax>()
-        .Any(field => !field.Modifiers.Any(SyntaxKind.ReadOnlyKeyword) && !field.Modifiers.Any(SyntaxKind.StaticKeyword)
-            && !field.Modifiers.Any(SyntaxKind.ConstKeyword));
+    private static bool IsStateful(ClassDeclarationSyntax type) =>
+        type
+            .Members.OfType<FieldDeclarationSyntax>()
+            .Any(field =>
+                !field.Modifiers.Any(SyntaxKind.ReadOnlyKeyword)
+                && !field.Modifiers.Any(SyntaxKind.StaticKeyword)
+                && !field.Modifiers.Any(SyntaxKind.ConstKeyword)
+            );
 
     private static bool NamesAnOwner(ClassDeclarationSyntax type)
     {

@@ -9,10 +9,17 @@ public sealed class ScriptTests
     /// <summary>The scripts that predate the checks.</summary>
     private static readonly string[] Unchecked =
     [
-        "bench/arrivals", "bench/cluster", "bench/commands", "bench/instructions", "bench/quotas", "bench/tls",
-        "tools/convert-schemas", "tests/Barnabas.Client.Tests/Partitioners/key_judge.py",
+        "bench/arrivals",
+        "bench/cluster",
+        "bench/commands",
+        "bench/instructions",
+        "bench/quotas",
+        "bench/tls",
+        "tools/convert-schemas",
+        "tests/Barnabas.Client.Tests/Partitioners/key_judge.py",
         .. "confluent confluent_txn kafka_python logins member read_committed txn_decide txn_history txn_offsets watch_offsets wire_answers"
-            .Split(' ').Select(name => $"tests/Barnabas.Conformance/clients/python/{name}.py"),
+            .Split(' ')
+            .Select(name => $"tests/Barnabas.Conformance/clients/python/{name}.py"),
     ];
 
     [PeerFact(Need.ShellCheck)]
@@ -27,24 +34,32 @@ public sealed class ScriptTests
     {
         var scripts = Find("python3", ".py");
         Run("flake8", ["--max-line-length=140", .. scripts]);
-        Run("mypy",
-        [
-            "--strict", "--scripts-are-modules", "--cache-dir=/dev/null",
-            .. scripts.Where(path => !path.StartsWith("tests/", StringComparison.Ordinal)),
-        ]);
+        Run(
+            "mypy",
+            [
+                "--strict",
+                "--scripts-are-modules",
+                "--cache-dir=/dev/null",
+                .. scripts.Where(path => !path.StartsWith("tests/", StringComparison.Ordinal)),
+            ]
+        );
     }
 
     private static string[] Find(string interpreter, string extension) =>
-    [
-        .. Sources.All
-            .Where(file => file.Path.EndsWith(extension, StringComparison.Ordinal) || Regex.IsMatch(file.Text, $@"\A#!.*\b{interpreter}\n"))
-            .Select(file => file.Path).Except(Unchecked),
-    ];
+        [
+            .. Sources
+                .All.Where(file =>
+                    file.Path.EndsWith(extension, StringComparison.Ordinal) || Regex.IsMatch(file.Text, $@"\A#!.*\b{interpreter}\n")
+                )
+                .Select(file => file.Path)
+                .Except(Unchecked),
+        ];
 
     private static void Run(string program, string[] arguments)
     {
-        using var check =
-            Programs.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, WorkingDirectory = Checkout.Root });
+        using var check = Programs.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, WorkingDirectory = Checkout.Root }
+        );
         var findings = check.StandardOutput.ReadToEnd();
         check.WaitForExit();
         Assert.True(check.ExitCode == 0, findings);

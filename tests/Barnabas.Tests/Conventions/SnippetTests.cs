@@ -32,32 +32,46 @@ public sealed class SnippetTests
             from file in Sources.CSharp("tests")
             where file.Text.Contains(nameof(Snippets), StringComparison.Ordinal)
             from call in file.Tree.DescendantNodes().OfType<InvocationExpressionSyntax>()
-            let arguments = call.ArgumentList.Arguments.Select(
-                argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string).ToArray()
+            let arguments = call
+                .ArgumentList.Arguments.Select(argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string)
+                .ToArray()
             where arguments is [not null, not null]
             from text in Extract(call.Expression.ToString(), arguments[0]!, arguments[1]!)
-            select (Page: arguments[0]!, Text: text)).ToHashSet();
-        var blocks = Sources.All.Select(file => file.Path)
-            .Where(path => path == "README.md"
-                || (path.StartsWith("docs/", StringComparison.Ordinal) && path.EndsWith(".md", StringComparison.Ordinal)))
-            .SelectMany(Snippets.ReadAll).Where(block => block.Language != "mermaid").ToList();
+            select (Page: arguments[0]!, Text: text)
+        ).ToHashSet();
+        var blocks = Sources
+            .All.Select(file => file.Path)
+            .Where(path =>
+                path == "README.md"
+                || (path.StartsWith("docs/", StringComparison.Ordinal) && path.EndsWith(".md", StringComparison.Ordinal))
+            )
+            .SelectMany(Snippets.ReadAll)
+            .Where(block => block.Language != "mermaid")
+            .ToList();
         var exempted = NotRun.ToLookup(
             entry => entry,
-            entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal)));
+            entry => blocks.FindAll(block => block.Page == entry.Page && block.Text.Contains(entry.Text, StringComparison.Ordinal))
+        );
 
         Sources.AssertNone(
             $"Run these blocks in a test through {nameof(Snippets)}, or exempt them in {nameof(NotRun)}:",
-            blocks.Except(exempted.SelectMany(entry => entry.Single())).Where(block => !tested.Contains((block.Page, block.Text)))
-                .Select(block => $"{block.Page}:{block.Line}"));
+            blocks
+                .Except(exempted.SelectMany(entry => entry.Single()))
+                .Where(block => !tested.Contains((block.Page, block.Text)))
+                .Select(block => $"{block.Page}:{block.Line}")
+        );
         Sources.AssertNone(
-            "These exemptions match no code block:", exempted.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}"));
+            "These exemptions match no code block:",
+            exempted.Where(entry => entry.Single().Count == 0).Select(entry => $"{entry.Key}")
+        );
     }
 
-    private static string[] Extract(string method, string page, string selector) => method switch
-    {
-        $"{nameof(Snippets)}.{nameof(Snippets.With)}" => [Snippets.With(page, selector)],
-        $"{nameof(Snippets)}.{nameof(Snippets.In)}" => Snippets.In(page, selector),
-        $"{nameof(Snippets)}.{nameof(Snippets.Under)}" => Snippets.Under(page, selector),
-        _ => [],
-    };
+    private static string[] Extract(string method, string page, string selector) =>
+        method switch
+        {
+            $"{nameof(Snippets)}.{nameof(Snippets.With)}" => [Snippets.With(page, selector)],
+            $"{nameof(Snippets)}.{nameof(Snippets.In)}" => Snippets.In(page, selector),
+            $"{nameof(Snippets)}.{nameof(Snippets.Under)}" => Snippets.Under(page, selector),
+            _ => [],
+        };
 }

@@ -26,7 +26,18 @@ internal static class Sources
     public static readonly CSharpParseOptions Parsing = new(LanguageVersion.Preview, DocumentationMode.Parse);
 
     private static readonly string[] ExcludedFolders =
-        [".git", ".vs", ".idea", "bin", "obj", "artifacts", "data", "node_modules", "TestResults", "__pycache__"];
+    [
+        ".git",
+        ".vs",
+        ".idea",
+        "bin",
+        "obj",
+        "artifacts",
+        "data",
+        "node_modules",
+        "TestResults",
+        "__pycache__",
+    ];
 
     private static readonly Lazy<SourceFile[]> Files = new(Read);
 
@@ -35,8 +46,10 @@ internal static class Sources
 
     /// <summary>Returns the C# files below <paramref name="folders"/>, or all C# files if none is given.</summary>
     public static IEnumerable<SourceFile> CSharp(params string[] folders) =>
-        All.Where(file => file.Path.EndsWith(".cs", StringComparison.Ordinal)
-            && (folders.Length == 0 || folders.Any(folder => file.Path.StartsWith(folder + "/", StringComparison.Ordinal))));
+        All.Where(file =>
+            file.Path.EndsWith(".cs", StringComparison.Ordinal)
+            && (folders.Length == 0 || folders.Any(folder => file.Path.StartsWith(folder + "/", StringComparison.Ordinal)))
+        );
 
     /// <summary>Fails with one line per finding.</summary>
     public static void AssertNone(string rule, IEnumerable<string> findings)
@@ -47,13 +60,18 @@ internal static class Sources
 
     private static SourceFile[] Read()
     {
-        var files = Walk(Checkout.Root).AsParallel().Select(path =>
-        {
-            var bytes = File.ReadAllBytes(path);
-            return bytes.AsSpan(0, Math.Min(bytes.Length, 8000)).Contains((byte)0)
-                ? null
-                : new SourceFile(Path.GetRelativePath(Checkout.Root, path).Replace('\\', '/'), System.Text.Encoding.UTF8.GetString(bytes));
-        });
+        var files = Walk(Checkout.Root)
+            .AsParallel()
+            .Select(path =>
+            {
+                var bytes = File.ReadAllBytes(path);
+                return bytes.AsSpan(0, Math.Min(bytes.Length, 8000)).Contains((byte)0)
+                    ? null
+                    : new SourceFile(
+                        Path.GetRelativePath(Checkout.Root, path).Replace('\\', '/'),
+                        System.Text.Encoding.UTF8.GetString(bytes)
+                    );
+            });
         var read = files.OfType<SourceFile>().OrderBy(file => file.Path, StringComparer.Ordinal).ToArray();
         _ = read.AsParallel().Where(file => file.Path.EndsWith(".cs", StringComparison.Ordinal)).Select(file => file.Tree).ToArray();
         return read;

@@ -11,16 +11,21 @@ public sealed class TextTests
     private static readonly Regex Unfinished = new($@"\b({"TO" + "DO"}|{"FIX" + "ME"}|{"HA" + "CK"})\b|{"NotImpl" + "emented"}Exception");
 
     // The excluded directory is where Kafka's container image keeps its settings.
-    private static readonly Regex LocalPath =
-        new($@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w");
+    private static readonly Regex LocalPath = new(
+        $@"(?<![\w./~-])/({"wo" + "rk"}|{"ho" + "me"}|{"ro" + "ot"}|{"Us" + "ers"}|mnt(?!/shared/config))/\w"
+    );
 
     // The pattern matches the folder in a path, and as a quoted segment from which code builds a path.
-    private static readonly Regex CiFolder =
-        new(@"(\.\.[/\\]+|(\.\.[""']|\.parent)\s*[,/]\s*[""'])shared\b|\bshared[""']?\s*[,/]\s*[""']?(peers|tools)\b");
+    private static readonly Regex CiFolder = new(
+        @"(\.\.[/\\]+|(\.\.[""']|\.parent)\s*[,/]\s*[""'])shared\b|\bshared[""']?\s*[,/]\s*[""']?(peers|tools)\b"
+    );
 
     [Fact]
-    public void Only_the_CI_script_names_the_folder_of_programs_outside_the_checkout() => Sources.AssertNone(
-        "Locate external programs through a variable, such as KAFKA_HOME:", Lines(CiFolder, file => file.Path != ".ci/run"));
+    public void Only_the_CI_script_names_the_folder_of_programs_outside_the_checkout() =>
+        Sources.AssertNone(
+            "Locate external programs through a variable, such as KAFKA_HOME:",
+            Lines(CiFolder, file => file.Path != ".ci/run")
+        );
 
     [Fact]
     public void No_file_marks_unfinished_work() =>
@@ -38,9 +43,9 @@ public sealed class TextTests
             let lines = file.Text.Split('\n')
             from finding in lines
                 .Select((line, index) => line.TrimEnd(' ', '\t', '\r') != line || line.StartsWith('\t') ? $"{file.Path}:{index + 1}" : null)
-                .Append(file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal)
-                    ? null
-                    : $"{file.Path}: end of file")
+                .Append(
+                    file.Text.EndsWith('\n') && !file.Text.EndsWith("\n\n", StringComparison.Ordinal) ? null : $"{file.Path}: end of file"
+                )
             where finding is not null
             select finding;
         Sources.AssertNone("Indent with spaces, remove trailing whitespace, and end each file with one newline:", findings);

@@ -17,8 +17,10 @@ namespace Barnabas.Tests.Corruption;
 public sealed class BrokerMutationTests
 {
     private static readonly string? Only = Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATION");
-    private static readonly int Count =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATIONS") ?? "20", CultureInfo.InvariantCulture);
+    private static readonly int Count = int.Parse(
+        Environment.GetEnvironmentVariable("BARNABAS_BROKER_MUTATIONS") ?? "20",
+        CultureInfo.InvariantCulture
+    );
 
     [Fact]
     public async Task Broker_serves_intact_data_and_reports_corruption()
@@ -54,10 +56,15 @@ public sealed class BrokerMutationTests
     {
         var time = new ManualTime();
         time.Advance(DateTimeOffset.FromUnixTimeMilliseconds(corpus.NowMs) - time.GetUtcNow());
-        return await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            DataDirectory = path, TimeProvider = time, LogOutput = log, Config = HistorySettings.BrokerSettings,
-        });
+        return await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                DataDirectory = path,
+                TimeProvider = time,
+                LogOutput = log,
+                Config = HistorySettings.BrokerSettings,
+            }
+        );
     }
 
     private static bool IsRecord(string line) => line.StartsWith("record ", StringComparison.Ordinal);
@@ -115,8 +122,10 @@ public sealed class BrokerMutationTests
         {
             foreach (var line in served.Where(IsRecord).Where(line => !line.EndsWith(" CorruptMessage", StringComparison.Ordinal)))
             {
-                Assert.True(intact.Records.Contains(line) || HasReplacedSegment(line.Split(' ')[1]),
-                    $"served a record that was never written: {line}");
+                Assert.True(
+                    intact.Records.Contains(line) || HasReplacedSegment(line.Split(' ')[1]),
+                    $"served a record that was never written: {line}"
+                );
             }
 
             if (!Mutation!.Touched.Paths.Any(IsDirectoryWide))
@@ -128,8 +137,10 @@ public sealed class BrokerMutationTests
         /// <summary>
         /// Returns whether a segment of the partition was replaced. It may then contain records of another partition or of a snapshot.
         /// </summary>
-        private bool HasReplacedSegment(string partition) => Mutation!.Touched.Replaced.Any(file =>
-            file.EndsWith(".log", StringComparison.Ordinal) && Path.GetDirectoryName(file) == Path.Join(path, partition));
+        private bool HasReplacedSegment(string partition) =>
+            Mutation!.Touched.Replaced.Any(file =>
+                file.EndsWith(".log", StringComparison.Ordinal) && Path.GetDirectoryName(file) == Path.Join(path, partition)
+            );
 
         private bool IsDirectoryWide(string file) => Path.GetDirectoryName(file) == path || file.Contains("__cluster_metadata-0");
     }

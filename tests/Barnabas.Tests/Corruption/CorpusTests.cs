@@ -25,10 +25,15 @@ public sealed class CorpusTests
         var time = new ManualTime();
         time.Advance(DateTimeOffset.FromUnixTimeMilliseconds(entry.NowMs) - time.GetUtcNow());
         var log = new MemoryStream();
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            DataDirectory = entry.DataDirectory, TimeProvider = time, LogOutput = log, Config = HistorySettings.BrokerSettings,
-        });
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                DataDirectory = entry.DataDirectory,
+                TimeProvider = time,
+                LogOutput = log,
+                Config = HistorySettings.BrokerSettings,
+            }
+        );
         var difference = DumpComparison.AfterRestart(entry.Dump, BrokerDump.Capture(broker.Port));
         Assert.True(difference.Length == 0, $"{name}:\n{difference}\n{System.Text.Encoding.UTF8.GetString(log.ToArray())}");
     }

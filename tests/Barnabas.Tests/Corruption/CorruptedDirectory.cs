@@ -19,8 +19,8 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
 {
     private static readonly Uuid NewId = new(1, 2);
     private const long NowMs = 1_000_000;
-    private readonly Dictionary<string, byte[]> _corruptedSnapshots = touched.Paths
-        .Where(file => file.EndsWith(SegmentNames.ProducerSnapshot, StringComparison.Ordinal) && disk.FileExists(file))
+    private readonly Dictionary<string, byte[]> _corruptedSnapshots = touched
+        .Paths.Where(file => file.EndsWith(SegmentNames.ProducerSnapshot, StringComparison.Ordinal) && disk.FileExists(file))
         .ToDictionary(file => file, file => SmallFile.Read(disk, file), StringComparer.Ordinal);
 
     private DirectoryCheckpoint? _recoveryPoints;
@@ -93,11 +93,14 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
     private HashSet<long> Read(LogView view, string folder, bool wasClean)
     {
         var served = new HashSet<long>();
-        for (var offset = view.LogStartOffset; offset < view.LogEndOffset;)
+        for (var offset = view.LogStartOffset; offset < view.LogEndOffset; )
         {
             var slice = default(LogSlice);
-            if (IsCorrupt(() => slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true))
-                || slice.ErrorCode == ErrorCode.CorruptMessage || (slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty))
+            if (
+                IsCorrupt(() => slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, minOneBatch: true))
+                || slice.ErrorCode == ErrorCode.CorruptMessage
+                || (slice.ErrorCode == ErrorCode.None && slice.Bytes.IsEmpty)
+            )
             {
                 offset = NextWritten(folder, offset);
                 continue;
@@ -156,8 +159,10 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
                 return frame.LastOffset + 1;
             }
 
-            Assert.True(isWritten || (IsTrusted(file, folder, wasClean) && touched.Contains(file)),
-                $"{file} serves a batch at offset {frame.BaseOffset} that differs from what was written");
+            Assert.True(
+                isWritten || (IsTrusted(file, folder, wasClean) && touched.Contains(file)),
+                $"{file} serves a batch at offset {frame.BaseOffset} that differs from what was written"
+            );
             if (isWritten)
             {
                 served.Add(frame.BaseOffset);
@@ -175,8 +180,12 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
     /// Finds the written batch if corruption only increased its base offset. The CRC does not cover the offset, so this is undetectable in
     /// the last batch of a read.
     /// </summary>
-    private WrittenBatch? FindShiftedBatch(string folder, long offset, byte[] bytes) => written.Batches[folder].FirstOrDefault(known =>
-        touched.Contains(known.File) && offset > known.BaseOffset && known.Bytes.AsSpan(8).SequenceEqual(bytes.AsSpan(8)));
+    private WrittenBatch? FindShiftedBatch(string folder, long offset, byte[] bytes) =>
+        written
+            .Batches[folder]
+            .FirstOrDefault(known =>
+                touched.Contains(known.File) && offset > known.BaseOffset && known.Bytes.AsSpan(8).SequenceEqual(bytes.AsSpan(8))
+            );
 
     private void CheckNothingLost(string folder, LogView view, HashSet<long> served, bool wasClean)
     {
@@ -191,10 +200,13 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
 
         foreach (var batch in written.Batches[folder].Where(batch => batch.LastOffset >= intact.Start))
         {
-            var isReached = touched.Overlaps(batch.File, batch.Position, batch.Position + batch.Bytes.Length)
+            var isReached =
+                touched.Overlaps(batch.File, batch.Position, batch.Position + batch.Bytes.Length)
                 || (touched.Contains(batch.File) && IsTrusted(batch.File, folder, wasClean));
-            Assert.True(isReached || served.Contains(batch.BaseOffset),
-                $"{batch.File} lost offset {batch.BaseOffset} at {batch.Position}, which was not corrupted");
+            Assert.True(
+                isReached || served.Contains(batch.BaseOffset),
+                $"{batch.File} lost offset {batch.BaseOffset} at {batch.Position}, which was not corrupted"
+            );
         }
 
         if (!touched.Paths.Any(file => file.StartsWith(folder + "/", StringComparison.Ordinal) && IsData(file)))
@@ -211,21 +223,30 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
     {
         var aborted = view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset);
         Assert.All(aborted, entry => Assert.InRange(entry.LastOffset, entry.FirstOffset, view.LogEndOffset - 1));
-        var isTrusted = touched.Paths.Any(file => file.StartsWith(folder + "/", StringComparison.Ordinal)
-            && (IsValidSnapshot(file) || (file.EndsWith(SegmentNames.TransactionIndex, StringComparison.Ordinal)
-                && IsTrusted(Path.ChangeExtension(file, SegmentNames.Data), folder, wasClean))));
+        var isTrusted = touched.Paths.Any(file =>
+            file.StartsWith(folder + "/", StringComparison.Ordinal)
+            && (
+                IsValidSnapshot(file)
+                || (
+                    file.EndsWith(SegmentNames.TransactionIndex, StringComparison.Ordinal)
+                    && IsTrusted(Path.ChangeExtension(file, SegmentNames.Data), folder, wasClean)
+                )
+            )
+        );
         if (!isTrusted)
         {
             Assert.Equal<AbortedTransaction>(intact.Order(ByMarker), aborted.Order(ByMarker));
         }
     }
 
-    private bool IsValidSnapshot(string file) => file.EndsWith(SegmentNames.ProducerSnapshot, StringComparison.Ordinal)
+    private bool IsValidSnapshot(string file) =>
+        file.EndsWith(SegmentNames.ProducerSnapshot, StringComparison.Ordinal)
         && _corruptedSnapshots.TryGetValue(file, out var bytes)
         && ProducerSnapshot.TryLoad(bytes, ParseOffset(file), new ProducerStates());
 
-    private static readonly Comparer<AbortedTransaction> ByMarker =
-        Comparer<AbortedTransaction>.Create((one, other) => one.LastOffset.CompareTo(other.LastOffset));
+    private static readonly Comparer<AbortedTransaction> ByMarker = Comparer<AbortedTransaction>.Create(
+        (one, other) => one.LastOffset.CompareTo(other.LastOffset)
+    );
 
     private static bool IsData(string file) => file.EndsWith(SegmentNames.Data, StringComparison.Ordinal);
 
@@ -243,8 +264,11 @@ internal sealed class CorruptedDirectory(WrittenDirectory written, MemoryDisk di
             return false;
         }
 
-        var next = written.Files.Where(other => IsData(other) && Path.GetDirectoryName(other) == folder)
-            .SkipWhile(other => other != file).Skip(1).FirstOrDefault();
+        var next = written
+            .Files.Where(other => IsData(other) && Path.GetDirectoryName(other) == folder)
+            .SkipWhile(other => other != file)
+            .Skip(1)
+            .FirstOrDefault();
         return wasClean || (next is not null && GetRecoveryPoint(folder) >= ParseOffset(next));
     }
 

@@ -6,15 +6,22 @@ namespace Barnabas.Tests.Corruption;
 /// <summary>Checks that <c>barnabas log verify</c> predicts what startup does with a directory, and that it modifies nothing.</summary>
 public sealed class DataCheckTests : IDisposable
 {
-    private const string Clean = "barnabas-0.1.0-first-clean", Killed = "barnabas-0.1.0-first-killed";
-    private const string Rolling = "rolling-4-0", Metadata = "__cluster_metadata-0";
+    private const string Clean = "barnabas-0.1.0-first-clean",
+        Killed = "barnabas-0.1.0-first-killed";
+    private const string Rolling = "rolling-4-0",
+        Metadata = "__cluster_metadata-0";
     private OpenedDirectory? _opened;
 
     public void Dispose() => _opened?.Dispose();
 
     [Theory]
-    [InlineData(Clean), InlineData(Killed), InlineData("kafka-4.3.1-clean"), InlineData("kafka-4.3.1-killed"), InlineData(
-        "kafka-4.4.0-clean")]
+    [
+        InlineData(Clean),
+        InlineData(Killed),
+        InlineData("kafka-4.3.1-clean"),
+        InlineData("kafka-4.3.1-killed"),
+        InlineData("kafka-4.4.0-clean")
+    ]
     [InlineData("kafka-4.4.0-killed")]
     public void Intact_directory_has_no_findings(string corpus)
     {
@@ -83,7 +90,9 @@ public sealed class DataCheckTests : IDisposable
     public void Wrong_entry_in_the_middle_of_an_index_is_found()
     {
         _opened = new OpenedDirectory(Clean);
-        var file = Directory.GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories).Order()
+        var file = Directory
+            .GetFiles(_opened.At(""), "*.index", SearchOption.AllDirectories)
+            .Order()
             .First(file => new FileInfo(file).Length >= 16);
         _opened.Flip(Path.GetRelativePath(_opened.At(""), file), 7);
         var problem = Assert.Single(Check(""));

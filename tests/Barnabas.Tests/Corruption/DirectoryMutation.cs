@@ -43,14 +43,26 @@ internal sealed class DirectoryMutation(WrittenDirectory written, MemoryDisk dis
     {
         var name = Path.GetFileName(path);
         var folder = Path.GetFileName(Path.GetDirectoryName(path))!;
-        var prefix = folder == "__cluster_metadata-0" ? "metadata" : folder.StartsWith("__", StringComparison.Ordinal) ? "internal" : "";
+        var prefix =
+            folder == "__cluster_metadata-0" ? "metadata"
+            : folder.StartsWith("__", StringComparison.Ordinal) ? "internal"
+            : "";
         return char.IsDigit(name[0]) ? $"{prefix}{Path.GetExtension(name)}" : name;
     }
 
     /// <summary>Corrupts one file, or occasionally two or three.</summary>
     public DirectoryMutation Apply()
     {
-        for (var count = random.Next(10) switch { < 7 => 1, < 9 => 2, _ => 3 }; count > 0; count--)
+        for (
+            var count = random.Next(10) switch
+            {
+                < 7 => 1,
+                < 9 => 2,
+                _ => 3,
+            };
+            count > 0;
+            count--
+        )
         {
             Change(Pick());
         }

@@ -8,8 +8,10 @@ namespace Barnabas.Tests.Corruption;
 /// </summary>
 public sealed class ListedFilesTests : IDisposable
 {
-    private const string Clean = "barnabas-0.1.0-first-clean", Killed = "barnabas-0.1.0-first-killed";
-    private const string Rolling = "rolling-4-0", Metadata = "__cluster_metadata-0";
+    private const string Clean = "barnabas-0.1.0-first-clean",
+        Killed = "barnabas-0.1.0-first-killed";
+    private const string Rolling = "rolling-4-0",
+        Metadata = "__cluster_metadata-0";
     private OpenedDirectory? _opened;
 
     public void Dispose() => _opened?.Dispose();

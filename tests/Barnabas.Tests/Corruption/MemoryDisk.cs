@@ -9,8 +9,10 @@ internal sealed class MemoryDisk : IDisk
     private readonly HashSet<string> _locks = [];
 
     /// <summary>The paths of all files, sorted.</summary>
-    public IEnumerable<string> Files => _folders.OrderBy(folder => folder.Key, StringComparer.Ordinal)
-        .SelectMany(folder => folder.Value.Keys.Select(name => Path.Join(folder.Key, name)));
+    public IEnumerable<string> Files =>
+        _folders
+            .OrderBy(folder => folder.Key, StringComparer.Ordinal)
+            .SelectMany(folder => folder.Value.Keys.Select(name => Path.Join(folder.Key, name)));
 
     /// <summary>Loads all files under a real directory, and mounts them at the given path.</summary>
     public static MemoryDisk Load(string folder, string mountedAt)
@@ -39,7 +41,15 @@ internal sealed class MemoryDisk : IDisk
             foreach (var (name, node) in files)
             {
                 node.IsShared = true;
-                copied.Add(name, new Node { Bytes = node.Bytes, Length = node.Length, IsShared = true });
+                copied.Add(
+                    name,
+                    new Node
+                    {
+                        Bytes = node.Bytes,
+                        Length = node.Length,
+                        IsShared = true,
+                    }
+                );
             }
         }
 
@@ -59,12 +69,16 @@ internal sealed class MemoryDisk : IDisk
         }
     }
 
-    public byte[] Get(string path) => Find(path) is { } node
-        ? node.Bytes[..node.Length]
-        : throw new FileNotFoundException($"open {path}: no such file", path);
+    public byte[] Get(string path) =>
+        Find(path) is { } node ? node.Bytes[..node.Length] : throw new FileNotFoundException($"open {path}: no such file", path);
 
-    public void Put(string path, byte[] bytes) => GetParentFolder(path)[Path.GetFileName(path)] =
-        new Node { Bytes = bytes, Length = bytes.Length, IsShared = true };
+    public void Put(string path, byte[] bytes) =>
+        GetParentFolder(path)[Path.GetFileName(path)] = new Node
+        {
+            Bytes = bytes,
+            Length = bytes.Length,
+            IsShared = true,
+        };
 
     /// <inheritdoc/>
     public IDiskFile Open(string path, FileOpen mode)
@@ -140,9 +154,7 @@ internal sealed class MemoryDisk : IDisk
     public void DeleteDirectory(string path) => _folders.Remove(path);
 
     /// <inheritdoc/>
-    public void SyncDirectory(string path)
-    {
-    }
+    public void SyncDirectory(string path) { }
 
     /// <inheritdoc/>
     public (long FreeBytes, long TotalBytes) GetSpace(string path) => (1L << 40, 1L << 41);
@@ -219,16 +231,10 @@ internal sealed class MemoryDisk : IDisk
 
         public void Truncate(long length) => node.Resize((int)length);
 
-        public void Reserve(long length)
-        {
-        }
+        public void Reserve(long length) { }
 
-        public void Sync()
-        {
-        }
+        public void Sync() { }
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 }

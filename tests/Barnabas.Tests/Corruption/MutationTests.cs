@@ -17,8 +17,10 @@ public sealed class MutationTests
 {
     private const string Root = "/data";
     private static readonly string? Only = Environment.GetEnvironmentVariable("BARNABAS_MUTATION");
-    private static readonly int Count =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_MUTATIONS") ?? "5000", CultureInfo.InvariantCulture);
+    private static readonly int Count = int.Parse(
+        Environment.GetEnvironmentVariable("BARNABAS_MUTATIONS") ?? "5000",
+        CultureInfo.InvariantCulture
+    );
 
     [Fact]
     public void Corrupted_directories_serve_only_written_data_and_lose_only_corrupted_data()
@@ -53,8 +55,10 @@ public sealed class MutationTests
 
         // Nearly all partitions and most directories must remain usable.
         var isMostUsable = opened > 10 * rejected && rejectedDirectories < seeds.Length / 4;
-        Assert.True(Only is not null || isMostUsable,
-            $"{opened} partitions opened, {rejected} partitions and {rejectedDirectories} directories rejected");
+        Assert.True(
+            Only is not null || isMostUsable,
+            $"{opened} partitions opened, {rejected} partitions and {rejectedDirectories} directories rejected"
+        );
     }
 
     private static List<WrittenDirectory> Directories()
@@ -71,8 +75,10 @@ public sealed class MutationTests
             {
                 var log = directory.OpenLog(found, LogConfig.Default, 1).Log;
                 var view = log.Publish(log.LogEndOffset);
-                written.IntactState[found.Path] =
-                    (view.LogStartOffset, view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset));
+                written.IntactState[found.Path] = (
+                    view.LogStartOffset,
+                    view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset)
+                );
                 log.Abandon();
             }
 

@@ -34,10 +34,10 @@ internal sealed class OpenedDirectory : IDisposable
     }
 
     public void Flip(string name, int at) => Change(name, bytes =>
-    {
-        bytes[at < 0 ? bytes.Length + at : at] ^= 0x10;
-        return bytes;
-    });
+        {
+            bytes[at < 0 ? bytes.Length + at : at] ^= 0x10;
+            return bytes;
+        });
 
     /// <summary>
     /// Starts a broker at the time of the archive, and returns the <see cref="DumpComparison"/> from the recorded state, or an empty
@@ -60,11 +60,15 @@ internal sealed class OpenedDirectory : IDisposable
         using var log = new MemoryStream();
         try
         {
-            await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-            {
-                DataDirectory = _entry.DataDirectory, TimeProvider = CreateArchiveClock(), LogOutput = log,
-                Config = HistorySettings.BrokerSettings,
-            });
+            await using var broker = await EmbeddedBroker.StartAsync(
+                new EmbeddedBrokerOptions
+                {
+                    DataDirectory = _entry.DataDirectory,
+                    TimeProvider = CreateArchiveClock(),
+                    LogOutput = log,
+                    Config = HistorySettings.BrokerSettings,
+                }
+            );
             return BrokerDump.Capture(broker.Port);
         }
         finally

@@ -60,15 +60,14 @@ internal sealed class WrittenDirectory
     private void Read(string path)
     {
         var folder = Path.GetDirectoryName(path)!;
-        var isData = path.EndsWith(SegmentNames.Data, StringComparison.Ordinal)
-            && TopicPartition.TryParse(Path.GetFileName(folder), out _);
+        var isData = path.EndsWith(SegmentNames.Data, StringComparison.Ordinal) && TopicPartition.TryParse(Path.GetFileName(folder), out _);
         if (isData)
         {
             Batches.TryAdd(folder, []);
         }
 
         var bytes = Disk.Get(path);
-        for (var at = 0; StoredBatch.TryRead(bytes.AsSpan(at), out var frame) && frame.SizeBytes <= bytes.Length - at;)
+        for (var at = 0; StoredBatch.TryRead(bytes.AsSpan(at), out var frame) && frame.SizeBytes <= bytes.Length - at; )
         {
             var batch = new WrittenBatch(path, at, frame.BaseOffset, frame.LastOffset, bytes[at..(at + (int)frame.SizeBytes)]);
             _all.Add(batch);

@@ -50,8 +50,11 @@ public sealed class BrokerKeyTests : IAsyncLifetime
         client = await Start();
         await TestServer.Until(() => GetTopicError("t") == ErrorCode.None);
 
-        ErrorCode GetTopicError(string topic) => client.Call<MetadataResponse>(
-            new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = topic }] }, 12).Topics[0].ErrorCode;
+        ErrorCode GetTopicError(string topic) =>
+            client
+                .Call<MetadataResponse>(new MetadataRequest { AllowAutoTopicCreation = true, Topics = [new() { Name = topic }] }, 12)
+                .Topics[0]
+                .ErrorCode;
     }
 
     [Fact]
@@ -91,7 +94,10 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     [ConfigKey("log.cleanup.policy")]
     [ConfigKey("cleanup.policy")]
     public async Task Produce_is_validated_against_broker_and_topic_settings(
-        string? brokerSetting, string? topicSetting, ErrorCode expected)
+        string? brokerSetting,
+        string? topicSetting,
+        ErrorCode expected
+    )
     {
         var client = await Start(brokerSetting is null ? [] : [brokerSetting]);
         var topic = Create(client, "t", topicSetting is null ? [] : [topicSetting]);
@@ -139,11 +145,16 @@ public sealed class BrokerKeyTests : IAsyncLifetime
         FindCoordinator(client);
         var join = new JoinGroupRequest
         {
-            GroupId = "g", ProtocolType = "consumer", SessionTimeoutMs = sessionTimeoutMs, RebalanceTimeoutMs = 1000,
+            GroupId = "g",
+            ProtocolType = "consumer",
+            SessionTimeoutMs = sessionTimeoutMs,
+            RebalanceTimeoutMs = 1000,
             Protocols = [new() { Name = "range", Metadata = [] }],
         };
         var error = Polling.Retry(
-            () => client.Call<JoinGroupResponse>(join, 5).ErrorCode, error => error == ErrorCode.CoordinatorLoadInProgress);
+            () => client.Call<JoinGroupResponse>(join, 5).ErrorCode,
+            error => error == ErrorCode.CoordinatorLoadInProgress
+        );
 
         Assert.Equal(ErrorCode.InvalidSessionTimeout, error);
     }
@@ -167,9 +178,15 @@ public sealed class BrokerKeyTests : IAsyncLifetime
             [
                 new()
                 {
-                    Name = name, NumPartitions = -1, ReplicationFactor = -1,
-                    Configs = [.. settings.Select(setting => setting.Split('=')).Select(parts =>
-                        new CreateTopicsRequest.CreatableTopicConfig { Name = parts[0], Value = parts[1] })],
+                    Name = name,
+                    NumPartitions = -1,
+                    ReplicationFactor = -1,
+                    Configs =
+                    [
+                        .. settings
+                            .Select(setting => setting.Split('='))
+                            .Select(parts => new CreateTopicsRequest.CreatableTopicConfig { Name = parts[0], Value = parts[1] }),
+                    ],
                 },
             ],
         };
@@ -187,9 +204,9 @@ public sealed class BrokerKeyTests : IAsyncLifetime
     private static void FindCoordinator(TestClient client)
     {
         var error = Polling.Retry(
-            () => client.Call<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4).Coordinators[0].ErrorCode,
-            error => error == ErrorCode.CoordinatorNotAvailable);
+            () => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["g"] }, 4).Coordinators[0].ErrorCode,
+            error => error == ErrorCode.CoordinatorNotAvailable
+        );
         Assert.Equal(ErrorCode.None, error);
     }
 

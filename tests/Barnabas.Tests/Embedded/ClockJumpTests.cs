@@ -16,7 +16,8 @@ namespace Barnabas.Tests.Embedded;
 /// </summary>
 public sealed class ClockJumpTests : IAsyncLifetime
 {
-    private static readonly TimeSpan Day = TimeSpan.FromDays(1), Second = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Day = TimeSpan.FromDays(1),
+        Second = TimeSpan.FromSeconds(1);
     private readonly JumpingTime _time = new();
     private EmbeddedBroker _broker = null!;
     private TestClient _client = null!;
@@ -24,21 +25,23 @@ public sealed class ClockJumpTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            TimeProvider = _time,
-            Config = new Dictionary<string, string>
+        _broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["connections.max.idle.ms"] = "-1",
-                ["log.initial.task.delay.ms"] = "0",
-                ["log.retention.check.interval.ms"] = "1000",
-                ["log.message.timestamp.type"] = "LogAppendTime",
-                ["producer.id.expiration.check.interval.ms"] = "1000",
-                ["offsets.retention.minutes"] = "600",
-                ["offsets.retention.check.interval.ms"] = "1000",
-                ["group.initial.rebalance.delay.ms"] = "0",
-            },
-        });
+                TimeProvider = _time,
+                Config = new Dictionary<string, string>
+                {
+                    ["connections.max.idle.ms"] = "-1",
+                    ["log.initial.task.delay.ms"] = "0",
+                    ["log.retention.check.interval.ms"] = "1000",
+                    ["log.message.timestamp.type"] = "LogAppendTime",
+                    ["producer.id.expiration.check.interval.ms"] = "1000",
+                    ["offsets.retention.minutes"] = "600",
+                    ["offsets.retention.check.interval.ms"] = "1000",
+                    ["group.initial.rebalance.delay.ms"] = "0",
+                },
+            }
+        );
         _client = new TestClient(new IPEndPoint(IPAddress.Loopback, _broker.Port));
     }
 
@@ -73,7 +76,15 @@ public sealed class ClockJumpTests : IAsyncLifetime
     public async Task Producers_and_committed_offsets_do_not_expire_early()
     {
         var topic = Create("t");
-        var batch = PartitionServer.Batch(new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 }, "once");
+        var batch = PartitionServer.Batch(
+            new BatchOptions
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            },
+            "once"
+        );
         Assert.Equal((ErrorCode.None, 0L), ProduceBatch(topic, batch));
         await TestServer.Until(() => Commit(5) == ErrorCode.None);
         _time.Jump(Day * 2);
@@ -130,9 +141,15 @@ public sealed class ClockJumpTests : IAsyncLifetime
             [
                 new()
                 {
-                    Name = name, NumPartitions = 1, ReplicationFactor = 1,
-                    Configs = [.. configs.Select(config => config.Split('=')).Select(parts =>
-                        new CreateTopicsRequest.CreatableTopicConfig { Name = parts[0], Value = parts[1] })],
+                    Name = name,
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                    Configs =
+                    [
+                        .. configs
+                            .Select(config => config.Split('='))
+                            .Select(parts => new CreateTopicsRequest.CreatableTopicConfig { Name = parts[0], Value = parts[1] }),
+                    ],
                 },
             ],
         };
@@ -179,28 +196,48 @@ public sealed class ClockJumpTests : IAsyncLifetime
         return _client.Call<OffsetFetchResponse>(request, 7).Topics[0].Partitions[0].CommittedOffset;
     }
 
-    private JoinGroupResponse Join(string member) => _client.Call<JoinGroupResponse>(
-        new JoinGroupRequest
-        {
-            GroupId = "g", ProtocolType = "consumer", SessionTimeoutMs = 10_000, RebalanceTimeoutMs = 10_000, MemberId = member,
-            Protocols = [new() { Name = "range", Metadata = [] }],
-        },
-        5);
+    private JoinGroupResponse Join(string member) =>
+        _client.Call<JoinGroupResponse>(
+            new JoinGroupRequest
+            {
+                GroupId = "g",
+                ProtocolType = "consumer",
+                SessionTimeoutMs = 10_000,
+                RebalanceTimeoutMs = 10_000,
+                MemberId = member,
+                Protocols = [new() { Name = "range", Metadata = [] }],
+            },
+            5
+        );
 
-    private SyncGroupResponse Sync(JoinGroupResponse joined) => _client.Call<SyncGroupResponse>(
-        new SyncGroupRequest
-        {
-            GroupId = "g", GenerationId = joined.GenerationId, MemberId = joined.MemberId,
-            ProtocolType = "consumer", ProtocolName = "range",
-            Assignments = [new() { MemberId = joined.MemberId, Assignment = [] }],
-        },
-        5);
+    private SyncGroupResponse Sync(JoinGroupResponse joined) =>
+        _client.Call<SyncGroupResponse>(
+            new SyncGroupRequest
+            {
+                GroupId = "g",
+                GenerationId = joined.GenerationId,
+                MemberId = joined.MemberId,
+                ProtocolType = "consumer",
+                ProtocolName = "range",
+                Assignments = [new() { MemberId = joined.MemberId, Assignment = [] }],
+            },
+            5
+        );
 
-    private ErrorCode Heartbeat(JoinGroupResponse joined) => _client.Call<HeartbeatResponse>(
-        new HeartbeatRequest { GroupId = "g", GenerationId = joined.GenerationId, MemberId = joined.MemberId }, 4).ErrorCode;
+    private ErrorCode Heartbeat(JoinGroupResponse joined) =>
+        _client
+            .Call<HeartbeatResponse>(
+                new HeartbeatRequest
+                {
+                    GroupId = "g",
+                    GenerationId = joined.GenerationId,
+                    MemberId = joined.MemberId,
+                },
+                4
+            )
+            .ErrorCode;
 
-    private string Describe() =>
-        _client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"] }, 5).Groups[0].GroupState;
+    private string Describe() => _client.Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"] }, 5).Groups[0].GroupState;
 
     // Advances time in steps. A request after each step gives the loops time to run their due timers.
     private async Task AdvanceTime(TimeSpan time, int steps)

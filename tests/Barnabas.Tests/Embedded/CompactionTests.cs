@@ -85,16 +85,23 @@ public sealed class CompactionTests : IDisposable
     private static ErrorCode Commit(TestClient client, long offset)
     {
         var request = new OffsetCommitRequest { GroupId = "g" };
-        request.Topics.Add(new OffsetCommitRequest.OffsetCommitRequestTopic
-        {
-            Name = "t", Partitions = [new() { CommittedOffset = offset, CommittedMetadata = new string('m', 4000) }],
-        });
+        request.Topics.Add(
+            new OffsetCommitRequest.OffsetCommitRequestTopic
+            {
+                Name = "t",
+                Partitions = [new() { CommittedOffset = offset, CommittedMetadata = new string('m', 4000) }],
+            }
+        );
         return client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseGroup Fetch(TestClient client) => client.Call<OffsetFetchResponse>(
-        new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }] }] },
-        9).Groups[0];
+    private static OffsetFetchResponse.OffsetFetchResponseGroup Fetch(TestClient client) =>
+        client
+            .Call<OffsetFetchResponse>(
+                new OffsetFetchRequest { Groups = [new() { GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }] }] },
+                9
+            )
+            .Groups[0];
 
     private static Uuid Create(TestClient client)
     {
@@ -105,7 +112,10 @@ public sealed class CompactionTests : IDisposable
             [
                 new()
                 {
-                    Name = "t", NumPartitions = 1, ReplicationFactor = 1, Configs = [new() { Name = "cleanup.policy", Value = "compact" }],
+                    Name = "t",
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                    Configs = [new() { Name = "cleanup.policy", Value = "compact" }],
                 },
             ],
         };
@@ -118,7 +128,7 @@ public sealed class CompactionTests : IDisposable
     private static int CountFetchedRecords(TestClient client, Uuid topic)
     {
         var count = 0;
-        for (var offset = 0L; offset < 5;)
+        for (var offset = 0L; offset < 5; )
         {
             var request = PartitionServer.Fetch(0, (0, offset));
             request.Topics[0].TopicId = topic;
@@ -166,6 +176,12 @@ public sealed class CompactionTests : IDisposable
         }
 
         return EmbeddedBroker.StartAsync(
-            new EmbeddedBrokerOptions { TimeProvider = _time, Config = config, DataDirectory = _folder.At("data") });
+            new EmbeddedBrokerOptions
+            {
+                TimeProvider = _time,
+                Config = config,
+                DataDirectory = _folder.At("data"),
+            }
+        );
     }
 }

@@ -58,7 +58,14 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
             config[parts[0]] = parts[1];
         }
 
-        _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = Data, TimeProvider = Time, Config = config });
+        _broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                DataDirectory = Data,
+                TimeProvider = Time,
+                Config = config,
+            }
+        );
         _client = Connect();
     }
 
@@ -84,42 +91,60 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
     /// <summary>Creates a topic with space-separated <c>key=value</c> settings.</summary>
     public Uuid Create(string topic, string settings = "", int partitions = 1)
     {
-        var result = Client.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest
-            {
-                TimeoutMs = 30_000,
-                Topics =
-                [
-                    new()
-                    {
-                        Name = topic,
-                        NumPartitions = partitions,
-                        ReplicationFactor = 1,
-                        Configs = [.. settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(s => s.Split('=', 2)).Select(s =>
-                            new CreateTopicsRequest.CreatableTopicConfig { Name = s[0], Value = s[1] })],
-                    },
-                ],
-            },
-            7).Topics[0];
+        var result = Client
+            .Call<CreateTopicsResponse>(
+                new CreateTopicsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = topic,
+                            NumPartitions = partitions,
+                            ReplicationFactor = 1,
+                            Configs =
+                            [
+                                .. settings
+                                    .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                                    .Select(s => s.Split('=', 2))
+                                    .Select(s => new CreateTopicsRequest.CreatableTopicConfig { Name = s[0], Value = s[1] }),
+                            ],
+                        },
+                    ],
+                },
+                7
+            )
+            .Topics[0];
         Assert.Equal(ErrorCode.None, result.ErrorCode);
         return result.TopicId;
     }
 
     /// <summary>Produces one record with acks=all. Its timestamp defaults to the manual clock's time.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(
-        string topic, int valueBytes = 10, long? timestampMs = null, int partition = 0, BatchOptions? options = null) =>
-        Client.Produce(topic, partition, Batch(valueBytes, timestampMs ?? NowMs, options ?? new BatchOptions()));
+        string topic,
+        int valueBytes = 10,
+        long? timestampMs = null,
+        int partition = 0,
+        BatchOptions? options = null
+    ) => Client.Produce(topic, partition, Batch(valueBytes, timestampMs ?? NowMs, options ?? new BatchOptions()));
 
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>Returns the log start offset of a topic's partition 0.</summary>
-    public long Earliest(string topic) => Client.Call<ListOffsetsResponse>(
-        new ListOffsetsRequest
-        {
-            ReplicaId = -1,
-            Topics = [new() { Name = topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = -2 }] }],
-        },
-        7).Topics[0].Partitions[0].Offset;
+    public long Earliest(string topic) =>
+        Client
+            .Call<ListOffsetsResponse>(
+                new ListOffsetsRequest
+                {
+                    ReplicaId = -1,
+                    Topics = [new() { Name = topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = -2 }] }],
+                },
+                7
+            )
+            .Topics[0]
+            .Partitions[0]
+            .Offset;
 
     /// <summary>Returns the matching files in a partition's directory, or in the data directory if the name is empty.</summary>
     public FileInfo[] Files(string directory, string pattern) => LiveFolder.GetFiles(Path.Join(Data, directory), pattern);
@@ -142,7 +167,11 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
     /// result may be too large, but never too small. Use <paramref name="paceMs"/> to slow the steps if that matters.
     /// </summary>
     public async Task<TimeSpan> AdvanceUntil(
-        Func<bool> condition, TimeSpan step, int paceMs = 0, [CallerArgumentExpression(nameof(condition))] string description = "")
+        Func<bool> condition,
+        TimeSpan step,
+        int paceMs = 0,
+        [CallerArgumentExpression(nameof(condition))] string description = ""
+    )
     {
         var passed = TimeSpan.Zero;
         await Polling.Until(
@@ -154,7 +183,8 @@ internal sealed class ConfiguredBroker : IAsyncDisposable
                 await Task.Yield();
                 await Task.Delay(paceMs);
             },
-            description);
+            description
+        );
         return passed;
     }
 

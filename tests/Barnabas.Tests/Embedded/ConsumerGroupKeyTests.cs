@@ -22,7 +22,10 @@ public sealed class ConsumerGroupKeyTests
     public async Task Heartbeat_interval_assignors_and_group_size_follow_the_configuration()
     {
         await using var broker = await Start(
-            ("group.consumer.heartbeat.interval.ms", "7000"), ("group.consumer.assignors", "range"), ("group.consumer.max.size", "1"));
+            ("group.consumer.heartbeat.interval.ms", "7000"),
+            ("group.consumer.assignors", "range"),
+            ("group.consumer.max.size", "1")
+        );
         using var client = Connect(broker);
         Assert.Equal(7_000, Join(client, "m1").HeartbeatIntervalMs);
         Assert.Equal("range", Describe(client).AssignorName);
@@ -36,15 +39,15 @@ public sealed class ConsumerGroupKeyTests
     public async Task Member_is_removed_after_the_session_timeout()
     {
         await using var broker = await Start(
-            ("group.consumer.session.timeout.ms", "6000"), ("group.consumer.min.session.timeout.ms", "5500"));
+            ("group.consumer.session.timeout.ms", "6000"),
+            ("group.consumer.min.session.timeout.ms", "5500")
+        );
         using var client = Connect(broker);
         Join(client, "m1");
         _time.Advance(TimeSpan.FromMilliseconds(5_900));
         Assert.Single(Describe(client).Members);
         await AdvanceUntil(() => Describe(client).Members.Count == 0, TimeSpan.FromMilliseconds(100));
-        Assert.Equal(
-            "consumer.session.timeout.ms is 5400. Use 5500 to 60000.",
-            Alter(client, "consumer.session.timeout.ms", "5400"));
+        Assert.Equal("consumer.session.timeout.ms is 5400. Use 5500 to 60000.", Alter(client, "consumer.session.timeout.ms", "5400"));
     }
 
     [Fact]
@@ -59,16 +62,23 @@ public sealed class ConsumerGroupKeyTests
     public async Task Group_overrides_apply_within_the_brokers_bounds()
     {
         await using var broker = await Start(
-            ("group.consumer.min.heartbeat.interval.ms", "2000"), ("group.consumer.max.heartbeat.interval.ms", "9000"),
-            ("group.consumer.max.session.timeout.ms", "50000"), ("group.consumer.min.assignment.interval.ms", "10"),
-            ("group.consumer.max.assignment.interval.ms", "7000"));
+            ("group.consumer.min.heartbeat.interval.ms", "2000"),
+            ("group.consumer.max.heartbeat.interval.ms", "9000"),
+            ("group.consumer.max.session.timeout.ms", "50000"),
+            ("group.consumer.min.assignment.interval.ms", "10"),
+            ("group.consumer.max.assignment.interval.ms", "7000")
+        );
         using var client = Connect(broker);
-        foreach (var (key, value) in new[]
-        {
-            ("consumer.heartbeat.interval.ms", "1999"), ("consumer.heartbeat.interval.ms", "9001"),
-            ("consumer.session.timeout.ms", "50001"),
-            ("consumer.assignment.interval.ms", "9"), ("consumer.assignment.interval.ms", "7001"),
-        })
+        foreach (
+            var (key, value) in new[]
+            {
+                ("consumer.heartbeat.interval.ms", "1999"),
+                ("consumer.heartbeat.interval.ms", "9001"),
+                ("consumer.session.timeout.ms", "50001"),
+                ("consumer.assignment.interval.ms", "9"),
+                ("consumer.assignment.interval.ms", "7001"),
+            }
+        )
         {
             Assert.StartsWith(key, Alter(client, key, value));
         }
@@ -144,7 +154,14 @@ public sealed class ConsumerGroupKeyTests
     private static ErrorCode SetGroupVersion(TestClient client, short level, sbyte type)
     {
         var request = new UpdateFeaturesRequest { TimeoutMs = 5_000 };
-        request.FeatureUpdates.Add(new() { Feature = "group.version", MaxVersionLevel = level, UpgradeType = type });
+        request.FeatureUpdates.Add(
+            new()
+            {
+                Feature = "group.version",
+                MaxVersionLevel = level,
+                UpgradeType = type,
+            }
+        );
         return client.Call<UpdateFeaturesResponse>(request, 1).ErrorCode;
     }
 
@@ -152,14 +169,26 @@ public sealed class ConsumerGroupKeyTests
         client.Call<ConsumerGroupHeartbeatResponse>(
             new ConsumerGroupHeartbeatRequest
             {
-                GroupId = "g", MemberId = member, RebalanceTimeoutMs = 100_000, TopicPartitions = [], SubscribedTopicNames = ["t"],
+                GroupId = "g",
+                MemberId = member,
+                RebalanceTimeoutMs = 100_000,
+                TopicPartitions = [],
+                SubscribedTopicNames = ["t"],
                 ServerAssignor = assignor,
             },
-            1);
+            1
+        );
 
     private static ConsumerGroupHeartbeatResponse Heartbeat(TestClient client, string member, int epoch) =>
         client.Call<ConsumerGroupHeartbeatResponse>(
-            new ConsumerGroupHeartbeatRequest { GroupId = "g", MemberId = member, MemberEpoch = epoch }, 1);
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                MemberEpoch = epoch,
+            },
+            1
+        );
 
     private static ConsumerGroupDescribeResponse.DescribedGroup Describe(TestClient client) =>
         client.Call<ConsumerGroupDescribeResponse>(new ConsumerGroupDescribeRequest { GroupIds = ["g"] }, 1).Groups[0];
@@ -167,10 +196,22 @@ public sealed class ConsumerGroupKeyTests
     private static string? Alter(TestClient client, string key, string value, sbyte resourceType = 32, string resource = "g")
     {
         var request = new IncrementalAlterConfigsRequest();
-        request.Resources.Add(new()
-        {
-            ResourceType = resourceType, ResourceName = resource, Configs = [new() { Name = key, Value = value, ConfigOperation = 0 }],
-        });
+        request.Resources.Add(
+            new()
+            {
+                ResourceType = resourceType,
+                ResourceName = resource,
+                Configs =
+                [
+                    new()
+                    {
+                        Name = key,
+                        Value = value,
+                        ConfigOperation = 0,
+                    },
+                ],
+            }
+        );
         return client.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorMessage;
     }
 

@@ -30,19 +30,37 @@ public sealed class DeadLetterTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _log = new FileStream(_folder.At("log"), FileMode.Create, FileAccess.Write, FileShare.Read, bufferSize: 0);
-        _cluster = await EmbeddedCluster.StartAsync(options: new EmbeddedClusterOptions
-        {
-            LogOutput = _log,
-            Config = ScheduleBroker.Parse("share.coordinator.state.topic.num.partitions=1 offsets.topic.num.partitions=1 "
-                + "super.users=User:ANONYMOUS authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-        });
+        _cluster = await EmbeddedCluster.StartAsync(
+            options: new EmbeddedClusterOptions
+            {
+                LogOutput = _log,
+                Config = ScheduleBroker.Parse(
+                    "share.coordinator.state.topic.num.partitions=1 offsets.topic.num.partitions=1 "
+                        + "super.users=User:ANONYMOUS authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+                ),
+            }
+        );
         _admin = new Admin(new AdminOptions { BootstrapServers = _cluster.BootstrapServers });
         await _admin.Cluster.SetFeatureAsync("share.version", 2);
-        await _admin.Topics.CreateAsync(new NewTopic("jobs") { ReplicaAssignment = [[1]] });
-        await _admin.Topics.CreateAsync(new NewTopic(Letters)
-        {
-            ReplicaAssignment = [[2]], Configs = ScheduleBroker.Parse("errors.deadletterqueue.group.enable=true max.message.bytes=100000"),
-        });
+        await _admin.Topics.CreateAsync(
+            new NewTopic("jobs")
+            {
+                ReplicaAssignment =
+                [
+                    [1],
+                ],
+            }
+        );
+        await _admin.Topics.CreateAsync(
+            new NewTopic(Letters)
+            {
+                ReplicaAssignment =
+                [
+                    [2],
+                ],
+                Configs = ScheduleBroker.Parse("errors.deadletterqueue.group.enable=true max.message.bytes=100000"),
+            }
+        );
         _leader = new WireClient(_cluster.GetPort(1));
         Configure(_leader, "g", ("errors.deadletterqueue.topic.name", Letters), ("errors.deadletterqueue.copy.record.enable", "true"));
         var topicId = _leader.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "jobs" }] }, 12).Topics[0].TopicId;

@@ -44,13 +44,17 @@ public class EmbeddedBrokerTests
     {
         var brokers = await Task.WhenAll(Enumerable.Range(0, 50).Select(_ => EmbeddedBroker.StartAsync()));
         var directories = brokers.Select(b => b.DataDirectory).ToList();
-        await Task.WhenAll(brokers.Select(broker => Task.Run(() =>
-        {
-            using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));
-            var topicId = CreateTopic(client, "t", partitions: 1);
-            Assert.Equal(ErrorCode.None, ProduceTo(client, topicId, 0, broker.Port.ToString()));
-            Assert.Equal([broker.Port.ToString()], Read(client, topicId, 0));
-        })));
+        await Task.WhenAll(
+            brokers.Select(broker =>
+                Task.Run(() =>
+                {
+                    using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));
+                    var topicId = CreateTopic(client, "t", partitions: 1);
+                    Assert.Equal(ErrorCode.None, ProduceTo(client, topicId, 0, broker.Port.ToString()));
+                    Assert.Equal([broker.Port.ToString()], Read(client, topicId, 0));
+                })
+            )
+        );
         await Task.WhenAll(brokers.Select(b => b.DisposeAsync().AsTask()));
         Assert.All(directories, d => Assert.False(Directory.Exists(d)));
     }
@@ -65,15 +69,19 @@ public class EmbeddedBrokerTests
         var free = (IPEndPoint)probe.LocalEndpoint;
         probe.Stop();
         var listeners = $"PLAINTEXT://{free},OTHER://{taken.LocalEndpoint},CONTROLLER://127.0.0.1:0";
-        await Assert.ThrowsAsync<IOException>(() => EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
-            {
-                ["listeners"] = listeners,
-                ["advertised.listeners"] = $"PLAINTEXT://{free},OTHER://{taken.LocalEndpoint}",
-                ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT",
-            },
-        }));
+        await Assert.ThrowsAsync<IOException>(() =>
+            EmbeddedBroker.StartAsync(
+                new EmbeddedBrokerOptions
+                {
+                    Config = new Dictionary<string, string>
+                    {
+                        ["listeners"] = listeners,
+                        ["advertised.listeners"] = $"PLAINTEXT://{free},OTHER://{taken.LocalEndpoint}",
+                        ["listener.security.protocol.map"] = "PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT",
+                    },
+                }
+            )
+        );
 
         using var next = new TcpListener(free);
         next.Start();
@@ -149,9 +157,18 @@ public class EmbeddedBrokerTests
             new CreateTopicsRequest
             {
                 TimeoutMs = 30_000,
-                Topics = [new CreateTopicsRequest.CreatableTopic { Name = name, NumPartitions = partitions, ReplicationFactor = replicas }],
+                Topics =
+                [
+                    new CreateTopicsRequest.CreatableTopic
+                    {
+                        Name = name,
+                        NumPartitions = partitions,
+                        ReplicationFactor = replicas,
+                    },
+                ],
             },
-            7);
+            7
+        );
         Assert.Equal(ErrorCode.None, created.Topics[0].ErrorCode);
         return created.Topics[0].TopicId;
     }

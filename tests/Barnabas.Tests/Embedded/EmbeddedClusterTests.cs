@@ -22,7 +22,9 @@ public sealed class EmbeddedClusterTests
         using var folder = new TempFolder();
         using var log = new MemoryStream();
         await using var cluster = await EmbeddedCluster.StartAsync(
-            3, new EmbeddedClusterOptions { DataDirectory = folder.At("data"), LogOutput = log });
+            3,
+            new EmbeddedClusterOptions { DataDirectory = folder.At("data"), LogOutput = log }
+        );
         var topic = Create(cluster, "kept");
         var acknowledged = new List<string>();
         using var stopping = new CancellationTokenSource();
@@ -104,13 +106,17 @@ public sealed class EmbeddedClusterTests
         {
             id = cluster.ClusterId;
             Assert.Equal(
-                $"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}", cluster.BootstrapServers);
+                $"127.0.0.1:{cluster.GetPort(1)},127.0.0.1:{cluster.GetPort(2)},127.0.0.1:{cluster.GetPort(3)}",
+                cluster.BootstrapServers
+            );
             Create(cluster, "kept");
             await cluster.StopAsync(2);
             await cluster.StopAsync(2);
             Assert.Throws<SocketException>(() => GetMetadata(cluster, 2));
-            Polling.Until(() => GetMetadata(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]),
-                "the other nodes have removed node 2");
+            Polling.Until(
+                () => GetMetadata(cluster, 1).Brokers.Select(broker => broker.NodeId).Order().SequenceEqual([1, 3]),
+                "the other nodes have removed node 2"
+            );
             await cluster.RestartAsync(2);
             Assert.Equal(3, GetMetadata(cluster, 2).Topics[0].Partitions[0].ReplicaNodes.Count);
         }
@@ -146,12 +152,18 @@ public sealed class EmbeddedClusterTests
             // The quorum leader reports its followers' last fetch times, which the manual clock puts in 1970.
             var request = new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] };
             var fetchTimes = Polling.Retry(
-                () => Enumerable.Range(1, 3).SelectMany(node =>
-                {
-                    using var client = Connect(cluster, node);
-                    return client.Call<DescribeQuorumResponse>(request, 1).Topics[0].Partitions[0].CurrentVoters;
-                }).Select(voter => voter.LastFetchTimestamp).ToList(),
-                times => times.Count < 3);
+                () =>
+                    Enumerable
+                        .Range(1, 3)
+                        .SelectMany(node =>
+                        {
+                            using var client = Connect(cluster, node);
+                            return client.Call<DescribeQuorumResponse>(request, 1).Topics[0].Partitions[0].CurrentVoters;
+                        })
+                        .Select(voter => voter.LastFetchTimestamp)
+                        .ToList(),
+                times => times.Count < 3
+            );
             Assert.InRange(fetchTimes.Max(), 0, time.GetUtcNow().ToUnixTimeMilliseconds());
             await cluster.KillAsync(3);
             Polling.Until(() => GetMetadata(cluster, 1).Brokers.Count == 2);
@@ -167,8 +179,10 @@ public sealed class EmbeddedClusterTests
     {
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(() => EmbeddedCluster.StartAsync(2));
         var options = new EmbeddedClusterOptions { Config = new Dictionary<string, string> { ["node.id"] = "7" } };
-        Assert.Contains("node.id cannot be set for 3 nodes",
-            (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message);
+        Assert.Contains(
+            "node.id cannot be set for 3 nodes",
+            (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(3, options))).Message
+        );
         await using var singleNode = await EmbeddedCluster.StartAsync(1);
         Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.GetPort(2));
         Assert.Throws<ArgumentOutOfRangeException>(() => singleNode.Isolate(0));
@@ -176,7 +190,9 @@ public sealed class EmbeddedClusterTests
         // The data directory is in use, which each node detects when it tries to lock it.
         var again = new EmbeddedClusterOptions { DataDirectory = singleNode.DataDirectory };
         Assert.Contains(
-            "in use by another broker", (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message);
+            "in use by another broker",
+            (await Assert.ThrowsAsync<StartupException>(() => EmbeddedCluster.StartAsync(1, again))).Message
+        );
         await singleNode.DisposeAsync();
         Assert.False(Directory.Exists(singleNode.DataDirectory));
     }
@@ -239,7 +255,7 @@ public sealed class EmbeddedClusterTests
     {
         using var client = Connect(cluster, GetMetadata(cluster, 1).Topics[0].Partitions[0].LeaderId);
         var read = new HashSet<string>();
-        for (long offset = 0; read.Count < atLeast;)
+        for (long offset = 0; read.Count < atLeast; )
         {
             var request = PartitionServer.Fetch(0, (0, offset));
             request.Topics[0].TopicId = topic;

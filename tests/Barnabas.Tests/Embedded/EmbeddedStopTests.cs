@@ -19,13 +19,16 @@ public sealed class EmbeddedStopTests
     [Theory, InlineData("epoll"), InlineData("sockets")]
     public async Task Stop_completes_all_pending_requests(string transport)
     {
-        var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
+        var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["barnabas.network.transport"] = transport, ["group.initial.rebalance.delay.ms"] = "0",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["barnabas.network.transport"] = transport,
+                    ["group.initial.rebalance.delay.ms"] = "0",
+                },
+            }
+        );
         TestClient Connect() => new(new IPEndPoint(IPAddress.Loopback, broker.Port));
         using var polling = Connect();
         using var joining = Connect();
@@ -78,18 +81,28 @@ public sealed class EmbeddedStopTests
         other.SendMessage(Join(""), 3);
 
         // Once the other member has joined, the leader's heartbeat signals a rebalance.
-        var heartbeat = new HeartbeatRequest { GroupId = "g", GenerationId = first.GenerationId, MemberId = first.MemberId };
+        var heartbeat = new HeartbeatRequest
+        {
+            GroupId = "g",
+            GenerationId = first.GenerationId,
+            MemberId = first.MemberId,
+        };
         Polling.Retry(() => leader.Call<HeartbeatResponse>(heartbeat, 3).ErrorCode, error => error != ErrorCode.RebalanceInProgress);
         Assert.Equal(first.MemberId, leader.Call<JoinGroupResponse>(Join(first.MemberId), 3).Leader);
         other.ReceiveMessage<JoinGroupResponse>(3);
         return first.MemberId;
     }
 
-    private static JoinGroupRequest Join(string member, string metadata = "") => new()
-    {
-        GroupId = "g", ProtocolType = "consumer", SessionTimeoutMs = 60_000, RebalanceTimeoutMs = LongerThanTheTest, MemberId = member,
-        Protocols = [new() { Name = "range", Metadata = System.Text.Encoding.UTF8.GetBytes(metadata) }],
-    };
+    private static JoinGroupRequest Join(string member, string metadata = "") =>
+        new()
+        {
+            GroupId = "g",
+            ProtocolType = "consumer",
+            SessionTimeoutMs = 60_000,
+            RebalanceTimeoutMs = LongerThanTheTest,
+            MemberId = member,
+            Protocols = [new() { Name = "range", Metadata = System.Text.Encoding.UTF8.GetBytes(metadata) }],
+        };
 
     /// <summary>A custom provider that uses the system time.</summary>
     private sealed class CustomTimeProvider : TimeProvider;

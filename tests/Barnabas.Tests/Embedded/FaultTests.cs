@@ -32,7 +32,13 @@ public class FaultTests
         await using var broker = await EmbeddedBroker.StartAsync();
         using var client = Connect(broker);
         var topicId = EmbeddedBrokerTests.CreateTopic(client, "t", partitions: 1);
-        foreach (var fault in new[] { new RequestFault { LosesResponse = true }, new RequestFault { DropsConnection = true } })
+        foreach (
+            var fault in new[]
+            {
+                new RequestFault { LosesResponse = true },
+                new RequestFault { DropsConnection = true },
+            }
+        )
         {
             broker.Faults.Add(ApiKey.Produce, fault);
             using var faultyClient = Connect(broker);
@@ -64,11 +70,13 @@ public class FaultTests
     public async Task Delay_blocks_only_its_own_connection()
     {
         var time = new ManualTime();
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            TimeProvider = time,
-            Config = new Dictionary<string, string> { ["connections.max.idle.ms"] = "-1" },
-        });
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                TimeProvider = time,
+                Config = new Dictionary<string, string> { ["connections.max.idle.ms"] = "-1" },
+            }
+        );
         using var slow = Connect(broker);
         using var quick = Connect(broker);
         broker.Faults.Add(ApiKey.Metadata, new RequestFault { Delay = TimeSpan.FromSeconds(5) });

@@ -31,7 +31,9 @@ public sealed class GroupKeyTests
 
         // Each request runs a turn of the coordinator's loop, so time never gets ahead of its timers.
         await AdvanceUntil(
-            () => Describe(observer, "g").GroupState == "CompletingRebalance" || client.Socket.Available > 0, TimeSpan.FromSeconds(1));
+            () => Describe(observer, "g").GroupState == "CompletingRebalance" || client.Socket.Available > 0,
+            TimeSpan.FromSeconds(1)
+        );
         var members = client.ReceiveMessage<JoinGroupResponse>(3).Members.Count + other.ReceiveMessage<JoinGroupResponse>(3).Members.Count;
         Assert.Equal(2, members);
     }
@@ -45,7 +47,8 @@ public sealed class GroupKeyTests
         using var client = Connect(broker);
         Assert.Equal(
             [ErrorCode.InvalidSessionTimeout, ErrorCode.MemberIdRequired, ErrorCode.MemberIdRequired, ErrorCode.InvalidSessionTimeout],
-            new[] { 6_999, 7_000, 8_000, 8_001 }.Select(ms => Join(client, GroupFixture.Request("g", sessionMs: ms), 9).ErrorCode));
+            new[] { 6_999, 7_000, 8_000, 8_001 }.Select(ms => Join(client, GroupFixture.Request("g", sessionMs: ms), 9).ErrorCode)
+        );
     }
 
     [Fact]
@@ -92,15 +95,23 @@ public sealed class GroupKeyTests
     {
         await using var broker = await Start(("offsets.topic.num.partitions", "4"), ("offsets.topic.segment.bytes", "1100000"));
         using var client = Connect(broker);
-        var topic = client.Call<MetadataResponse>(
-            new MetadataRequest { Topics = [new() { Name = "__consumer_offsets" }] }, 9).Topics[0];
+        var topic = client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "__consumer_offsets" }] }, 9).Topics[0];
         Assert.Equal((4, true), (topic.Partitions.Count, topic.IsInternal));
         var configs = client.Call<DescribeConfigsResponse>(
             new DescribeConfigsRequest
             {
-                Resources = [new() { ResourceType = 2, ResourceName = "__consumer_offsets", ConfigurationKeys = ["segment.bytes"] }],
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 2,
+                        ResourceName = "__consumer_offsets",
+                        ConfigurationKeys = ["segment.bytes"],
+                    },
+                ],
             },
-            4);
+            4
+        );
         Assert.Equal("1100000", configs.Results[0].Configs.Single(c => c.Name == "segment.bytes").Value);
 
         // With more replicas than brokers, the topic cannot be created, so there is no coordinator.
@@ -123,10 +134,13 @@ public sealed class GroupKeyTests
     private static ErrorCode Commit(TestClient client, string group, string metadata)
     {
         var request = new OffsetCommitRequest { GroupId = group };
-        request.Topics.Add(new OffsetCommitRequest.OffsetCommitRequestTopic
-        {
-            Name = "t", Partitions = [new() { CommittedOffset = 1, CommittedMetadata = metadata }],
-        });
+        request.Topics.Add(
+            new OffsetCommitRequest.OffsetCommitRequestTopic
+            {
+                Name = "t",
+                Partitions = [new() { CommittedOffset = 1, CommittedMetadata = metadata }],
+            }
+        );
         return client.Call<OffsetCommitResponse>(request, 9).Topics[0].Partitions[0].ErrorCode;
     }
 

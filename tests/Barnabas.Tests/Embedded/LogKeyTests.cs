@@ -16,7 +16,9 @@ namespace Barnabas.Tests.Embedded;
 public sealed class LogKeyTests
 {
     private static readonly string[] Values =
-        [.. Enumerable.Range(0, 400).Select(i => $"line {i * 7919 % 1000} of {i % 13} {new string((char)('a' + (i % 26)), i % 17)}")];
+    [
+        .. Enumerable.Range(0, 400).Select(i => $"line {i * 7919 % 1000} of {i % 13} {new string((char)('a' + (i % 26)), i % 17)}"),
+    ];
 
     private readonly ManualTime _time = new();
 
@@ -28,8 +30,7 @@ public sealed class LogKeyTests
     [ConfigKey("compression.gzip.level")]
     [ConfigKey("compression.lz4.level")]
     [ConfigKey("compression.zstd.level")]
-    public async Task Batches_are_stored_with_the_configured_codec_and_level(
-        string name, CompressionType codec, string low, string high)
+    public async Task Batches_are_stored_with_the_configured_codec_and_level(string name, CompressionType codec, string low, string high)
     {
         await using var broker = await Start(("compression.type", name), ($"compression.{name}.level", low));
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));
@@ -40,8 +41,10 @@ public sealed class LogKeyTests
         Assert.All(["fast", "small", "plain", "theirs"], topic => Assert.Equal(ErrorCode.None, Send(client, topic, Batch(Values))));
         var (fast, small) = (Stored(client, "fast"), Stored(client, "small"));
         var (plain, theirs) = (Stored(client, "plain"), Stored(client, "theirs"));
-        Assert.Equal([codec, codec, CompressionType.None, CompressionType.None],
-            new[] { fast, small, plain, theirs }.Select(batch => ReadHeader(batch).Compression));
+        Assert.Equal(
+            [codec, codec, CompressionType.None, CompressionType.None],
+            new[] { fast, small, plain, theirs }.Select(batch => ReadHeader(batch).Compression)
+        );
         Assert.All(new[] { fast, small, plain, theirs }, batch => Assert.Equal(Values, ReadValues(batch)));
         Assert.True(small.Length < fast.Length && fast.Length < plain.Length, $"{small.Length} {fast.Length} {plain.Length}");
 
@@ -62,7 +65,8 @@ public sealed class LogKeyTests
         await using var broker = await Start(
             ("producer.id.expiration.ms", "60000"),
             ("producer.id.expiration.check.interval.ms", "7000"),
-            ("transaction.partition.verification.enable", "false"));
+            ("transaction.partition.verification.enable", "false")
+        );
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, broker.Port));
         Create(client, "t");
         Assert.Equal(ErrorCode.None, Send(client, "t", Batch(["v"], producerId: 7)));
@@ -79,11 +83,15 @@ public sealed class LogKeyTests
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
         var isIdempotent = producerId >= 0;
-        builder.Begin(new BatchOptions
-        {
-            ProducerId = producerId, ProducerEpoch = (short)(isIdempotent ? 0 : -1), BaseSequence = isIdempotent ? 0 : -1,
-            IsTransactional = isTransactional,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = (short)(isIdempotent ? 0 : -1),
+                BaseSequence = isIdempotent ? 0 : -1,
+                IsTransactional = isTransactional,
+            }
+        );
         var time = _time.GetUtcNow().ToUnixTimeMilliseconds();
         foreach (var value in values)
         {
@@ -94,15 +102,21 @@ public sealed class LogKeyTests
         return writer.Written.ToArray();
     }
 
-    private static ErrorCode Send(TestClient client, string topic, byte[] batch) => client.Call<ProduceResponse>(
-        new ProduceRequest
-        {
-            TransactionalId = ReadHeader(batch).IsTransactional ? "x" : null,
-            Acks = -1,
-            TimeoutMs = 30_000,
-            TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = ResetBaseOffset(batch) }] }],
-        },
-        11).Responses[0].PartitionResponses[0].ErrorCode;
+    private static ErrorCode Send(TestClient client, string topic, byte[] batch) =>
+        client
+            .Call<ProduceResponse>(
+                new ProduceRequest
+                {
+                    TransactionalId = ReadHeader(batch).IsTransactional ? "x" : null,
+                    Acks = -1,
+                    TimeoutMs = 30_000,
+                    TopicData = [new() { Name = topic, PartitionData = [new() { Index = 0, Records = ResetBaseOffset(batch) }] }],
+                },
+                11
+            )
+            .Responses[0]
+            .PartitionResponses[0]
+            .ErrorCode;
 
     // Resets the base offset of a fetched batch, so that it looks like a producer's batch.
     private static byte[] ResetBaseOffset(byte[] batch)
@@ -147,9 +161,17 @@ public sealed class LogKeyTests
     }
 
     private static List<long> Producers(TestClient client) =>
-        [.. client.Call<DescribeProducersResponse>(
-            new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] }, 0)
-            .Topics[0].Partitions[0].ActiveProducers.Select(p => p.ProducerId).Order()];
+        [
+            .. client
+                .Call<DescribeProducersResponse>(
+                    new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] },
+                    0
+                )
+                .Topics[0]
+                .Partitions[0]
+                .ActiveProducers.Select(p => p.ProducerId)
+                .Order(),
+        ];
 
     private static void Create(TestClient client, string name, params (string Key, string Value)[] configs)
     {
@@ -160,7 +182,9 @@ public sealed class LogKeyTests
             [
                 new()
                 {
-                    Name = name, NumPartitions = 1, ReplicationFactor = 1,
+                    Name = name,
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
                     Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
                 },
             ],

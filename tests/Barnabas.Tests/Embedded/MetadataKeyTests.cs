@@ -13,7 +13,8 @@ public sealed class MetadataKeyTests
     public async Task Snapshot_is_taken_after_the_configured_bytes()
     {
         await using var broker = await ConfiguredBroker.Start(
-            RetainAll + "metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.max.snapshot.interval.ms=0");
+            RetainAll + "metadata.log.max.record.bytes.between.snapshots=3000 metadata.log.max.snapshot.interval.ms=0"
+        );
         var before = Snapshots(broker);
         for (var i = 0; Snapshots(broker) == before; i++)
         {

@@ -27,7 +27,8 @@ public sealed class NewBrokerTests
             var topics = client.ReceiveMessage<MetadataResponse>(12).Topics;
             Assert.Equal(
                 [("new", ErrorCode.None, 3), ("also", ErrorCode.None, 3), ("no/name", ErrorCode.InvalidTopicException, 0)],
-                topics.Select(t => (t.Name!, t.ErrorCode, t.Partitions.Count)));
+                topics.Select(t => (t.Name!, t.ErrorCode, t.Partitions.Count))
+            );
             Assert.All(topics.SelectMany(t => t.Partitions), p => Assert.Equal((ErrorCode.None, 1), (p.ErrorCode, p.LeaderId)));
             Assert.Equal(ErrorCode.None, broker.Produce("also", partition: 2).ErrorCode);
         }
@@ -35,7 +36,9 @@ public sealed class NewBrokerTests
         var requestWithoutCreation = CreateMetadataRequest("never");
         requestWithoutCreation.AllowAutoTopicCreation = false;
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(requestWithoutCreation, 12).Topics[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition,
+            broker.Client.Call<MetadataResponse>(requestWithoutCreation, 12).Topics[0].ErrorCode
+        );
     }
 
     [Fact]
@@ -43,7 +46,9 @@ public sealed class NewBrokerTests
     {
         await using var broker = await ConfiguredBroker.Start("default.replication.factor=3");
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, broker.Client.Call<MetadataResponse>(CreateMetadataRequest("t"), 12).Topics[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition,
+            broker.Client.Call<MetadataResponse>(CreateMetadataRequest("t"), 12).Topics[0].ErrorCode
+        );
     }
 
     [Fact]
@@ -63,7 +68,8 @@ public sealed class NewBrokerTests
                 Assert.Equal(ErrorCode.None, current.ReceiveMessage<FindCoordinatorResponse>(6).Coordinators[0].ErrorCode);
                 var commit = new OffsetCommitRequest
                 {
-                    GroupId = "g", GenerationIdOrMemberEpoch = -1,
+                    GroupId = "g",
+                    GenerationIdOrMemberEpoch = -1,
                     Topics = [new() { Name = "t", Partitions = [new() { CommittedOffset = 1, CommittedMetadata = "" }] }],
                 };
                 if (current == other)
@@ -71,8 +77,7 @@ public sealed class NewBrokerTests
                     EmbeddedBrokerTests.CreateTopic(current, "t", partitions: 1);
                 }
 
-                Assert.Equal(
-                    ErrorCode.None, current.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode);
+                Assert.Equal(ErrorCode.None, current.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode);
             }
         }
     }

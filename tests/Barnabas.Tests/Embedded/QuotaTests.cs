@@ -10,7 +10,9 @@ namespace Barnabas.Tests.Embedded;
 /// <summary>Tests quotas as a client observes them, with a manual clock.</summary>
 public sealed class QuotaTests
 {
-    private const string Produced = "producer_byte_rate", Fetched = "consumer_byte_rate", Connections = "connection_creation_rate";
+    private const string Produced = "producer_byte_rate",
+        Fetched = "consumer_byte_rate",
+        Connections = "connection_creation_rate";
     private const int Megabyte = 1_000_000;
 
     [Fact]
@@ -149,17 +151,26 @@ public sealed class QuotaTests
         broker.Create("t");
         Set(broker, "request_percentage", 0.001, clientId: "test");
         var clockReads = 0;
-        broker.Time.Ahead = () => TimeSpan.FromMilliseconds(
-            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true
-                ? Interlocked.Increment(ref clockReads)
-                : 0);
+        broker.Time.Ahead = () =>
+            TimeSpan.FromMilliseconds(
+                Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true
+                    ? Interlocked.Increment(ref clockReads)
+                    : 0
+            );
         Assert.Equal(0, Produce(broker.Client, broker, valueBytes: 100).ThrottleTimeMs);
         var waitMs = api switch
         {
             ApiKey.Produce => Produce(broker.Client, broker, valueBytes: 5 * Megabyte, CompressionType.Gzip).ThrottleTimeMs,
-            ApiKey.ListOffsets => broker.Client.Call<ListOffsetsResponse>(
-                new ListOffsetsRequest { ReplicaId = -1,
-                    Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = 1 }] }] }, 7).ThrottleTimeMs,
+            ApiKey.ListOffsets => broker
+                .Client.Call<ListOffsetsResponse>(
+                    new ListOffsetsRequest
+                    {
+                        ReplicaId = -1,
+                        Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = 1 }] }],
+                    },
+                    7
+                )
+                .ThrottleTimeMs,
             _ => broker.Client.Call<DescribeLogDirsResponse>(new DescribeLogDirsRequest { Topics = null }, 4).ThrottleTimeMs,
         };
         Assert.True(waitMs >= 1_000, $"{waitMs}");
@@ -195,15 +206,33 @@ public sealed class QuotaTests
         await WaitForController(broker, 5_000);
         Assert.Equal((ErrorCode.None, 0), Create(broker, "c", 1));
 
-        var deleted =
-            broker.Client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] }, 6);
+        var deleted = broker.Client.Call<DeleteTopicsResponse>(
+            new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] },
+            6
+        );
         Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 1_000), (deleted.Responses[0].ErrorCode, deleted.ThrottleTimeMs));
         await WaitForController(broker, 1_000);
         deleted = broker.Client.Call<DeleteTopicsResponse>(
-            new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] }, 6);
+            new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "b" }] },
+            6
+        );
         Assert.Equal((ErrorCode.None, 0), (deleted.Responses[0].ErrorCode, deleted.ThrottleTimeMs));
         var added = broker.Client.Call<CreatePartitionsResponse>(
-            new CreatePartitionsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "c", Count = 3, Assignments = null }] }, 3);
+            new CreatePartitionsRequest
+            {
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "c",
+                        Count = 3,
+                        Assignments = null,
+                    },
+                ],
+            },
+            3
+        );
         Assert.Equal((ErrorCode.ThrottlingQuotaExceeded, 5_000), (added.Results[0].ErrorCode, added.ThrottleTimeMs));
     }
 
@@ -269,7 +298,8 @@ public sealed class QuotaTests
         await using var node = await TestNode.Start(
             "listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT,CONTROLLER:PLAINTEXT",
-            "listener.name.other.max.connections=2");
+            "listener.name.other.max.connections=2"
+        );
         var clients = Enumerable.Range(0, 3).Select(_ => node.Connect(1)).ToList();
         clients.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
         await TestServer.Until(() => CountServed(clients) == 2);
@@ -285,8 +315,21 @@ public sealed class QuotaTests
     private static (ErrorCode Error, int ThrottleTimeMs) Create(ConfiguredBroker broker, string topic, int partitions, short version = 7)
     {
         var response = broker.Client.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest { TimeoutMs = 30_000,
-                Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }] }, version);
+            new CreateTopicsRequest
+            {
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic,
+                        NumPartitions = partitions,
+                        ReplicationFactor = 1,
+                    },
+                ],
+            },
+            version
+        );
         return (response.Topics[0].ErrorCode, response.ThrottleTimeMs);
     }
 
@@ -314,20 +357,34 @@ public sealed class QuotaTests
     }
 
     private static ProduceResponse Produce(
-        TestClient client, ConfiguredBroker broker, int valueBytes, CompressionType compression = default) => client.Call<ProduceResponse>(
-        new ProduceRequest
-        {
-            Acks = -1,
-            TimeoutMs = 30_000,
-            TopicData = [new()
+        TestClient client,
+        ConfiguredBroker broker,
+        int valueBytes,
+        CompressionType compression = default
+    ) =>
+        client.Call<ProduceResponse>(
+            new ProduceRequest
             {
-                Name = "t", PartitionData = [new()
-                {
-                    Index = 0, Records = ConfiguredBroker.Batch(valueBytes, broker.NowMs, new BatchOptions { Compression = compression }),
-                }],
-            }],
-        },
-        9);
+                Acks = -1,
+                TimeoutMs = 30_000,
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = "t",
+                        PartitionData =
+                        [
+                            new()
+                            {
+                                Index = 0,
+                                Records = ConfiguredBroker.Batch(valueBytes, broker.NowMs, new BatchOptions { Compression = compression }),
+                            },
+                        ],
+                    },
+                ],
+            },
+            9
+        );
 
     private static FetchRequest Fetch(long offset, int sessionEpoch = -1, int sessionId = 0, int maxBytes = int.MaxValue)
     {
@@ -349,19 +406,46 @@ public sealed class QuotaTests
     }
 
     private static void Set(
-        ConfiguredBroker broker, string key, double? value, string? user = null, string? clientId = null, string? ip = null,
-        bool isDefault = false)
+        ConfiguredBroker broker,
+        string key,
+        double? value,
+        string? user = null,
+        string? clientId = null,
+        string? ip = null,
+        bool isDefault = false
+    )
     {
-        var entity = new[] { ("user", user), ("client-id", clientId), ("ip", ip) }.Where(part => part.Item2 is not null)
-            .Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Item1, EntityName = part.Item2 }).ToList();
+        var entity = new[] { ("user", user), ("client-id", clientId), ("ip", ip) }
+            .Where(part => part.Item2 is not null)
+            .Select(part => new AlterClientQuotasRequest.EntityData { EntityType = part.Item1, EntityName = part.Item2 })
+            .ToList();
         if (isDefault)
         {
             entity.Add(new() { EntityType = "ip", EntityName = null });
         }
 
         var response = broker.Client.Call<AlterClientQuotasResponse>(
-            new AlterClientQuotasRequest { Entries = [new() { Entity = entity,
-                Ops = [new() { Key = key, Value = value ?? 0, Remove = value is null }] }] }, 1);
+            new AlterClientQuotasRequest
+            {
+                Entries =
+                [
+                    new()
+                    {
+                        Entity = entity,
+                        Ops =
+                        [
+                            new()
+                            {
+                                Key = key,
+                                Value = value ?? 0,
+                                Remove = value is null,
+                            },
+                        ],
+                    },
+                ],
+            },
+            1
+        );
         Assert.Equal((ErrorCode.None, null), (response.Entries[0].ErrorCode, response.Entries[0].ErrorMessage));
     }
 }

@@ -24,7 +24,9 @@ public sealed class RecordTimeTests
         for (var i = 0; i < headerTimestamps.Length; i++)
         {
             Assert.Equal(
-                ErrorCode.None, broker.Client.Produce("t", 0, Batch(codec, headerTimestamps[i], newest - 1_000, newest)).ErrorCode);
+                ErrorCode.None,
+                broker.Client.Produce("t", 0, Batch(codec, headerTimestamps[i], newest - 1_000, newest)).ErrorCode
+            );
         }
 
         var fetched = broker.Client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).Responses[0].Partitions[0].Records;
@@ -81,13 +83,17 @@ public sealed class RecordTimeTests
 
     private static (long Offset, long TimestampMs) Find(ConfiguredBroker broker, long timestampMs)
     {
-        var part = broker.Client.Call<ListOffsetsResponse>(
-            new ListOffsetsRequest
-            {
-                ReplicaId = -1,
-                Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = timestampMs }] }],
-            },
-            7).Topics[0].Partitions[0];
+        var part = broker
+            .Client.Call<ListOffsetsResponse>(
+                new ListOffsetsRequest
+                {
+                    ReplicaId = -1,
+                    Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = timestampMs }] }],
+                },
+                7
+            )
+            .Topics[0]
+            .Partitions[0];
         return (part.Offset, part.Timestamp);
     }
 }

@@ -65,16 +65,24 @@ public sealed class RecreatedTopicTests
     {
         var next = epoch;
         var error = Barnabas.Shared.Polling.Retry(
-            () => Fetch(client, version, topic, next++, sessionId).Responses is [var topicResponse]
-                ? topicResponse.Partitions[0].ErrorCode
-                : ErrorCode.None,
-            error => error == ErrorCode.None);
+            () =>
+                Fetch(client, version, topic, next++, sessionId).Responses is [var topicResponse]
+                    ? topicResponse.Partitions[0].ErrorCode
+                    : ErrorCode.None,
+            error => error == ErrorCode.None
+        );
         epoch = next;
         return error;
     }
 
     private static FetchResponse Fetch(
-        TestClient client, short version, Uuid? topic, int sessionEpoch = -1, int sessionId = 0, int partition = 0)
+        TestClient client,
+        short version,
+        Uuid? topic,
+        int sessionEpoch = -1,
+        int sessionId = 0,
+        int partition = 0
+    )
     {
         var request = PartitionServer.Fetch(0, (partition, 0));
         (request.SessionId, request.SessionEpoch) = (sessionId, sessionEpoch);
@@ -98,6 +106,7 @@ public sealed class RecreatedTopicTests
         // The response is sent at the commit, before the partition's owner has applied the deletion.
         Barnabas.Shared.Polling.Retry(
             () => Error(client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12)),
-            error => error != ErrorCode.UnknownTopicOrPartition);
+            error => error != ErrorCode.UnknownTopicOrPartition
+        );
     }
 }

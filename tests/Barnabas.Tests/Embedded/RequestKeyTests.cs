@@ -73,7 +73,8 @@ public sealed class RequestKeyTests
         await TestServer.Until(() => broker.Broker.Faults.Pending == 0);
 
         // The delayed request counts shortly after it starts. From then on, other connections are not read.
-        List<TestClient> clients = [other, broker.Client], responding = clients;
+        List<TestClient> clients = [other, broker.Client],
+            responding = clients;
         Polling.Until(() =>
         {
             responding.ForEach(client => client.SendMessage(new ApiVersionsRequest(), 0));
@@ -103,8 +104,7 @@ public sealed class RequestKeyTests
         do
         {
             other.SendMessage(new ApiVersionsRequest(), 0);
-        }
-        while (other.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead) && other.Receive() is not null);
+        } while (other.Socket.Poll(TimeSpan.FromMilliseconds(100), SelectMode.SelectRead) && other.Receive() is not null);
         first.Send(frame.AsSpan(50_000));
         second.Send(frame.AsSpan(50_000));
         Assert.NotNull(other.Receive());
@@ -142,7 +142,9 @@ public sealed class RequestKeyTests
         await using var broker = await ConfiguredBroker.Start("max.request.partition.size.limit=3");
         broker.Create("t", partitions: 5);
         var response = broker.Client.Call<DescribeTopicPartitionsResponse>(
-            new DescribeTopicPartitionsRequest { ResponsePartitionLimit = 100, Topics = [new() { Name = "t" }] }, 0);
+            new DescribeTopicPartitionsRequest { ResponsePartitionLimit = 100, Topics = [new() { Name = "t" }] },
+            0
+        );
         Assert.Equal(3, response.Topics[0].Partitions.Count);
         Assert.Equal(3, response.NextCursor!.PartitionIndex);
     }
@@ -193,9 +195,11 @@ public sealed class RequestKeyTests
             [ErrorCode.None, ErrorCode.None, ErrorCode.InvalidRecord],
             new[]
             {
-                broker.Produce("t", valueBytes: 5_000), broker.Produce("t", valueBytes: 900, options: zstd),
+                broker.Produce("t", valueBytes: 5_000),
+                broker.Produce("t", valueBytes: 900, options: zstd),
                 broker.Produce("t", valueBytes: 5_000, options: zstd),
-            }.Select(response => response.ErrorCode));
+            }.Select(response => response.ErrorCode)
+        );
     }
 
     private static void Set(ConfiguredBroker broker, string key, string value)
@@ -205,10 +209,16 @@ public sealed class RequestKeyTests
             {
                 Resources =
                 [
-                    new() { ResourceType = BrokerResource, ResourceName = "1", Configs = [new() { Name = key, Value = value }] },
+                    new()
+                    {
+                        ResourceType = BrokerResource,
+                        ResourceName = "1",
+                        Configs = [new() { Name = key, Value = value }],
+                    },
                 ],
             },
-            1);
+            1
+        );
         Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
     }
 

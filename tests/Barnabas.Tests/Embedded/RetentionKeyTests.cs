@@ -22,8 +22,9 @@ public sealed class RetentionKeyTests
     [ConfigKey("retention.ms")]
     public async Task Retention_time_comes_from_the_most_specific_key(string brokerSetting, string topicSetting, int keptSeconds)
     {
-        await using var broker =
-            await ConfiguredBroker.Start(brokerSetting + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000");
+        await using var broker = await ConfiguredBroker.Start(
+            brokerSetting + " log.initial.task.delay.ms=1000 log.retention.check.interval.ms=1000"
+        );
         broker.Create("kept", topicSetting);
         broker.Create("short", "retention.ms=1");
         broker.Produce("kept");
@@ -114,16 +115,31 @@ public sealed class RetentionKeyTests
     [ConfigKey("producer.id.expiration.check.interval.ms")]
     public async Task Inactive_producers_expire()
     {
-        await using var broker =
-            await ConfiguredBroker.Start("producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000");
+        await using var broker = await ConfiguredBroker.Start(
+            "producer.id.expiration.ms=7200000 producer.id.expiration.check.interval.ms=1000"
+        );
         broker.Create("t");
-        broker.Produce("t", options: new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 });
+        broker.Produce(
+            "t",
+            options: new()
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            }
+        );
         Assert.Equal(1, Producers());
         var passed = await broker.AdvanceUntil(() => Producers() == 0, TimeSpan.FromMinutes(1));
         Assert.True(passed > TimeSpan.FromHours(1.9), $"after {passed}");
 
-        int Producers() => broker.Client.Call<DescribeProducersResponse>(
-            new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] },
-            0).Topics[0].Partitions[0].ActiveProducers.Count;
+        int Producers() =>
+            broker
+                .Client.Call<DescribeProducersResponse>(
+                    new DescribeProducersRequest { Topics = [new() { Name = "t", PartitionIndexes = [0] }] },
+                    0
+                )
+                .Topics[0]
+                .Partitions[0]
+                .ActiveProducers.Count;
     }
 }

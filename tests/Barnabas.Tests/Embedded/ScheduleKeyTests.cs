@@ -30,8 +30,10 @@ public sealed class ScheduleKeyTests
             Assert.Equal(ErrorCode.None, Produce(broker, header));
         }
 
-        await AdvanceUntil(TimeSpan.FromMilliseconds(100), metrics => metrics["overdue_seconds"] == 0
-            && (metrics["waiting"], metrics["held"], metrics["parked"], metrics["released_total"]) == (2, 1, 0, 1));
+        await AdvanceUntil(TimeSpan.FromMilliseconds(100), metrics =>
+            metrics["overdue_seconds"] == 0
+            && (metrics["waiting"], metrics["held"], metrics["parked"], metrics["released_total"]) == (2, 1, 0, 1)
+        );
         broker.Time.Advance(TimeSpan.FromHours(1));
         await AdvanceUntil(TimeSpan.FromSeconds(1), metrics => (metrics["waiting"], metrics["held"], metrics["parked"]) == (2, 0, 1));
 
@@ -40,17 +42,21 @@ public sealed class ScheduleKeyTests
         await AdvanceUntil(TimeSpan.FromMilliseconds(100), metrics => metrics["overdue_seconds"] is >= 3600 and < 86_400);
         broker.Create("orders");
         await AdvanceUntil(TimeSpan.FromSeconds(1), metrics =>
-            (metrics["waiting"], metrics["released_total"], metrics["overdue_seconds"]) == (0, 3, 0));
+            (metrics["waiting"], metrics["released_total"], metrics["overdue_seconds"]) == (0, 3, 0)
+        );
 
         Task AdvanceUntil(TimeSpan step, Func<Dictionary<string, double>, bool> condition)
         {
             Dictionary<string, double> metrics = [];
-            return Polling.Until(() => metrics.Count > 0 && condition(metrics), async () =>
-            {
-                broker.Time.Advance(step);
-                await Task.Delay(10);
-                metrics = await Scrape(broker);
-            });
+            return Polling.Until(
+                () => metrics.Count > 0 && condition(metrics),
+                async () =>
+                {
+                    broker.Time.Advance(step);
+                    await Task.Delay(10);
+                    metrics = await Scrape(broker);
+                }
+            );
         }
     }
 
@@ -78,7 +84,15 @@ public sealed class ScheduleKeyTests
         Polling.Until(() => Produce(broker, "barnabas.action=hold") == ErrorCode.PolicyViolation);
         var raise = new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 4, ResourceName = "", Configs = [new() { Name = Key, Value = "1000000000" }] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = Key, Value = "1000000000" }],
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, broker.Client.Call<IncrementalAlterConfigsResponse>(raise, 1).Responses[0].ErrorCode);
         Polling.Until(() => Produce(broker, "barnabas.action=hold") == ErrorCode.None);
@@ -87,7 +101,8 @@ public sealed class ScheduleKeyTests
     // Produces a record with a unique key and one header, given as name=value.
     private static ErrorCode Produce(ConfiguredBroker broker, string header, string topic = "later")
     {
-        using ByteWriter batch = new(), headers = new();
+        using ByteWriter batch = new(),
+            headers = new();
         var parts = header.Split('=');
         RecordHeaders.Write(headers, Encoding.ASCII.GetBytes(parts[0]), Encoding.ASCII.GetBytes(parts[1]));
         using var builder = new RecordBatchBuilder(batch);
@@ -102,7 +117,8 @@ public sealed class ScheduleKeyTests
     {
         const string Prefix = "barnabas_schedule_";
         var page = await Http.GetStringAsync(new Uri(broker.Broker.HttpAddress!, "/metrics"));
-        return page.Split('\n').Where(line => line.StartsWith(Prefix, StringComparison.Ordinal))
+        return page.Split('\n')
+            .Where(line => line.StartsWith(Prefix, StringComparison.Ordinal))
             .Select(line => line[Prefix.Length..].Split("{topic=\"later\",partition=\"0\"} "))
             .ToDictionary(parts => parts[0], parts => double.Parse(parts[1], CultureInfo.InvariantCulture));
     }

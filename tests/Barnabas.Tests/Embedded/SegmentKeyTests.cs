@@ -220,9 +220,11 @@ public sealed class SegmentKeyTests
         var response = broker.Client.Call<DeleteRecordsResponse>(
             new DeleteRecordsRequest
             {
-                TimeoutMs = 30_000, Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = before }] }],
+                TimeoutMs = 30_000,
+                Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = before }] }],
             },
-            2);
+            2
+        );
         Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }
 

@@ -27,9 +27,12 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
     public async Task Broker_defaults_apply(string kind)
     {
         await Start(
-            $"group.{kind}.heartbeat.interval.ms=7000", $"group.{kind}.session.timeout.ms=9000",
+            $"group.{kind}.heartbeat.interval.ms=7000",
+            $"group.{kind}.session.timeout.ms=9000",
             $"group.{kind}.min.session.timeout.ms=8000",
-            $"group.{kind}.assignment.interval.ms=0", $"group.{kind}.max.size=2");
+            $"group.{kind}.assignment.interval.ms=0",
+            $"group.{kind}.max.size=2"
+        );
         Assert.Equal((ErrorCode.None, 2, 7_000), Join(kind, "a"));
         Assert.Equal((ErrorCode.None, 3, 7_000), Join(kind, "b"));
         Assert.Equal(ErrorCode.GroupMaxSizeReached, Join(kind, "c").Error);
@@ -50,9 +53,13 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
     public async Task Group_overrides_apply_within_the_brokers_bounds(string kind)
     {
         await Start(
-            $"group.{kind}.min.heartbeat.interval.ms=2000", $"group.{kind}.max.heartbeat.interval.ms=48000",
-            $"group.{kind}.max.session.timeout.ms=50000", $"group.{kind}.assignment.interval.ms=10",
-            $"group.{kind}.min.assignment.interval.ms=10", $"group.{kind}.max.assignment.interval.ms=7000");
+            $"group.{kind}.min.heartbeat.interval.ms=2000",
+            $"group.{kind}.max.heartbeat.interval.ms=48000",
+            $"group.{kind}.max.session.timeout.ms=50000",
+            $"group.{kind}.assignment.interval.ms=10",
+            $"group.{kind}.min.assignment.interval.ms=10",
+            $"group.{kind}.max.assignment.interval.ms=7000"
+        );
         Assert.EndsWith("Use 2000 to 48000.", Alter($"{kind}.heartbeat.interval.ms", "1999"));
         Assert.EndsWith("Use 45000 to 50000.", Alter($"{kind}.session.timeout.ms", "50001"));
         Assert.EndsWith("Use 10 to 7000.", Alter($"{kind}.assignment.interval.ms", "9"));
@@ -84,7 +91,10 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
     public async Task Internal_topics_are_created_and_standby_tasks_follow_the_configuration()
     {
         await Start(
-            "group.streams.num.standby.replicas=1", "group.streams.max.standby.replicas=1", "group.streams.assignment.interval.ms=0");
+            "group.streams.num.standby.replicas=1",
+            "group.streams.max.standby.replicas=1",
+            "group.streams.assignment.interval.ms=0"
+        );
         await TestServer.Until(() => JoinStreams("a").Status is []);
         JoinStreams("b");
         Assert.Equal(2, CountStandbyTasks());
@@ -94,8 +104,12 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         JoinStreams("a");
         Assert.Equal(0, CountStandbyTasks());
 
-        int CountStandbyTasks() => _client.Call<StreamsGroupDescribeResponse>(new StreamsGroupDescribeRequest { GroupIds = ["g"] }, 1)
-            .Groups[0].Members.SelectMany(member => member.TargetAssignment.StandbyTasks).Sum(tasks => tasks.Partitions.Count);
+        int CountStandbyTasks() =>
+            _client
+                .Call<StreamsGroupDescribeResponse>(new StreamsGroupDescribeRequest { GroupIds = ["g"] }, 1)
+                .Groups[0]
+                .Members.SelectMany(member => member.TargetAssignment.StandbyTasks)
+                .Sum(tasks => tasks.Partitions.Count);
     }
 
     [Fact]
@@ -114,8 +128,11 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         await Start();
         var join = StreamsFixture.CreateJoin("a");
         join.Topology!.Subtopologies[1].StateChangelogTopics[0].TopicConfigs[0].Value = "invalid";
-        await TestServer.Until(() => _client.Call<StreamsGroupHeartbeatResponse>(join, 1).Status!
-            .Exists(status => status.StatusDetail.Contains("could not create changelog (", StringComparison.Ordinal)));
+        await TestServer.Until(() =>
+            _client
+                .Call<StreamsGroupHeartbeatResponse>(join, 1)
+                .Status!.Exists(status => status.StatusDetail.Contains("could not create changelog (", StringComparison.Ordinal))
+        );
     }
 
     [Theory]
@@ -128,7 +145,13 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         {
             var request = new UpdateFeaturesRequest { TimeoutMs = 5_000 };
             request.FeatureUpdates.Add(
-                new() { Feature = $"{kind}.version", MaxVersionLevel = (short)level, UpgradeType = (sbyte)(2 - level) });
+                new()
+                {
+                    Feature = $"{kind}.version",
+                    MaxVersionLevel = (short)level,
+                    UpgradeType = (sbyte)(2 - level),
+                }
+            );
             Assert.Equal(ErrorCode.None, _client.Call<UpdateFeaturesResponse>(request, 1).ErrorCode);
             Assert.Equal(error, Join(kind, "a").Error);
         }
@@ -152,7 +175,14 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         }
 
         var share = _client.Call<ShareGroupHeartbeatResponse>(
-            new ShareGroupHeartbeatRequest { GroupId = "g", MemberId = member, SubscribedTopicNames = ["missing"] }, 1);
+            new ShareGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                SubscribedTopicNames = ["missing"],
+            },
+            1
+        );
         return (share.ErrorCode, share.MemberEpoch, share.HeartbeatIntervalMs);
     }
 
@@ -176,7 +206,14 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
     private string? Alter(string key, string value)
     {
         var request = new IncrementalAlterConfigsRequest();
-        request.Resources.Add(new() { ResourceType = 32, ResourceName = "g", Configs = [new() { Name = key, Value = value }] });
+        request.Resources.Add(
+            new()
+            {
+                ResourceType = 32,
+                ResourceName = "g",
+                Configs = [new() { Name = key, Value = value }],
+            }
+        );
         return _client.Call<IncrementalAlterConfigsResponse>(request, 1).Responses[0].ErrorMessage;
     }
 
@@ -192,7 +229,8 @@ public sealed class ShareAndStreamsKeyTests : IAsyncLifetime
         var find = new FindCoordinatorRequest { CoordinatorKeys = ["g"] };
         await TestServer.Until(() => _client.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None);
         var describe = new ShareGroupDescribeRequest { GroupIds = ["g"] };
-        await TestServer.Until(
-            () => _client.Call<ShareGroupDescribeResponse>(describe, 1).Groups[0].ErrorCode == ErrorCode.GroupIdNotFound);
+        await TestServer.Until(() =>
+            _client.Call<ShareGroupDescribeResponse>(describe, 1).Groups[0].ErrorCode == ErrorCode.GroupIdNotFound
+        );
     }
 }

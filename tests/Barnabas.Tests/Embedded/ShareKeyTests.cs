@@ -13,7 +13,8 @@ namespace Barnabas.Tests.Embedded;
 /// <summary>Tests the keys and metrics of share partitions, dead letters and the share coordinator.</summary>
 public sealed class ShareKeyTests
 {
-    private const string State = "__share_group_state", OnePartition = "share.coordinator.state.topic.num.partitions=1";
+    private const string State = "__share_group_state",
+        OnePartition = "share.coordinator.state.topic.num.partitions=1";
 
     [Fact]
     [ConfigKey("share.coordinator.state.topic.num.partitions"), ConfigKey("share.coordinator.state.topic.replication.factor")]
@@ -22,16 +23,27 @@ public sealed class ShareKeyTests
     {
         await using var broker = await ConfiguredBroker.Start(
             "share.coordinator.state.topic.num.partitions=3 share.coordinator.state.topic.replication.factor=1 "
-            + "share.coordinator.state.topic.min.isr=1 share.coordinator.state.topic.segment.bytes=2000000");
+                + "share.coordinator.state.topic.min.isr=1 share.coordinator.state.topic.segment.bytes=2000000"
+        );
         using var member = Prepare(broker, records: 0);
         var topic = broker.Client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = State }] }, 12).Topics[0];
         Assert.Equal([1, 1, 1], topic.Partitions.Select(partition => partition.ReplicaNodes.Count));
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = State, ConfigurationKeys = null }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 2,
+                    ResourceName = State,
+                    ConfigurationKeys = null,
+                },
+            ],
         };
-        var configs =
-            broker.Client.Call<DescribeConfigsResponse>(request, 4).Results[0].Configs.Select(each => $"{each.Name}={each.Value}");
+        var configs = broker
+            .Client.Call<DescribeConfigsResponse>(request, 4)
+            .Results[0]
+            .Configs.Select(each => $"{each.Name}={each.Value}");
         Assert.Superset(new HashSet<string> { "segment.bytes=2000000", "min.insync.replicas=1", "retention.ms=-1" }, configs.ToHashSet());
     }
 
@@ -41,7 +53,8 @@ public sealed class ShareKeyTests
     {
         await using var broker = await ConfiguredBroker.Start(
             $"{OnePartition} share.coordinator.snapshot.update.records.per.snapshot=2 "
-                + $"share.coordinator.state.topic.prune.interval.ms=1000");
+                + $"share.coordinator.state.topic.prune.interval.ms=1000"
+        );
         using var member = Prepare(broker, records: 4);
         member.Fetch();
         Assert.All(Enumerable.Range(0, 4), offset => Assert.Equal(ErrorCode.None, member.Acknowledge(offset, offset, Accept)));
@@ -74,7 +87,16 @@ public sealed class ShareKeyTests
         await using var broker = await ConfiguredBroker.Start($"{OnePartition} {settings}");
         var upgrade = new UpdateFeaturesRequest
         {
-            TimeoutMs = 30_000, FeatureUpdates = [new() { Feature = "share.version", MaxVersionLevel = 2, UpgradeType = 1 }],
+            TimeoutMs = 30_000,
+            FeatureUpdates =
+            [
+                new()
+                {
+                    Feature = "share.version",
+                    MaxVersionLevel = 2,
+                    UpgradeType = 1,
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, broker.Client.Call<UpdateFeaturesResponse>(upgrade, 2).ErrorCode);
         broker.Create("failed", "errors.deadletterqueue.group.enable=true");
@@ -104,8 +126,14 @@ public sealed class ShareKeyTests
         Polling.Until(() => broker.Client.Call<StreamsGroupHeartbeatResponse>(join, 1).ErrorCode == ErrorCode.None, "the coordinator");
         HashSet<string> expected =
         [
-            Sample("lag", 2), Sample("in_flight", 2), Sample("acquired", 1), Sample("delivered_total", 5), Sample("accepted_total", 2),
-            Sample("rejected_total", 1), Sample("released_total", 1), "barnabas_share_sessions 1",
+            Sample("lag", 2),
+            Sample("in_flight", 2),
+            Sample("acquired", 1),
+            Sample("delivered_total", 5),
+            Sample("accepted_total", 2),
+            Sample("rejected_total", 1),
+            Sample("released_total", 1),
+            "barnabas_share_sessions 1",
             "barnabas_groups{type=\"streams\",state=\"NotReady\"} 1",
         ];
         Assert.Superset(expected, (await http.GetStringAsync("metrics")).Split('\n').ToHashSet());
@@ -119,7 +147,8 @@ public sealed class ShareKeyTests
     public async Task Start_offset_beyond_the_log_end_is_reported_until_a_fetch_discards_it()
     {
         await using var broker = await EmbeddedBroker.StartAsync(
-            new EmbeddedBrokerOptions { Config = Schedules.ScheduleBroker.Parse($"{OnePartition} offsets.topic.num.partitions=1") });
+            new EmbeddedBrokerOptions { Config = Schedules.ScheduleBroker.Parse($"{OnePartition} offsets.topic.num.partitions=1") }
+        );
         using var connection = new WireClient(broker.Port);
         var topic = CreateTopic(connection, "lost");
         await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });

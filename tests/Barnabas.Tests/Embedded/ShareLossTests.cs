@@ -16,7 +16,9 @@ public sealed class ShareLossTests
     public async Task Records_at_the_offsets_of_lost_records_are_delivered(long startOffset, int laterCrashes)
     {
         await using var cluster = await EmbeddedCluster.StartAsync(
-            nodes: 1, new EmbeddedClusterOptions { Config = ScheduleBroker.Parse("share.coordinator.state.topic.num.partitions=1") });
+            nodes: 1,
+            new EmbeddedClusterOptions { Config = ScheduleBroker.Parse("share.coordinator.state.topic.num.partitions=1") }
+        );
         Uuid topic;
         string segment;
         long firstBatchBytes;
@@ -24,7 +26,8 @@ public sealed class ShareLossTests
         {
             topic = CreateTopic(client, "jobs");
             Produce(client, "jobs", ["kept"]);
-            segment = Directory.GetFiles(cluster.DataDirectory, "*.log", SearchOption.AllDirectories)
+            segment = Directory
+                .GetFiles(cluster.DataDirectory, "*.log", SearchOption.AllDirectories)
                 .Single(path => path.Contains("jobs-0", StringComparison.Ordinal));
             firstBatchBytes = new FileInfo(segment).Length;
             Produce(client, "jobs", ["a", "b", "c"]);

@@ -85,11 +85,18 @@ public sealed class TlsKeyTests : IAsyncLifetime
         Write("node.pem", new TestCertificateOptions());
         await Start();
         using var client = Connect();
-        var twice = client.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] }, 1).Responses;
+        var twice = client
+            .Call<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest { Resources = [CreateResource("none.pem"), CreateResource("none.pem")] },
+                1
+            )
+            .Responses;
         Assert.All(twice, result =>
-            Assert.Equal((ErrorCode.InvalidRequest, "The request repeats this resource. Merge its changes."),
-                (result.ErrorCode, result.ErrorMessage)));
+            Assert.Equal(
+                (ErrorCode.InvalidRequest, "The request repeats this resource. Merge its changes."),
+                (result.ErrorCode, result.ErrorMessage)
+            )
+        );
     }
 
     /// <summary>An operator needs this metric before removing a CA.</summary>
@@ -100,15 +107,20 @@ public sealed class TlsKeyTests : IAsyncLifetime
         File.WriteAllText(_folder.At("trusted.pem"), _authority.Pem);
         await Start(("ssl.client.auth", "required"), ("ssl.truststore.location", _folder.At("trusted.pem")), ("barnabas.http.listen", "0"));
         using var alice = new TlsClient(
-            new IPEndPoint(IPAddress.Loopback, _broker!.Port), _authority.Issue(new TestCertificateOptions { Subject = "CN=alice" }));
+            new IPEndPoint(IPAddress.Loopback, _broker!.Port),
+            _authority.Issue(new TestCertificateOptions { Subject = "CN=alice" })
+        );
         alice.Call<MetadataResponse>(new MetadataRequest { Topics = [] }, 12);
         using var http = new HttpClient();
-        var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics"))).Split('\n')
+        var line = (await http.GetStringAsync(new Uri(_broker.HttpAddress!, "/metrics")))
+            .Split('\n')
             .Single(line => line.Contains("subject=\"CN=alice\"", StringComparison.Ordinal));
         var until = DateTime.UtcNow.AddDays(300).ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
         Assert.Equal(
             $"barnabas_tls_authority_last_used_timestamp_seconds{{authority=\"CN=authority\",until=\"{until}\",subject=\"CN=alice\"}} "
-                + $"{_time.GetUtcNow().ToUnixTimeSeconds()}", line);
+                + $"{_time.GetUtcNow().ToUnixTimeSeconds()}",
+            line
+        );
     }
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
@@ -130,16 +142,25 @@ public sealed class TlsKeyTests : IAsyncLifetime
     {
         var config = new Dictionary<string, string>
         {
-            ["listeners"] = "SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", ["advertised.listeners"] = "SSL://localhost:0",
+            ["listeners"] = "SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+            ["advertised.listeners"] = "SSL://localhost:0",
             ["security.inter.broker.protocol"] = "SSL",
-            ["ssl.keystore.location"] = _folder.At("node.pem"), ["connections.max.idle.ms"] = "-1",
+            ["ssl.keystore.location"] = _folder.At("node.pem"),
+            ["connections.max.idle.ms"] = "-1",
         };
         foreach (var (key, value) in settings)
         {
             config[key] = value;
         }
 
-        _broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = config, TimeProvider = _time, LogOutput = _log });
+        _broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                Config = config,
+                TimeProvider = _time,
+                LogOutput = _log,
+            }
+        );
     }
 
     private TlsClient Connect() => new(new IPEndPoint(IPAddress.Loopback, _broker!.Port));
@@ -159,13 +180,34 @@ public sealed class TlsKeyTests : IAsyncLifetime
     private void SetKeystore(TlsClient client, string file) => Assert.Equal(ErrorCode.None, Alter(client, file).ErrorCode);
 
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Alter(TlsClient client, string file) =>
-        client.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest { Resources = [CreateResource(file)] }, 1).Responses[0];
+        client
+            .Call<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest { Resources = [CreateResource(file)] }, 1)
+            .Responses[0];
 
     private IncrementalAlterConfigsRequest.AlterConfigsResource CreateResource(string file) =>
-        new() { ResourceType = 4, ResourceName = "1", Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] };
+        new()
+        {
+            ResourceType = 4,
+            ResourceName = "1",
+            Configs = [new() { Name = KeyStore, Value = _folder.At(file) }],
+        };
 
-    private AlterConfigsResponse.AlterConfigsResourceResponse Replace(TlsClient client, string file) => client.Call<AlterConfigsResponse>(
-        new AlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1",
-            Configs = [new() { Name = KeyStore, Value = _folder.At(file) }] }] }, 2).Responses[0];
+    private AlterConfigsResponse.AlterConfigsResourceResponse Replace(TlsClient client, string file) =>
+        client
+            .Call<AlterConfigsResponse>(
+                new AlterConfigsRequest
+                {
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = 4,
+                            ResourceName = "1",
+                            Configs = [new() { Name = KeyStore, Value = _folder.At(file) }],
+                        },
+                    ],
+                },
+                2
+            )
+            .Responses[0];
 }

@@ -18,8 +18,12 @@ public sealed class TransactionKeyTests
         await using var broker = await ConfiguredBroker.Start("transaction.max.timeout.ms=5000");
         Assert.Equal(
             [ErrorCode.NotCoordinator, ErrorCode.InvalidTransactionTimeout],
-            new[] { 5_000, 5_001 }.Select(ms => broker.Client.Call<InitProducerIdResponse>(
-                new InitProducerIdRequest { TransactionalId = "a", TransactionTimeoutMs = ms }, 5).ErrorCode));
+            new[] { 5_000, 5_001 }.Select(ms =>
+                broker
+                    .Client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = "a", TransactionTimeoutMs = ms }, 5)
+                    .ErrorCode
+            )
+        );
     }
 
     [Theory]
@@ -29,7 +33,8 @@ public sealed class TransactionKeyTests
     public async Task Timed_out_transaction_is_aborted_at_the_next_check(int intervalMs, int afterMs)
     {
         await using var broker = await ConfiguredBroker.Start(
-            $"transaction.abort.timed.out.transaction.cleanup.interval.ms={intervalMs} transaction.state.log.num.partitions=1");
+            $"transaction.abort.timed.out.transaction.cleanup.interval.ms={intervalMs} transaction.state.log.num.partitions=1"
+        );
         broker.Create("t");
         var begun = broker.Client.Begin("a", timeoutMs: 4_000);
         Assert.Equal(ErrorCode.None, broker.Client.AddPartition("a", begun.ProducerId, 0));
@@ -44,7 +49,8 @@ public sealed class TransactionKeyTests
     public async Task Unused_transactional_id_expires()
     {
         await using var broker = await ConfiguredBroker.Start(
-            "transactional.id.expiration.ms=30000 transaction.remove.expired.transaction.cleanup.interval.ms=5000");
+            "transactional.id.expiration.ms=30000 transaction.remove.expired.transaction.cleanup.interval.ms=5000"
+        );
         broker.Client.Begin("a");
         var passed = await broker.AdvanceUntil(() => broker.Client.Describe("a").ErrorCode == ErrorCode.TransactionalIdNotFound, Step);
         Assert.InRange(passed.TotalMilliseconds, 30_000, double.MaxValue);
@@ -58,21 +64,33 @@ public sealed class TransactionKeyTests
     public async Task Transaction_state_topic_is_created_with_the_configured_settings()
     {
         await using var broker = await ConfiguredBroker.Start(
-            "transaction.state.log.num.partitions=3 transaction.state.log.segment.bytes=2097152 transaction.state.log.min.isr=1");
+            "transaction.state.log.num.partitions=3 transaction.state.log.segment.bytes=2097152 transaction.state.log.min.isr=1"
+        );
         broker.Client.Begin("a");
         Assert.Equal(3, broker.Directories("__transaction_state-*").Length);
-        var configs = broker.Client.Call<DescribeConfigsResponse>(
-            new DescribeConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = "__transaction_state" }] }, 4)
-            .Results[0].Configs.ToDictionary(entry => entry.Name, entry => entry.Value);
-        Assert.Equal(("2097152", "1", "compact", "false"), (configs["segment.bytes"], configs["min.insync.replicas"],
-            configs["cleanup.policy"], configs["unclean.leader.election.enable"]));
+        var configs = broker
+            .Client.Call<DescribeConfigsResponse>(
+                new DescribeConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = "__transaction_state" }] },
+                4
+            )
+            .Results[0]
+            .Configs.ToDictionary(entry => entry.Name, entry => entry.Value);
+        Assert.Equal(
+            ("2097152", "1", "compact", "false"),
+            (configs["segment.bytes"], configs["min.insync.replicas"], configs["cleanup.policy"], configs["unclean.leader.election.enable"])
+        );
 
         // With more replicas than brokers, the topic cannot be created, so there is no coordinator.
         await using var undersized = await ConfiguredBroker.Start("transaction.state.log.replication.factor=2");
         for (var i = 0; i < 3; i++)
         {
-            Assert.Equal(ErrorCode.CoordinatorNotAvailable, undersized.Client.Call<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["a"] }, 4).Coordinators[0].ErrorCode);
+            Assert.Equal(
+                ErrorCode.CoordinatorNotAvailable,
+                undersized
+                    .Client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = ["a"] }, 4)
+                    .Coordinators[0]
+                    .ErrorCode
+            );
         }
 
         Assert.Empty(undersized.Directories("__transaction_state-*"));

@@ -39,7 +39,8 @@ public sealed class HistoryReaderTests
     [Fact]
     public void Every_check_is_registered()
     {
-        var checks = typeof(Checker).Assembly.GetTypes()
+        var checks = typeof(Checker)
+            .Assembly.GetTypes()
             .Where(type => type != typeof(Checker) && type.GetMethod("Find", [typeof(History)]) is not null);
         Assert.Equal(checks.Select(type => type.Name).Order(), Checker.Checks.Keys.Order());
     }

@@ -98,8 +98,7 @@ public sealed class InterruptedChangeTests
             do
             {
                 Assert.True(actual.Log.IsFailed);
-            }
-            while (!Succeeds(actual.Log.Rewind));
+            } while (!Succeeds(actual.Log.Rewind));
         }
 
         disk.Before = null;
@@ -180,8 +179,10 @@ public sealed class InterruptedChangeTests
             return wanted == found ? null : $"after {step}, found {found} instead of {wanted}";
         }
 
-        return Compare("the recovery", _ => { }) ?? Compare("more appends", Continue)
-            ?? Compare("a restart", _ => actual.ReopenClean()) ?? Compare("a crash", _ => actual.ReopenAfterCrash());
+        return Compare("the recovery", _ => { })
+            ?? Compare("more appends", Continue)
+            ?? Compare("a restart", _ => actual.ReopenClean())
+            ?? Compare("a crash", _ => actual.ReopenAfterCrash());
     }
 
     private static string Describe(PartitionLog log)
@@ -193,9 +194,13 @@ public sealed class InterruptedChangeTests
             return bytes[..segment.Data.Read(bytes, 0)];
         });
         return string.Join(
-            "; ", (view.LogStartOffset, view.LastStableOffset, view.LogEndOffset, view.SizeBytes), string.Concat(view.Epochs.Entries),
-            string.Concat(log.DescribeProducers()), string.Concat(view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset)),
-            Convert.ToBase64String([.. files]));
+            "; ",
+            (view.LogStartOffset, view.LastStableOffset, view.LogEndOffset, view.SizeBytes),
+            string.Concat(view.Epochs.Entries),
+            string.Concat(log.DescribeProducers()),
+            string.Concat(view.GetAbortedTransactions(view.LogStartOffset, view.LogEndOffset)),
+            Convert.ToBase64String([.. files])
+        );
     }
 
     private static bool Succeeds(Action action)
@@ -212,7 +217,13 @@ public sealed class InterruptedChangeTests
     }
 
     private static BatchOptions Transactional(long producerId) =>
-        new() { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        new()
+        {
+            ProducerId = producerId,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
 
     private static byte[] LargeBatch(long offset) =>
         LogFixture.Batch(1, Transactional(offset + 4) with { BaseOffset = offset, PartitionLeaderEpoch = 3 }, valueBytes: 1_800);

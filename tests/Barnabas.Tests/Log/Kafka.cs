@@ -12,11 +12,18 @@ internal sealed class Kafka : IDisposable
 
     public Kafka(string data, params string[] settings)
     {
-        _properties = KafkaServerProcess.WriteProperties(data, _port, Ports.Take(),
-        [
-            $"log.dirs={Path.Combine(data, "logs")}", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1",
-            "group.initial.rebalance.delay.ms=0", .. settings,
-        ]);
+        _properties = KafkaServerProcess.WriteProperties(
+            data,
+            _port,
+            Ports.Take(),
+            [
+                $"log.dirs={Path.Combine(data, "logs")}",
+                "transaction.state.log.replication.factor=1",
+                "transaction.state.log.min.isr=1",
+                "group.initial.rebalance.delay.ms=0",
+                .. settings,
+            ]
+        );
         Tool(0, null, "storage", "format", "--standalone", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c", _properties);
     }
 

@@ -12,12 +12,19 @@ namespace Barnabas.Tests.Log;
 public sealed class KafkaFormatTests : IDisposable
 {
     private static readonly string[] ErrorMarkers =
-        ["mismatch", "corrupt", "isvalid: false", "exception", "error", "does not have", "no message", "out of order", " is followed by "];
+    [
+        "mismatch",
+        "corrupt",
+        "isvalid: false",
+        "exception",
+        "error",
+        "does not have",
+        "no message",
+        "out of order",
+        " is followed by ",
+    ];
 
-    private readonly LogFixture _fixture = new()
-    {
-        Config = LogConfig.Default with { SegmentBytes = 15_000, IndexIntervalBytes = 500 },
-    };
+    private readonly LogFixture _fixture = new() { Config = LogConfig.Default with { SegmentBytes = 15_000, IndexIntervalBytes = 500 } };
 
     public void Dispose() => _fixture.Dispose();
 
@@ -39,7 +46,8 @@ public sealed class KafkaFormatTests : IDisposable
         var list = string.Join(',', files);
         var dump = Kafka.Tool(0, null, "dump-log", "--files", list, "--print-data-log", "--deep-iteration");
         AssertNoErrors(dump);
-        var offsets = dump.Split('\n').Where(l => l.StartsWith("| offset: ", StringComparison.Ordinal))
+        var offsets = dump.Split('\n')
+            .Where(l => l.StartsWith("| offset: ", StringComparison.Ordinal))
             .Select(l => long.Parse(l.Split(' ')[2], CultureInfo.InvariantCulture));
         Assert.Equal(Enumerable.Range(0, records).Select(i => (long)i), offsets);
         var indexes = string.Join(',', files.Where(f => f.EndsWith("index", StringComparison.Ordinal)));
@@ -54,7 +62,8 @@ public sealed class KafkaFormatTests : IDisposable
         _fixture.Log.Close();
         var tool = WireLab.At("data-dir-dump");
         using var process = Programs.Start(
-            new ProcessStartInfo(tool, [Path.GetDirectoryName(_fixture.Directory)!]) { RedirectStandardOutput = true })!;
+            new ProcessStartInfo(tool, [Path.GetDirectoryName(_fixture.Directory)!]) { RedirectStandardOutput = true }
+        )!;
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         Assert.Equal(0, process.ExitCode);
@@ -65,7 +74,8 @@ public sealed class KafkaFormatTests : IDisposable
     private static void AssertNoErrors(string dump)
     {
         // dump-log reports the first offset of every later segment as non-consecutive: "-1 is followed by 506".
-        var errorLine = dump.Split('\n').Where(l => !l.StartsWith('|') && !l.Trim().StartsWith("-1 is followed by "))
+        var errorLine = dump.Split('\n')
+            .Where(l => !l.StartsWith('|') && !l.Trim().StartsWith("-1 is followed by "))
             .FirstOrDefault(l => ErrorMarkers.Any(c => l.Contains(c, StringComparison.OrdinalIgnoreCase)));
         Assert.True(errorLine is null, errorLine);
     }
@@ -88,7 +98,13 @@ public sealed class KafkaFormatTests : IDisposable
             _fixture.Append(10, options, valueBytes: 200, epoch: i / 40, timestampMs: 1_700_000_000_000 + (i * 977 % 5000));
             if (i % 30 == 10)
             {
-                var transaction = new BatchOptions { ProducerId = 2000 + i, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+                var transaction = new BatchOptions
+                {
+                    ProducerId = 2000 + i,
+                    ProducerEpoch = 0,
+                    BaseSequence = 0,
+                    IsTransactional = true,
+                };
                 _fixture.Append(2, transaction, epoch: i / 40);
                 _fixture.Append(LogFixture.Marker(2000 + i, 0, isAbort: i % 60 == 10), i / 40);
             }

@@ -42,14 +42,37 @@ public sealed class KafkaLookupTests : IDisposable
         _kafka.Start();
         foreach (var (time, offset) in expectedOffsets)
         {
-            var output = Kafka.Tool(0, null, "get-offsets", "--bootstrap-server", _kafka.Address, "--topic", "q",
-                "--time", time.ToString(CultureInfo.InvariantCulture));
+            var output = Kafka.Tool(
+                0,
+                null,
+                "get-offsets",
+                "--bootstrap-server",
+                _kafka.Address,
+                "--topic",
+                "q",
+                "--time",
+                time.ToString(CultureInfo.InvariantCulture)
+            );
             // The tool prints nothing if there is no matching record.
             Assert.Equal((time, $"q:0:{offset}"), (time, output.Split('\n').FirstOrDefault(l => l.StartsWith("q:0:")) ?? "q:0:"));
         }
 
-        var consumed = Kafka.Tool(0, null, "console-consumer", "--bootstrap-server", _kafka.Address, "--topic", "q", "--from-beginning",
-            "--isolation-level", "read_committed", "--max-messages", _committed.Count.ToString(), "--timeout-ms", "60000");
+        var consumed = Kafka.Tool(
+            0,
+            null,
+            "console-consumer",
+            "--bootstrap-server",
+            _kafka.Address,
+            "--topic",
+            "q",
+            "--from-beginning",
+            "--isolation-level",
+            "read_committed",
+            "--max-messages",
+            _committed.Count.ToString(),
+            "--timeout-ms",
+            "60000"
+        );
         Assert.Equal(_committed, consumed.Split('\n').Where(l => l.StartsWith("v-")));
     }
 
@@ -63,7 +86,9 @@ public sealed class KafkaLookupTests : IDisposable
         Fill(log);
         var view = log.View;
         long[] times = [0, 7001, 17_002, 26_000, 29_900, 40_000];
-        var expectedOffsets = times.Select(t => _baseMs + t).Select(t => (t, LogLookup.ByTimestamp(view, t)?.Offset.ToString() ?? ""))
+        var expectedOffsets = times
+            .Select(t => _baseMs + t)
+            .Select(t => (t, LogLookup.ByTimestamp(view, t)?.Offset.ToString() ?? ""))
             .ToList();
         expectedOffsets.Add((-1, view.HighWatermark.ToString()));
         expectedOffsets.Add((-2, view.LogStartOffset.ToString()));

@@ -30,8 +30,22 @@ public sealed class KafkaRoundTripTests : IDisposable
     public void Every_record_survives_each_switch_between_Kafka_and_Barnabas()
     {
         _kafka.Start();
-        Kafka.Tool(0, null, "topics", "--bootstrap-server", _kafka.Address, "--create", "--topic", "r", "--partitions", "1",
-            "--config", "segment.bytes=1048576", "--config", "index.interval.bytes=100");
+        Kafka.Tool(
+            0,
+            null,
+            "topics",
+            "--bootstrap-server",
+            _kafka.Address,
+            "--create",
+            "--topic",
+            "r",
+            "--partitions",
+            "1",
+            "--config",
+            "segment.bytes=1048576",
+            "--config",
+            "index.interval.bytes=100"
+        );
         Produce("gzip");
         Produce("zstd");
         _kafka.Stop(kill: false);
@@ -69,15 +83,38 @@ public sealed class KafkaRoundTripTests : IDisposable
     private void Produce(string codec)
     {
         var lines = Enumerable.Range(0, 50).Select(i => $"{codec}-{_expected.Count + i}").ToList();
-        Kafka.Tool(0, string.Join('\n', lines) + "\n", "console-producer", "--bootstrap-server", _kafka.Address, "--topic", "r",
-            "--compression-codec", codec, "--batch-size", "200");
+        Kafka.Tool(
+            0,
+            string.Join('\n', lines) + "\n",
+            "console-producer",
+            "--bootstrap-server",
+            _kafka.Address,
+            "--topic",
+            "r",
+            "--compression-codec",
+            codec,
+            "--batch-size",
+            "200"
+        );
         _expected.AddRange(lines);
     }
 
     private void AssertConsumed()
     {
-        var output = Kafka.Tool(0, null, "console-consumer", "--bootstrap-server", _kafka.Address, "--topic", "r", "--from-beginning",
-            "--max-messages", _expected.Count.ToString(), "--timeout-ms", "60000");
+        var output = Kafka.Tool(
+            0,
+            null,
+            "console-consumer",
+            "--bootstrap-server",
+            _kafka.Address,
+            "--topic",
+            "r",
+            "--from-beginning",
+            "--max-messages",
+            _expected.Count.ToString(),
+            "--timeout-ms",
+            "60000"
+        );
         Assert.Equal(_expected, output.Split('\n').Where(l => l.Contains('-') && !l.Contains(' ')));
     }
 

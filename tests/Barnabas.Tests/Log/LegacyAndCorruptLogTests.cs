@@ -38,7 +38,12 @@ public sealed class LegacyAndCorruptLogTests : IDisposable
             using var fixture = new LogFixture { Config = _fixture.Config };
             for (var i = 0; i < 30; i++)
             {
-                var options = new BatchOptions { ProducerId = 3, ProducerEpoch = 0, BaseSequence = i * 2 };
+                var options = new BatchOptions
+                {
+                    ProducerId = 3,
+                    ProducerEpoch = 0,
+                    BaseSequence = i * 2,
+                };
                 fixture.Append(2, options, valueBytes: random.Next(200), epoch: i / 10);
             }
 
@@ -65,7 +70,7 @@ public sealed class LegacyAndCorruptLogTests : IDisposable
         }
 
         var view = fixture.Log.View;
-        for (var offset = view.LogStartOffset; offset < view.LogEndOffset;)
+        for (var offset = view.LogStartOffset; offset < view.LogEndOffset; )
         {
             var slice = view.Slice(offset, 1 << 20, ReadLimit.LogEnd, true);
             if (slice.ErrorCode == ErrorCode.CorruptMessage || slice.Bytes.IsEmpty)

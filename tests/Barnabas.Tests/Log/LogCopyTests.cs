@@ -25,7 +25,16 @@ public sealed class LogCopyTests : IDisposable
     {
         for (var i = 0; i < 20; i++)
         {
-            _source.Append(3, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = i * 3 }, epoch: i / 7);
+            _source.Append(
+                3,
+                new BatchOptions
+                {
+                    ProducerId = 9,
+                    ProducerEpoch = 0,
+                    BaseSequence = i * 3,
+                },
+                epoch: i / 7
+            );
         }
 
         // This offset is inside a batch, which is copied whole.
@@ -35,11 +44,38 @@ public sealed class LogCopyTests : IDisposable
         copy.Complete(_source.Log.View);
         Assert.Equal(4, copy.View.LogStartOffset);
         _target.Open(clean: true, recoveryPoint: 60, logStart: 4, highWatermark: 60);
-        Assert.Equal(
-            (4L, 60L, 2), (_target.Log.View.LogStartOffset, _target.Log.LogEndOffset, _target.Log.LatestEpoch));
+        Assert.Equal((4L, 60L, 2), (_target.Log.View.LogStartOffset, _target.Log.LogEndOffset, _target.Log.LatestEpoch));
         Assert.Equal(BytesFrom(_source, 4), BytesFrom(_target, 4));
-        Assert.Equal(60, _target.Append(3, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 60 }, epoch: 2).BaseOffset);
-        Assert.Equal(57, _target.Append(3, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 57 }, epoch: 2).BaseOffset);
+        Assert.Equal(
+            60,
+            _target
+                .Append(
+                    3,
+                    new BatchOptions
+                    {
+                        ProducerId = 9,
+                        ProducerEpoch = 0,
+                        BaseSequence = 60,
+                    },
+                    epoch: 2
+                )
+                .BaseOffset
+        );
+        Assert.Equal(
+            57,
+            _target
+                .Append(
+                    3,
+                    new BatchOptions
+                    {
+                        ProducerId = 9,
+                        ProducerEpoch = 0,
+                        BaseSequence = 57,
+                    },
+                    epoch: 2
+                )
+                .BaseOffset
+        );
     }
 
     [Theory]
@@ -75,7 +111,13 @@ public sealed class LogCopyTests : IDisposable
         Assert.All([45, 48, 51, 54, 57, 60, 48], sequence => Assert.Equal(sequence, _target.Append(3, At(sequence)).BaseOffset));
         Assert.Equal(63, _target.Log.LogEndOffset);
 
-        static BatchOptions At(int sequence) => new() { ProducerId = 9, ProducerEpoch = 0, BaseSequence = sequence };
+        static BatchOptions At(int sequence) =>
+            new()
+            {
+                ProducerId = 9,
+                ProducerEpoch = 0,
+                BaseSequence = sequence,
+            };
     }
 
     [Fact]
@@ -281,9 +323,7 @@ public sealed class LogCopyTests : IDisposable
 
     private void CopyAll(LogCopy copy)
     {
-        while (CopyPiece(copy))
-        {
-        }
+        while (CopyPiece(copy)) { }
 
         copy.Flush();
     }

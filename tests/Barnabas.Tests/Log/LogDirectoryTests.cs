@@ -10,7 +10,8 @@ namespace Barnabas.Tests.Log;
 
 public sealed class LogDirectoryTests : IDisposable
 {
-    private static readonly Uuid Topic = new(0x1234, 0x5678), Other = new(0x9999, 0x1111);
+    private static readonly Uuid Topic = new(0x1234, 0x5678),
+        Other = new(0x9999, 0x1111);
     private readonly TempFolder _folder = new();
     private readonly FileDisk _disk = new();
 
@@ -46,8 +47,13 @@ public sealed class LogDirectoryTests : IDisposable
         Assert.Equal(Other, reopened.Meta.DirectoryId);
     }
 
-    [Theory, InlineData("version=0\nbroker.id=1\n"), InlineData("version=1\ncluster.id=x\n"), InlineData(""),
-        InlineData("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=zz\n")]
+    [
+        Theory,
+        InlineData("version=0\nbroker.id=1\n"),
+        InlineData("version=1\ncluster.id=x\n"),
+        InlineData(""),
+        InlineData("version=1\ncluster.id=x\nnode.id=1\ndirectory.id=zz\n")
+    ]
     public void Invalid_meta_properties_are_reported_with_their_path(string text)
     {
         File.WriteAllText(_folder.At("meta.properties"), text);
@@ -104,8 +110,10 @@ public sealed class LogDirectoryTests : IDisposable
         var found = Assert.Single(second.Partitions);
         Assert.Equal((new TopicPartition("b-c", 12), (Uuid?)Topic), (found.Partition, found.TopicId));
         second.Remove(Assert.Single(second.PendingDeletions));
-        Assert.Equal(["b-c-12", "s-3.00000000000099990000000000001111-stray"],
-            Directory.GetDirectories(_folder.Path).Select(Path.GetFileName).Order());
+        Assert.Equal(
+            ["b-c-12", "s-3.00000000000099990000000000001111-stray"],
+            Directory.GetDirectories(_folder.Path).Select(Path.GetFileName).Order()
+        );
     }
 
     [Fact]
@@ -227,8 +235,10 @@ public sealed class LogDirectoryTests : IDisposable
     {
         Format();
         File.WriteAllText(_folder.At("log-start-offset-checkpoint"), "0\n2\na 0 1\n");
-        Assert.Contains("log-start-offset-checkpoint",
-            Assert.ThrowsAny<IOException>(() => LogDirectory.Open(_disk, _folder.Path, Other)).Message);
+        Assert.Contains(
+            "log-start-offset-checkpoint",
+            Assert.ThrowsAny<IOException>(() => LogDirectory.Open(_disk, _folder.Path, Other)).Message
+        );
         AssertUnlocked();
     }
 

@@ -12,7 +12,10 @@ public sealed class LogFaultTests
 {
     private static readonly LogConfig Config = LogConfig.Default with
     {
-        SegmentBytes = 600, IndexIntervalBytes = 100, RetentionBytes = 1500, RetentionMs = -1,
+        SegmentBytes = 600,
+        IndexIntervalBytes = 100,
+        RetentionBytes = 1500,
+        RetentionMs = -1,
     };
 
     [Theory, InlineData(false), InlineData(true)]
@@ -95,9 +98,11 @@ public sealed class LogFaultTests
     private sealed class Script(IDisk disk) : IDisposable
     {
         private readonly LogFixture _fixture = new() { Disk = disk, Config = Config };
-        private long _mustStart, _mustEnd; // The range that must survive.
+        private long _mustStart,
+            _mustEnd; // The range that must survive.
         private long _mayEnd; // The highest end offset that may survive.
-        private long _recoveryPoint, _logStart;
+        private long _recoveryPoint,
+            _logStart;
         private int _sequence;
 
         public void Run()
@@ -151,7 +156,12 @@ public sealed class LogFaultTests
             for (var i = 0; i < batches; i++)
             {
                 _mayEnd = Math.Max(_mayEnd, _mustEnd + 2);
-                var options = new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = _sequence };
+                var options = new BatchOptions
+                {
+                    ProducerId = 1,
+                    ProducerEpoch = 0,
+                    BaseSequence = _sequence,
+                };
                 var result = _fixture.Append(2, options, valueBytes: 60, epoch: (int)(_mustEnd / 10));
                 Assert.Equal((ErrorCode.None, _mustEnd), (result.ErrorCode, result.BaseOffset));
                 _mustEnd += 2;

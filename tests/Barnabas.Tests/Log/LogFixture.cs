@@ -31,24 +31,25 @@ internal sealed class LogFixture : IDisposable
 
     public PartitionLog Log => _log ??= Open().Log;
 
-    public OpenedLog Open(
-        bool clean = false, long recoveryPoint = 0, long logStart = 0, long highWatermark = 0, long firstDirty = -1)
+    public OpenedLog Open(bool clean = false, long recoveryPoint = 0, long logStart = 0, long highWatermark = 0, long firstDirty = -1)
     {
-        var opened = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = Disk,
-            DirectoryPath = Directory,
-            Partition = Partition,
-            Config = Config,
-            NowMs = NowMs,
-            IsClean = clean,
-            RemovesHoles = ClosesHoles,
-            TruncatesAtHole = TruncatesAtHole,
-            RecoveryPoint = recoveryPoint,
-            LogStartOffset = logStart,
-            HighWatermark = highWatermark,
-            FirstDirtyOffset = firstDirty,
-        });
+        var opened = PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = Disk,
+                DirectoryPath = Directory,
+                Partition = Partition,
+                Config = Config,
+                NowMs = NowMs,
+                IsClean = clean,
+                RemovesHoles = ClosesHoles,
+                TruncatesAtHole = TruncatesAtHole,
+                RecoveryPoint = recoveryPoint,
+                LogStartOffset = logStart,
+                HighWatermark = highWatermark,
+                FirstDirtyOffset = firstDirty,
+            }
+        );
         _log = opened.Log;
         return opened;
     }
@@ -131,15 +132,27 @@ internal sealed class LogFixture : IDisposable
 
     /// <summary>Creates a transaction marker.</summary>
     public static byte[] Marker(
-        long producerId, short epoch, bool isAbort, long baseOffset = 0, int leaderEpoch = 0, long timestampMs = 1_000_000)
+        long producerId,
+        short epoch,
+        bool isAbort,
+        long baseOffset = 0,
+        int leaderEpoch = 0,
+        long timestampMs = 1_000_000
+    )
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions
-        {
-            BaseOffset = baseOffset, PartitionLeaderEpoch = leaderEpoch, ProducerId = producerId, ProducerEpoch = epoch,
-            IsTransactional = true, IsControl = true,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                BaseOffset = baseOffset,
+                PartitionLeaderEpoch = leaderEpoch,
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                IsTransactional = true,
+                IsControl = true,
+            }
+        );
         builder.Append(timestampMs, new byte[] { 0, 0, 0, (byte)(isAbort ? 0 : 1) }, new byte[] { 0, 0, 0, 0, 0, 7 });
         builder.End();
         return output.Written.ToArray();
@@ -183,7 +196,7 @@ internal sealed class LogFixture : IDisposable
     public static List<RecordBatchHeader> ParseHeaders(byte[] bytes)
     {
         var headers = new List<RecordBatchHeader>();
-        for (var at = 0; at < bytes.Length;)
+        for (var at = 0; at < bytes.Length; )
         {
             Assert.True(RecordBatchHeader.TryRead(bytes.AsSpan(at), out var header));
             Assert.Equal(header.Crc, BatchStamp.ComputeCrc(bytes.AsSpan(at, (int)header.SizeBytes)));

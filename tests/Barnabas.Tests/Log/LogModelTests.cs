@@ -44,6 +44,7 @@ public sealed class LogModelTests
         private readonly Random _random;
         private readonly LogFixture _fixture;
         private readonly List<Model> _batches = [];
+
         // Includes the batches below the log start, which still determine each producer's last sequence.
         private readonly List<Model> _history = [];
         private long _start;
@@ -127,7 +128,9 @@ public sealed class LogModelTests
                 var sequence = producer < 0 ? -1 : NextSequence(producer);
                 var options = new BatchOptions
                 {
-                    ProducerId = producer, ProducerEpoch = (short)(producer < 0 ? -1 : 0), BaseSequence = sequence,
+                    ProducerId = producer,
+                    ProducerEpoch = (short)(producer < 0 ? -1 : 0),
+                    BaseSequence = sequence,
                 };
                 var batch = LogFixture.Batch(count, options, _random.Next(600), _fixture.NowMs);
                 var lease = LogFixture.Lease(batch);
@@ -153,7 +156,12 @@ public sealed class LogModelTests
                 return;
             }
 
-            var options = new BatchOptions { ProducerId = last.ProducerId, ProducerEpoch = 0, BaseSequence = last.Sequence };
+            var options = new BatchOptions
+            {
+                ProducerId = last.ProducerId,
+                ProducerEpoch = 0,
+                BaseSequence = last.Sequence,
+            };
             var result = _fixture.Append(last.Count, options, 10, _epoch);
             Assert.Equal((true, last.BaseOffset), (result.IsDuplicate, result.BaseOffset));
         }
@@ -168,8 +176,10 @@ public sealed class LogModelTests
 
         private void Retain()
         {
-            if (RetentionPlan.Create(_fixture.Log.View, _fixture.Config, _fixture.NowMs) is { } plan
-                && _fixture.Log.Delete(plan, _fixture.NowMs) is { } job)
+            if (
+                RetentionPlan.Create(_fixture.Log.View, _fixture.Config, _fixture.NowMs) is { } plan
+                && _fixture.Log.Delete(plan, _fixture.NowMs) is { } job
+            )
             {
                 job.Rename();
                 if (_random.Next(2) == 0)
@@ -250,7 +260,8 @@ public sealed class LogModelTests
             var found = LogFixture.ReadAll(view, _start, 1 + _random.Next(5000));
             Assert.Equal(
                 _batches.Select(b => (b.BaseOffset, b.NextOffset, b.ProducerId, b.Sequence, b.Epoch)),
-                found.Select(h => (h.BaseOffset, h.NextOffset, h.ProducerId, h.BaseSequence, h.PartitionLeaderEpoch)));
+                found.Select(h => (h.BaseOffset, h.NextOffset, h.ProducerId, h.BaseSequence, h.PartitionLeaderEpoch))
+            );
             if (_batches.Count == 0)
             {
                 return;

@@ -19,16 +19,22 @@ public sealed class LogReadersTests
         var log = fixture.Log;
         var isDone = false;
         var slices = new int[3];
-        var readers = Enumerable.Range(0, slices.Length).Select(n => Task.Factory.StartNew(
-            () =>
-            {
-                var random = new Random(n);
-                while (!Volatile.Read(ref isDone))
-                {
-                    Volatile.Write(ref slices[n], slices[n] + (Read(log.View, random, tail: n == 0) ? 1 : 0));
-                }
-            },
-            TaskCreationOptions.LongRunning)).ToArray();
+        var readers = Enumerable
+            .Range(0, slices.Length)
+            .Select(n =>
+                Task.Factory.StartNew(
+                    () =>
+                    {
+                        var random = new Random(n);
+                        while (!Volatile.Read(ref isDone))
+                        {
+                            Volatile.Write(ref slices[n], slices[n] + (Read(log.View, random, tail: n == 0) ? 1 : 0));
+                        }
+                    },
+                    TaskCreationOptions.LongRunning
+                )
+            )
+            .ToArray();
         for (var turn = 0; turn < 1000 || (!readers.Any(r => r.IsFaulted) && slices.Min() < 200); turn++)
         {
             fixture.NowMs++;

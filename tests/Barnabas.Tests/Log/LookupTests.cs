@@ -82,8 +82,9 @@ public sealed class LookupTests : IDisposable
 
         var view = _fixture.Log.View;
         Assert.True(view.FirstSegmentOffset == 0 && view.IsSegmentsBehind(0, ReadLimit.LogEnd));
-        Assert.All(Enumerable.Range(0, 180),
-            offset => Assert.Equal(new UnreadRecord(offset, Exists: true, 1000L * (offset / 3)), LogLookup.FindUnread(view, offset)));
+        Assert.All(Enumerable.Range(0, 180), offset =>
+            Assert.Equal(new UnreadRecord(offset, Exists: true, 1000L * (offset / 3)), LogLookup.FindUnread(view, offset))
+        );
         Assert.Equal(UnreadRecord.NoneBefore(180), LogLookup.FindUnread(view, 180));
     }
 

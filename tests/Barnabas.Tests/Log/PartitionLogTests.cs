@@ -133,7 +133,16 @@ public sealed class PartitionLogTests : IDisposable
     [Fact]
     public void Append_allocates_only_the_published_view()
     {
-        var batch = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0 }, 100);
+        var batch = LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 5,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            },
+            100
+        );
         var lease = LogFixture.Lease(batch);
         const int Turns = 2000;
         for (var turn = 0; turn < Turns; turn++)

@@ -83,7 +83,9 @@ public sealed class PowerFailureTests : IDisposable
         disk.Before = (operation, path) => changes.Add($"{operation} {Path.GetFileName(path)}");
         Assert.Equal(_batchBytes - 1, fixture.Open().Report.BytesTruncated);
         string[] expected =
-            [.. new[] { ("sync", 0), ("sync", 10), ("truncate", 20), ("sync", 20) }.Select(c => $"{c.Item1} {c.Item2:D20}.log")];
+        [
+            .. new[] { ("sync", 0), ("sync", 10), ("truncate", 20), ("sync", 20) }.Select(c => $"{c.Item1} {c.Item2:D20}.log"),
+        ];
         Assert.Equal(expected, changes);
         fixture.Log.Abandon();
     }

@@ -18,10 +18,27 @@ public sealed class ProducerMemoryTests
     public void Million_short_lived_producers_use_bounded_memory()
     {
         var states = new ProducerStates();
-        var bytes = LogFixture.Batch(1, new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true });
+        var bytes = LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 5,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            }
+        );
         ProducerTests.Apply(states, bytes, 0);
         var before = GC.GetTotalMemory(forceFullCollection: true);
-        bytes = LogFixture.Batch(1, new BatchOptions { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 });
+        bytes = LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 0,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            }
+        );
         for (var i = 1; i < 1_000_000; i++)
         {
             BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(43), 1000 + i);

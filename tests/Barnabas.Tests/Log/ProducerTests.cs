@@ -215,10 +215,16 @@ public sealed class ProducerTests : IDisposable
     }
 
     private AppendResult Produce(int sequence, int count, long producerId = 1, short epoch = 0, bool transactional = false) =>
-        _fixture.Append(count, new BatchOptions
-        {
-            ProducerId = producerId, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = transactional,
-        });
+        _fixture.Append(
+            count,
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+                IsTransactional = transactional,
+            }
+        );
 
     private void End(long producerId, bool isAbort)
     {

@@ -8,7 +8,9 @@ namespace Barnabas.Tests.Log;
 /// <summary>Tests that a log forgets the producers below the promoted end, whichever way it reaches that offset.</summary>
 public sealed class PromotedLogTests : IDisposable
 {
-    private const long PromotedEnd = 2, SourceProducer = 1, LocalProducer = 2;
+    private const long PromotedEnd = 2,
+        SourceProducer = 1,
+        LocalProducer = 2;
 
     private static readonly LogConfig Promoted = LogConfig.Default with
     {
@@ -71,9 +73,16 @@ public sealed class PromotedLogTests : IDisposable
         Assert.Empty(Producers);
     }
 
-    private static byte[] CreateBatch(int offset) => LogFixture.Batch(1, new BatchOptions
-    {
-        BaseOffset = offset, PartitionLeaderEpoch = 0, ProducerId = offset < PromotedEnd ? SourceProducer : LocalProducer,
-        ProducerEpoch = 0, BaseSequence = offset,
-    });
+    private static byte[] CreateBatch(int offset) =>
+        LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                BaseOffset = offset,
+                PartitionLeaderEpoch = 0,
+                ProducerId = offset < PromotedEnd ? SourceProducer : LocalProducer,
+                ProducerEpoch = 0,
+                BaseSequence = offset,
+            }
+        );
 }

@@ -13,10 +13,8 @@ public sealed class ResidencyTests : IDisposable
     private readonly ResidencyRecordingDisk _disk = new();
     private readonly LogFixture _fixture;
 
-    public ResidencyTests() => _fixture = new LogFixture
-    {
-        Disk = _disk, Config = LogConfig.Default with { SegmentBytes = 64 << 20, IndexIntervalBytes = 4096 },
-    };
+    public ResidencyTests() =>
+        _fixture = new LogFixture { Disk = _disk, Config = LogConfig.Default with { SegmentBytes = 64 << 20, IndexIntervalBytes = 4096 } };
 
     public void Dispose() => _fixture.Dispose();
 

@@ -40,7 +40,8 @@ public sealed class RewindTests
         var disk = new FaultyDisk(new FileDisk());
         using var fixture = new LogFixture
         {
-            Disk = disk, Config = LogConfig.Default with { SegmentBytes = 550, Preallocate = preallocates },
+            Disk = disk,
+            Config = LogConfig.Default with { SegmentBytes = 550, Preallocate = preallocates },
         };
         fixture.Append(3);
         disk.Before = (now, path) => FailIf(now == call && path.EndsWith("3.log", StringComparison.Ordinal), path);
@@ -94,7 +95,13 @@ public sealed class RewindTests
         Assert.Equal(ErrorCode.KafkaStorageError, fixture.Append().ErrorCode);
     }
 
-    private static BatchOptions Producer(int sequence) => new() { ProducerId = 7, ProducerEpoch = 0, BaseSequence = sequence };
+    private static BatchOptions Producer(int sequence) =>
+        new()
+        {
+            ProducerId = 7,
+            ProducerEpoch = 0,
+            BaseSequence = sequence,
+        };
 
     private static (ErrorCode Error, long Offset) GetOutcome(AppendResult result) => (result.ErrorCode, result.BaseOffset);
 

@@ -17,7 +17,12 @@ public sealed class TruncationTests : IDisposable
     {
         for (var i = 0; i < 20; i++)
         {
-            var options = new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = i * 2 };
+            var options = new BatchOptions
+            {
+                ProducerId = 1,
+                ProducerEpoch = 0,
+                BaseSequence = i * 2,
+            };
             _fixture.Append(2, options, valueBytes: 50, epoch: i / 5);
         }
 
@@ -26,7 +31,12 @@ public sealed class TruncationTests : IDisposable
         AssertEnd(end);
         _fixture.ReopenAfterCrash(recoveryPoint: 40);
         AssertEnd(end);
-        var options2 = new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = (int)end };
+        var options2 = new BatchOptions
+        {
+            ProducerId = 1,
+            ProducerEpoch = 0,
+            BaseSequence = (int)end,
+        };
         Assert.Equal(end, _fixture.Append(2, options2, epoch: 9).BaseOffset);
         Assert.Equal(9, _fixture.Log.View.Epochs.Latest);
         _fixture.ReopenClean();
@@ -66,8 +76,10 @@ public sealed class TruncationTests : IDisposable
     {
         _fixture.Append(5);
         _fixture.Log.TruncateFully(100, _fixture.NowMs);
-        Assert.Equal((100L, 100L, 100L),
-            (_fixture.Log.View.LogStartOffset, _fixture.Log.View.LogEndOffset, _fixture.Log.View.HighWatermark));
+        Assert.Equal(
+            (100L, 100L, 100L),
+            (_fixture.Log.View.LogStartOffset, _fixture.Log.View.LogEndOffset, _fixture.Log.View.HighWatermark)
+        );
         Assert.Equal(100, _fixture.Append(1).BaseOffset);
         _fixture.ReopenAfterCrash();
         Assert.Equal((100L, 101L), (_fixture.Log.View.LogStartOffset, _fixture.Log.View.LogEndOffset));
@@ -86,7 +98,17 @@ public sealed class TruncationTests : IDisposable
             fixture.Open();
             for (var i = 0; i < 20; i++)
             {
-                fixture.Append(2, new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = i * 2 }, valueBytes: 50, epoch: 3);
+                fixture.Append(
+                    2,
+                    new BatchOptions
+                    {
+                        ProducerId = 1,
+                        ProducerEpoch = 0,
+                        BaseSequence = i * 2,
+                    },
+                    valueBytes: 50,
+                    epoch: 3
+                );
             }
 
             var job = fixture.Log.BeginFlush(includeActive: true); // This writes the snapshots and indexes.
@@ -132,7 +154,16 @@ public sealed class TruncationTests : IDisposable
     [Fact]
     public void Truncating_a_segment_with_unloaded_indexes_keeps_its_aborted_transactions()
     {
-        _fixture.Append(1, new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true });
+        _fixture.Append(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 9,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            }
+        );
         _fixture.Append(LogFixture.Marker(9, 0, isAbort: true));
         _fixture.Append(1);
         _fixture.Log.Roll(_fixture.NowMs);
@@ -146,7 +177,13 @@ public sealed class TruncationTests : IDisposable
     [Fact]
     public void Truncation_keeps_a_transaction_whose_marker_is_not_replicated()
     {
-        var transaction = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        var transaction = new BatchOptions
+        {
+            ProducerId = 9,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
         AppendAhead(LogFixture.Batch(1, transaction), LogFixture.Marker(9, 0, isAbort: false));
         _fixture.Log.Roll(_fixture.NowMs);
         AppendAhead(LogFixture.Batch(1, new BatchOptions()), LogFixture.Batch(1, new BatchOptions()));
@@ -176,7 +213,10 @@ public sealed class TruncationTests : IDisposable
         var headers = LogFixture.ReadAll(_fixture.Log.View, 0);
         Assert.Equal(end / 2, headers.Count);
         Assert.Equal(end, headers.Count == 0 ? 0 : headers[^1].NextOffset);
-        var expected = latestEpoch > -2 ? latestEpoch : end == 0 ? -1 : (end - 1) / 10;
+        var expected =
+            latestEpoch > -2 ? latestEpoch
+            : end == 0 ? -1
+            : (end - 1) / 10;
         Assert.Equal(expected, _fixture.Log.View.Epochs.Latest);
     }
 }

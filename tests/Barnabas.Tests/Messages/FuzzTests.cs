@@ -42,8 +42,9 @@ public sealed class FuzzTests(ITestOutputHelper output)
             var bytes = mutator.Mutate(line.Bytes, 0, GoldenLine.All[random.Next(GoldenLine.All.Count)].Bytes);
             var walk = new ByteReader(bytes);
             var reader = new ByteReader(bytes);
-            var walked = GetEndPosition(
-                ref walk, (ref ByteReader r) => MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref r, line.Version));
+            var walked = GetEndPosition(ref walk, (ref ByteReader r) =>
+                MessageValidator.Validate(MessageTable.Find(line.Schema)!, ref r, line.Version)
+            );
             var read = GetEndPosition(ref reader, (ref ByteReader r) => MessageTable.Read(line.Schema, ref r, line.Version));
             Assert.True(walked == read, $"{line.Title}: walked to {walked}, read to {read}: {Convert.ToHexStringLower(bytes)}");
         }
@@ -55,7 +56,9 @@ public sealed class FuzzTests(ITestOutputHelper output)
         // Unknown tags allocate the most per byte: every three bytes need a one-byte array and an entry in a growing list.
         var request = new StreamsGroupHeartbeatRequest
         {
-            ActiveTasks = [], StandbyTasks = [], WarmupTasks = [],
+            ActiveTasks = [],
+            StandbyTasks = [],
+            WarmupTasks = [],
             UnknownTags = [.. Enumerable.Range(100, 150).Select(tag => new UnknownTag((uint)tag, [1]))],
         };
         var body = MessageCodec.Encode(request, 0);
@@ -80,7 +83,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
             for (var at = 40; at < 80; at++)
             {
                 var frame = writer.Written.ToArray();
-                new byte[] { 0xFF, 0xFF, 0x3F }.CopyTo(frame, at);   // An array length of about a million.
+                new byte[] { 0xFF, 0xFF, 0x3F }.CopyTo(frame, at); // An array length of about a million.
                 Decode(frame);
             }
         }

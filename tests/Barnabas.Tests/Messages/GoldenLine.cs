@@ -37,9 +37,15 @@ internal sealed record GoldenLine(string Schema, short Version, string Form, byt
         while (reader.ReadLine() is { } text)
         {
             var line = JsonDocument.Parse(text).RootElement;
-            lines.Add(new GoldenLine(
-                line.GetProperty("schema").GetString()!, line.GetProperty("version").GetInt16(), line.GetProperty("form").GetString()!,
-                Convert.FromHexString(line.GetProperty("hex").GetString()!), line.GetProperty("json")));
+            lines.Add(
+                new GoldenLine(
+                    line.GetProperty("schema").GetString()!,
+                    line.GetProperty("version").GetInt16(),
+                    line.GetProperty("form").GetString()!,
+                    Convert.FromHexString(line.GetProperty("hex").GetString()!),
+                    line.GetProperty("json")
+                )
+            );
         }
 
         return lines;

@@ -8,36 +8,39 @@ namespace Barnabas.Tests.Messages;
 public sealed class JsonTests
 {
     [Fact]
-    public void Golden_bytes_convert_to_Kafka_JSON() => GoldenLine.ForEach(line =>
-    {
-        using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream))
+    public void Golden_bytes_convert_to_Kafka_JSON() =>
+        GoldenLine.ForEach(line =>
         {
-            MessageJson.Write(json, MessageTable.Find(line.Schema)!, line.Bytes, line.Version);
-        }
+            using var stream = new MemoryStream();
+            using (var json = new Utf8JsonWriter(stream))
+            {
+                MessageJson.Write(json, MessageTable.Find(line.Schema)!, line.Bytes, line.Version);
+            }
 
-        var written = JsonDocument.Parse(stream.ToArray()).RootElement;
-        Assert.True(JsonElement.DeepEquals(line.Json, written), $"{written} for {line.Json}");
-    });
-
-    [Fact]
-    public void Golden_JSON_encodes_to_the_golden_bytes() => GoldenLine.ForEach(line =>
-    {
-        using var writer = new ByteWriter();
-        MessageJson.Encode(writer, MessageTable.Find(line.Schema)!, line.Json, line.Version);
-        Assert.Equal(Convert.ToHexStringLower(line.Bytes), Convert.ToHexStringLower(writer.Written));
-    });
+            var written = JsonDocument.Parse(stream.ToArray()).RootElement;
+            Assert.True(JsonElement.DeepEquals(line.Json, written), $"{written} for {line.Json}");
+        });
 
     [Fact]
-    public void Empty_JSON_object_encodes_as_the_minimal_message() => GoldenLine.ForEach(line =>
-    {
-        if (line.Form == "minimal")
+    public void Golden_JSON_encodes_to_the_golden_bytes() =>
+        GoldenLine.ForEach(line =>
         {
             using var writer = new ByteWriter();
-            MessageJson.Encode(writer, MessageTable.Find(line.Schema)!, JsonDocument.Parse("{}").RootElement, line.Version);
+            MessageJson.Encode(writer, MessageTable.Find(line.Schema)!, line.Json, line.Version);
             Assert.Equal(Convert.ToHexStringLower(line.Bytes), Convert.ToHexStringLower(writer.Written));
-        }
-    });
+        });
+
+    [Fact]
+    public void Empty_JSON_object_encodes_as_the_minimal_message() =>
+        GoldenLine.ForEach(line =>
+        {
+            if (line.Form == "minimal")
+            {
+                using var writer = new ByteWriter();
+                MessageJson.Encode(writer, MessageTable.Find(line.Schema)!, JsonDocument.Parse("{}").RootElement, line.Version);
+                Assert.Equal(Convert.ToHexStringLower(line.Bytes), Convert.ToHexStringLower(writer.Written));
+            }
+        });
 
     [Theory]
     [InlineData("""{"nmae": "t"}""")]

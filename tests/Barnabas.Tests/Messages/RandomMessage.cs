@@ -64,7 +64,11 @@ internal sealed class RandomMessage(Random random, int maxArrayLength = 3)
         }
         else if (field.IsArray)
         {
-            var count = random.Next(depth > 2 ? 2 : depth > 0 ? 4 : maxArrayLength + 1);
+            var count = random.Next(
+                depth > 2 ? 2
+                : depth > 0 ? 4
+                : maxArrayLength + 1
+            );
             Codec.WriteCount(w, count, f);
             for (var i = 0; i < count; i++)
             {
@@ -121,15 +125,16 @@ internal sealed class RandomMessage(Random random, int maxArrayLength = 3)
         }
     }
 
-    private long Number() => random.Next(6) switch
-    {
-        0 => 0,
-        1 => -1,
-        2 => long.MaxValue,
-        3 => long.MinValue,
-        4 => random.Next(1000),
-        _ => random.NextInt64(),
-    };
+    private long Number() =>
+        random.Next(6) switch
+        {
+            0 => 0,
+            1 => -1,
+            2 => long.MaxValue,
+            3 => long.MinValue,
+            4 => random.Next(1000),
+            _ => random.NextInt64(),
+        };
 
     private string Text()
     {

@@ -54,7 +54,9 @@ public sealed class RandomMessageTests
     {
         var start = new ProcessStartInfo("java")
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         start.ArgumentList.Add("-Xmx512m");
         start.ArgumentList.Add("-cp");
@@ -79,7 +81,9 @@ public sealed class RandomMessageTests
         checker.WaitForExit();
         var outputLines = output.Result.TrimEnd().Split('\n');
         Assert.True(
-            checker.ExitCode == 0, $"seed {TestSeed.Value}: {string.Join('\n', outputLines.Take(5))}\n{outputLines[^1]}\n{errors.Result}");
+            checker.ExitCode == 0,
+            $"seed {TestSeed.Value}: {string.Join('\n', outputLines.Take(5))}\n{outputLines[^1]}\n{errors.Result}"
+        );
         Assert.Equal($"{lines} lines agree with Kafka, 0 do not", outputLines[^1]);
     }
 

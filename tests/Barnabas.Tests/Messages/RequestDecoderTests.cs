@@ -8,23 +8,24 @@ namespace Barnabas.Tests.Messages;
 public sealed class RequestDecoderTests
 {
     [Fact]
-    public void Golden_requests_round_trip_through_a_frame() => GoldenLine.ForEach(line =>
-    {
-        if (!line.Schema.EndsWith("Request", StringComparison.Ordinal))
+    public void Golden_requests_round_trip_through_a_frame() =>
+        GoldenLine.ForEach(line =>
         {
-            return;
-        }
+            if (!line.Schema.EndsWith("Request", StringComparison.Ordinal))
+            {
+                return;
+            }
 
-        var key = (ApiKey)MessageTable.Find(line.Schema)!.Key;
-        using var writer = new ByteWriter();
-        FrameCodec.WriteRequestHeader(writer, key, line.Version, 77, "clïent");
-        writer.WriteSpan(line.Bytes);
-        var header = RequestDecoder.Decode(writer.Written, out var body);
-        Assert.Equal(key, header.Api!.Key);
-        Assert.Equal(77, header.CorrelationId);
-        Assert.Equal("clïent"u8.ToArray(), header.GetClientId(writer.Written).ToArray());
-        Assert.Equal(line.Bytes, MessageCodec.Encode(body!, line.Version));
-    });
+            var key = (ApiKey)MessageTable.Find(line.Schema)!.Key;
+            using var writer = new ByteWriter();
+            FrameCodec.WriteRequestHeader(writer, key, line.Version, 77, "clïent");
+            writer.WriteSpan(line.Bytes);
+            var header = RequestDecoder.Decode(writer.Written, out var body);
+            Assert.Equal(key, header.Api!.Key);
+            Assert.Equal(77, header.CorrelationId);
+            Assert.Equal("clïent"u8.ToArray(), header.GetClientId(writer.Written).ToArray());
+            Assert.Equal(line.Bytes, MessageCodec.Encode(body!, line.Version));
+        });
 
     [Fact]
     public void Unknown_version_decodes_without_a_body()

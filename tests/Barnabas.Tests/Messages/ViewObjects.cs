@@ -15,7 +15,8 @@ internal static class ViewObjects
         var request = new ProduceRequest
         {
             TransactionalId = view.HasTransactionalId ? Encoding.UTF8.GetString(view.TransactionalId) : null,
-            Acks = view.Acks, TimeoutMs = view.TimeoutMs,
+            Acks = view.Acks,
+            TimeoutMs = view.TimeoutMs,
         };
         var cursor = view.Cursor();
         while (cursor.NextTopic())
@@ -41,8 +42,13 @@ internal static class ViewObjects
         {
             ClusterId = view.HasClusterId ? Encoding.UTF8.GetString(view.ClusterId) : null,
             ReplicaId = view.Version <= 14 ? view.ReplicaId : -1,
-            MaxWaitMs = view.MaxWaitMs, MinBytes = view.MinBytes, MaxBytes = view.MaxBytes, IsolationLevel = view.IsolationLevel,
-            SessionId = view.SessionId, SessionEpoch = view.SessionEpoch, RackId = Encoding.UTF8.GetString(view.RackId),
+            MaxWaitMs = view.MaxWaitMs,
+            MinBytes = view.MinBytes,
+            MaxBytes = view.MaxBytes,
+            IsolationLevel = view.IsolationLevel,
+            SessionId = view.SessionId,
+            SessionEpoch = view.SessionEpoch,
+            RackId = Encoding.UTF8.GetString(view.RackId),
         };
         if (view.Version >= 15)
         {
@@ -56,13 +62,19 @@ internal static class ViewObjects
             request.Topics.Add(topic);
             while (cursor.NextPartition())
             {
-                topic.Partitions.Add(new()
-                {
-                    Partition = cursor.Partition, CurrentLeaderEpoch = cursor.CurrentLeaderEpoch, FetchOffset = cursor.FetchOffset,
-                    LastFetchedEpoch = cursor.LastFetchedEpoch, LogStartOffset = cursor.LogStartOffset,
-                    PartitionMaxBytes = cursor.PartitionMaxBytes, ReplicaDirectoryId = cursor.ReplicaDirectoryId,
-                    HighWatermark = cursor.HighWatermark,
-                });
+                topic.Partitions.Add(
+                    new()
+                    {
+                        Partition = cursor.Partition,
+                        CurrentLeaderEpoch = cursor.CurrentLeaderEpoch,
+                        FetchOffset = cursor.FetchOffset,
+                        LastFetchedEpoch = cursor.LastFetchedEpoch,
+                        LogStartOffset = cursor.LogStartOffset,
+                        PartitionMaxBytes = cursor.PartitionMaxBytes,
+                        ReplicaDirectoryId = cursor.ReplicaDirectoryId,
+                        HighWatermark = cursor.HighWatermark,
+                    }
+                );
             }
         }
 
@@ -72,7 +84,8 @@ internal static class ViewObjects
         {
             var topic = new FetchRequest.ForgottenTopic
             {
-                Topic = Encoding.UTF8.GetString(forgotten.TopicName), TopicId = forgotten.TopicId,
+                Topic = Encoding.UTF8.GetString(forgotten.TopicName),
+                TopicId = forgotten.TopicId,
             };
             request.ForgottenTopicsData.Add(topic);
             while (forgotten.NextPartition())
@@ -92,13 +105,20 @@ internal static class ViewObjects
             pieces.BeginTopic(Encoding.UTF8.GetBytes(topic.Name), topic.TopicId, topic.PartitionResponses.Count);
             foreach (var partition in topic.PartitionResponses)
             {
-                pieces.WritePartition(new ProducedPartition
-                {
-                    Index = partition.Index, Error = partition.ErrorCode, BaseOffset = partition.BaseOffset,
-                    LogAppendTimeMs = partition.LogAppendTimeMs, LogStartOffset = partition.LogStartOffset,
-                    RecordErrors = partition.RecordErrors, ErrorMessage = partition.ErrorMessage,
-                    CurrentLeaderId = partition.CurrentLeader.LeaderId, CurrentLeaderEpoch = partition.CurrentLeader.LeaderEpoch,
-                });
+                pieces.WritePartition(
+                    new ProducedPartition
+                    {
+                        Index = partition.Index,
+                        Error = partition.ErrorCode,
+                        BaseOffset = partition.BaseOffset,
+                        LogAppendTimeMs = partition.LogAppendTimeMs,
+                        LogStartOffset = partition.LogStartOffset,
+                        RecordErrors = partition.RecordErrors,
+                        ErrorMessage = partition.ErrorMessage,
+                        CurrentLeaderId = partition.CurrentLeader.LeaderId,
+                        CurrentLeaderEpoch = partition.CurrentLeader.LeaderEpoch,
+                    }
+                );
             }
         }
 
@@ -111,7 +131,13 @@ internal static class ViewObjects
         using var writer = new ByteWriter();
         var splices = new List<(int Position, byte[] Records)>();
         var pieces = new FetchResponseWriter(
-            writer, version, response.ThrottleTimeMs, response.ErrorCode, response.SessionId, response.Responses.Count);
+            writer,
+            version,
+            response.ThrottleTimeMs,
+            response.ErrorCode,
+            response.SessionId,
+            response.Responses.Count
+        );
         foreach (var topic in response.Responses)
         {
             pieces.BeginTopic(Encoding.UTF8.GetBytes(topic.Topic), topic.TopicId, topic.Partitions.Count);
@@ -135,17 +161,25 @@ internal static class ViewObjects
         return bytes.ToArray();
     }
 
-    private static FetchedPartition ToFetchedPartition(FetchResponse.PartitionData partition) => new()
-    {
-        Index = partition.PartitionIndex, Error = partition.ErrorCode, HighWatermark = partition.HighWatermark,
-        LastStableOffset = partition.LastStableOffset, LogStartOffset = partition.LogStartOffset,
-        DivergingEpoch = partition.DivergingEpoch.Epoch, DivergingEndOffset = partition.DivergingEpoch.EndOffset,
-        CurrentLeaderId = partition.CurrentLeader.LeaderId, CurrentLeaderEpoch = partition.CurrentLeader.LeaderEpoch,
-        SnapshotEndOffset = partition.SnapshotId.EndOffset, SnapshotEpoch = partition.SnapshotId.Epoch,
-        HasAbortedTransactions = partition.AbortedTransactions is not null,
-        AbortedTransactions =
-            (partition.AbortedTransactions ?? [])
-                .Select(aborted => new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset)).ToArray(),
-        PreferredReadReplica = partition.PreferredReadReplica, RecordsLength = partition.Records?.Length ?? -1,
-    };
+    private static FetchedPartition ToFetchedPartition(FetchResponse.PartitionData partition) =>
+        new()
+        {
+            Index = partition.PartitionIndex,
+            Error = partition.ErrorCode,
+            HighWatermark = partition.HighWatermark,
+            LastStableOffset = partition.LastStableOffset,
+            LogStartOffset = partition.LogStartOffset,
+            DivergingEpoch = partition.DivergingEpoch.Epoch,
+            DivergingEndOffset = partition.DivergingEpoch.EndOffset,
+            CurrentLeaderId = partition.CurrentLeader.LeaderId,
+            CurrentLeaderEpoch = partition.CurrentLeader.LeaderEpoch,
+            SnapshotEndOffset = partition.SnapshotId.EndOffset,
+            SnapshotEpoch = partition.SnapshotId.Epoch,
+            HasAbortedTransactions = partition.AbortedTransactions is not null,
+            AbortedTransactions = (partition.AbortedTransactions ?? [])
+                .Select(aborted => new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset))
+                .ToArray(),
+            PreferredReadReplica = partition.PreferredReadReplica,
+            RecordsLength = partition.Records?.Length ?? -1,
+        };
 }

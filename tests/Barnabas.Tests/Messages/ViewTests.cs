@@ -11,33 +11,33 @@ public sealed class ViewTests
 {
     [Fact]
     public void Produce_request_view_matches_the_golden_bytes() => ForEach("ProduceRequest", (bytes, version) =>
-    {
-        byte[] frame = [1, 2, 3, .. bytes];
-        var view = ProduceRequestView.Parse(frame, 3, version);
-        Assert.Equal(frame.Length, view.EndOffset);
-        return MessageCodec.Encode(ViewObjects.ToRequest(view, frame), version);
-    });
+        {
+            byte[] frame = [1, 2, 3, .. bytes];
+            var view = ProduceRequestView.Parse(frame, 3, version);
+            Assert.Equal(frame.Length, view.EndOffset);
+            return MessageCodec.Encode(ViewObjects.ToRequest(view, frame), version);
+        });
 
     [Fact]
     public void Fetch_request_view_matches_the_golden_bytes() => ForEach("FetchRequest", (bytes, version) =>
-    {
-        byte[] frame = [1, 2, 3, .. bytes];
-        var view = FetchRequestView.Parse(frame, 3, version);
-        Assert.Equal(frame.Length, view.EndOffset);
-        return MessageCodec.Encode(ViewObjects.ToRequest(view), version);
-    });
+        {
+            byte[] frame = [1, 2, 3, .. bytes];
+            var view = FetchRequestView.Parse(frame, 3, version);
+            Assert.Equal(frame.Length, view.EndOffset);
+            return MessageCodec.Encode(ViewObjects.ToRequest(view), version);
+        });
 
     [Fact]
     public void Produce_response_writer_matches_the_golden_bytes() => ForEach("ProduceResponse", (bytes, version) =>
-    {
-        using var writer = new ByteWriter();
-        ViewObjects.Write(writer, MessageCodec.Decode<ProduceResponse>(bytes, version), version);
-        return writer.Written.ToArray();
-    });
+        {
+            using var writer = new ByteWriter();
+            ViewObjects.Write(writer, MessageCodec.Decode<ProduceResponse>(bytes, version), version);
+            return writer.Written.ToArray();
+        });
 
     [Fact]
-    public void Fetch_response_writer_matches_the_golden_bytes() => ForEach("FetchResponse", (bytes, version) =>
-        ViewObjects.Serialize(MessageCodec.Decode<FetchResponse>(bytes, version), version));
+    public void Fetch_response_writer_matches_the_golden_bytes() =>
+        ForEach("FetchResponse", (bytes, version) => ViewObjects.Serialize(MessageCodec.Decode<FetchResponse>(bytes, version), version));
 
     [Fact]
     public void Truncated_request_is_malformed()
@@ -49,9 +49,10 @@ public sealed class ViewTests
                 var truncated = line.Bytes[..length];
                 Assert.Throws<MalformedException>(() =>
                 {
-                    _ = line.Schema == "ProduceRequest"
-                        ? ProduceRequestView.Parse(truncated, 0, line.Version).EndOffset
-                        : FetchRequestView.Parse(truncated, 0, line.Version).EndOffset;
+                    _ =
+                        line.Schema == "ProduceRequest"
+                            ? ProduceRequestView.Parse(truncated, 0, line.Version).EndOffset
+                            : FetchRequestView.Parse(truncated, 0, line.Version).EndOffset;
                 });
             }
         }

@@ -18,7 +18,12 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     public async Task Topic_is_created_configured_grown_and_deleted()
     {
         var page = await _browser.SubmitAsync(
-            "create-topic", "Create topic", ("name", " life "), ("partitions", "2"), ("configuration", "retention.ms = 60000\n\n"));
+            "create-topic",
+            "Create topic",
+            ("name", " life "),
+            ("partitions", "2"),
+            ("configuration", "retention.ms = 60000\n\n")
+        );
         AssertCommand(page, "topic create life --partitions 2 --config retention.ms=60000");
         var settings = await _browser.GetUntilAsync("topic-config?topic=life&q=retention.ms", "retention.ms 60000 1 min topic");
 
@@ -46,8 +51,10 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     public async Task Deletion_spares_what_was_created_after_its_review()
     {
         var topic = await console.CreateTopicAsync(1, "reviewed");
-        var (purge, delete) =
-            (await _browser.GetAsync($"purge-topic?topic={topic}"), await _browser.GetAsync($"delete-topic?topic={topic}"));
+        var (purge, delete) = (
+            await _browser.GetAsync($"purge-topic?topic={topic}"),
+            await _browser.GetAsync($"delete-topic?topic={topic}")
+        );
         await console.ProduceAsync(topic, 1, "later");
         AssertCommand(await _browser.SubmitAsync(purge, "Delete records", ("confirmation", topic)), $"topic purge {topic} --execute");
         Assert.Equal(["later"], (await _browser.SearchAsync($"topic={topic}")).Values);
@@ -56,9 +63,13 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
         await console.Admin.Topics.CreateAsync(new NewTopic(topic));
         await console.ProduceAsync(topic, 1, "recreated");
         Assert.Contains(
-            "created again since the review", (await _browser.SubmitAsync(delete, "Delete topic", ("confirmation", topic))).Text);
+            "created again since the review",
+            (await _browser.SubmitAsync(delete, "Delete topic", ("confirmation", topic))).Text
+        );
         Assert.Contains(
-            "created again since the review", (await _browser.SubmitAsync(purge, "Delete records", ("confirmation", topic))).Text);
+            "created again since the review",
+            (await _browser.SubmitAsync(purge, "Delete records", ("confirmation", topic))).Text
+        );
         Assert.Equal(["recreated"], (await _browser.SearchAsync($"topic={topic}")).Values);
     }
 
@@ -84,12 +95,22 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     public async Task Record_names_the_groups_that_have_committed_past_it_until_they_are_deleted()
     {
         var topic = await console.CreateTopicAsync(1, "a", "b");
-        var (past, before) =
-            (await console.CreateGroupAsync(topic, 2, $"a-{topic}"), await console.CreateGroupAsync(topic, 1, $"b-{topic}"));
+        var (past, before) = (
+            await console.CreateGroupAsync(topic, 2, $"a-{topic}"),
+            await console.CreateGroupAsync(topic, 1, $"b-{topic}")
+        );
         var url = $"record?topic={topic}&partition=0&offset=1";
-        Assert.Equal([[past, "committed past it", "2"], [before, "not reached", "1"]], (await _browser.GetAsync(url)).Rows);
-        AssertCommand(await _browser.SubmitAsync($"delete-group?group={past}", "Delete group", ("confirmation", past)),
-            $"group delete {past} --execute");
+        Assert.Equal(
+            [
+                [past, "committed past it", "2"],
+                [before, "not reached", "1"],
+            ],
+            (await _browser.GetAsync(url)).Rows
+        );
+        AssertCommand(
+            await _browser.SubmitAsync($"delete-group?group={past}", "Delete group", ("confirmation", past)),
+            $"group delete {past} --execute"
+        );
         Assert.Single((await _browser.GetAsync(url)).Rows);
     }
 
@@ -103,7 +124,11 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     public async Task Invalid_record_is_rejected_and_the_form_keeps_its_input(string field, string value, string message)
     {
         var page = await _browser.SubmitAsync(
-            $"produce?topic={await console.CreateTopicAsync()}", "Produce", ("value", "typed!"), (field, value));
+            $"produce?topic={await console.CreateTopicAsync()}",
+            "Produce",
+            ("value", "typed!"),
+            (field, value)
+        );
         Assert.Contains(message, page.Text);
         Assert.Equal("typed!", page.Document.QuerySelector("[name=value]")!.TextContent);
     }
@@ -114,56 +139,96 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     {
         var topic = await console.CreateTopicAsync();
         var page = await _browser.SubmitAsync(
-            $"produce?topic={topic}", "Produce", ("key", "it's"), ("value", "{\"a\":\n\"ü %s\"}"), ("headers", "h=1=2"));
+            $"produce?topic={topic}",
+            "Produce",
+            ("key", "it's"),
+            ("value", "{\"a\":\n\"ü %s\"}"),
+            ("headers", "h=1=2")
+        );
         Assert.Equal(0, (await shell.RunAsync(page.Command)).Code);
         await console.ProduceAsync(topic, 1, "{\"a\": 1}");
         var search = await _browser.GetAsync(
-            $"records?topic={topic}&from=oldest&filter={Uri.EscapeDataString("key == \"it's\" && headers.h == '1=2'")}");
+            $"records?topic={topic}&from=oldest&filter={Uri.EscapeDataString("key == \"it's\" && headers.h == '1=2'")}"
+        );
         var printed = await shell.RunAsync(search.Document.QuerySelector(".footer code")!.TextContent);
         Assert.Equal("{\"a\":\n\"ü %s\"}\n{\"a\":\n\"ü %s\"}\n", printed.Output);
-        Assert.Contains("--where cannot be combined with a group",
-            (await shell.RunAsync($"barnabas consume {topic} -g g --where a -b {console.Brokers}")).Errors);
-        foreach (var url in new[]
-        {
-            "topics?internal=1", $"topic?topic={topic}", $"topic-config?topic={topic}",
-            $"group?group={await console.CreateGroupAsync(topic, 1)}", "quotas",
-        })
+        Assert.Contains(
+            "--where cannot be combined with a group",
+            (await shell.RunAsync($"barnabas consume {topic} -g g --where a -b {console.Brokers}")).Errors
+        );
+        foreach (
+            var url in new[]
+            {
+                "topics?internal=1",
+                $"topic?topic={topic}",
+                $"topic-config?topic={topic}",
+                $"group?group={await console.CreateGroupAsync(topic, 1)}",
+                "quotas",
+            }
+        )
         {
             var command = (await _browser.GetAsync(url)).Document.QuerySelector(".footer code")!.TextContent;
             Assert.Equal((await shell.RunAsync($"{command} -o json")).Output, await GetJsonAsync(url));
         }
 
-        foreach (var url in new[]
-        {
-            "", "groups", "cluster", "quorum", "transactions", "broker-config?broker=1", "users", "acls", "schedules", "captures",
-            "mirrors",
-        })
+        foreach (
+            var url in new[]
+            {
+                "",
+                "groups",
+                "cluster",
+                "quorum",
+                "transactions",
+                "broker-config?broker=1",
+                "users",
+                "acls",
+                "schedules",
+                "captures",
+                "mirrors",
+            }
+        )
         {
             Assert.StartsWith("[", await GetJsonAsync(url));
-            Assert.Null(CommandLine.FindUsageError(
-                (await _browser.GetAsync(url)).Document.QuerySelector(".footer code")!.TextContent.Split(' ')[1..]));
+            Assert.Null(
+                CommandLine.FindUsageError(
+                    (await _browser.GetAsync(url)).Document.QuerySelector(".footer code")!.TextContent.Split(' ')[1..]
+                )
+            );
         }
 
         async Task<string> GetJsonAsync(string url) =>
-            await (await _browser.Http.SendAsync(
-                new(HttpMethod.Get, url) { Headers = { { "Accept", "application/json" } } })).Content.ReadAsStringAsync();
+            await (
+                await _browser.Http.SendAsync(new(HttpMethod.Get, url) { Headers = { { "Accept", "application/json" } } })
+            ).Content.ReadAsStringAsync();
     }
 
     [Fact]
     public async Task Users_ACLs_and_quotas_are_added_and_removed()
     {
         var page = await _browser.SubmitAsync(
-            "set-password", "Add user", ("user", "alice"), ("password", "first-secret"), ("repetition", "typo"));
+            "set-password",
+            "Add user",
+            ("user", "alice"),
+            ("password", "first-secret"),
+            ("repetition", "typo")
+        );
         Assert.DoesNotContain("first-secret", page.Html);
         AssertCommand(await _browser.SubmitAsync(page, "Add user", ("password", "pw"), ("repetition", "pw")), "user add alice");
         page = await _browser.GetUntilAsync("users?q=alice", "SCRAM-SHA-512");
-        AssertCommand(await _browser.SubmitAsync(
-            page.FindLink("Change password"), "Change password", ("password", "x"), ("repetition", "x")), "user password alice");
+        AssertCommand(
+            await _browser.SubmitAsync(page.FindLink("Change password"), "Change password", ("password", "x"), ("repetition", "x")),
+            "user password alice"
+        );
         AssertCommand(await _browser.SubmitAsync(page.FindLink("Remove"), "Remove user", ("confirmation", "alice")), "user remove alice");
         await _browser.GetUntilAsync("users?q=alice", "No users match");
 
         page = await _browser.SubmitAsync(
-            "add-acl", "Add ACL", ("principal", "alice"), ("resource", "topic:pay*"), ("host", "kafka.example"));
+            "add-acl",
+            "Add ACL",
+            ("principal", "alice"),
+            ("resource", "topic:pay*"),
+            ("host", "kafka.example")
+        );
         Assert.Contains("host names are not resolved", page.Text);
         AssertCommand(await _browser.SubmitAsync(page, "Add ACL", ("host", "")), "acl add User:alice read 'topic:pay*'");
         await _browser.GetUntilAsync("explain?principal=alice&resource=topic:payments", "The operation is allowed");
@@ -174,8 +239,10 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
         page = await _browser.SubmitAsync("set-quota", "Set quota", ("user", "alice"), ("client", "<default>"), ("limit", "2048"));
         AssertCommand(page, "quota set producer_byte_rate=2048 --user alice --client-defaults");
         page = await _browser.GetUntilAsync("quotas", "2 KiB/s");
-        AssertCommand(await _browser.SubmitAsync(page.FindLink("Edit"), "Set quota", ("limit", "")),
-            "quota remove producer_byte_rate --user alice --client-defaults");
+        AssertCommand(
+            await _browser.SubmitAsync(page.FindLink("Edit"), "Set quota", ("limit", "")),
+            "quota remove producer_byte_rate --user alice --client-defaults"
+        );
         await _browser.GetUntilAsync("quotas", "No quota is set");
     }
 
@@ -206,7 +273,9 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
         AssertCommand(page, $"schedule cancel {target}.later order-1 --execute");
         Assert.Empty(page.Rows);
         Assert.Equal(
-            HttpStatusCode.UnprocessableEntity, (await _browser.GetAsync($"resolve-scheduled?topic={target}&action=cancel&id=a")).Status);
+            HttpStatusCode.UnprocessableEntity,
+            (await _browser.GetAsync($"resolve-scheduled?topic={target}&action=cancel&id=a")).Status
+        );
     }
 
     [Fact]

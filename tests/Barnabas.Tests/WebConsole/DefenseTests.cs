@@ -76,7 +76,8 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
         var headers = (await _browser.Http.GetAsync(path)).Headers;
         Assert.StartsWith(
             "default-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'; require-trusted-types-for 'script'",
-            headers.GetValues("Content-Security-Policy").Single());
+            headers.GetValues("Content-Security-Policy").Single()
+        );
         Assert.Equal("nosniff", headers.GetValues("X-Content-Type-Options").Single());
         Assert.Equal(path != "page.js", headers.CacheControl!.NoStore);
     }
@@ -99,8 +100,12 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
         await using var consumer = new Consumer<string?, string>(
             new ConsumerOptions
             {
-                BootstrapServers = hostile.Brokers, GroupId = $"..{Markup}", ClientId = Markup, OffsetReset = OffsetReset.Earliest,
-            });
+                BootstrapServers = hostile.Brokers,
+                GroupId = $"..{Markup}",
+                ClientId = Markup,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         consumer.Subscribe([topic]);
         await consumer.ReadAsync().FirstAsync();
         await hostile.Admin.Users.SetPasswordAsync(Markup, "password");
@@ -110,10 +115,13 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
         using var browser = hostile.CreateBrowser();
         var encoded = Uri.EscapeDataString(Markup);
         var rows = (await browser.SearchAsync($"topic={topic}")).Table;
-        var queue = new Queue<string>(
-        [
-            "./", $"topics?q={encoded}&sort={encoded}", $"topic?topic={encoded}", $"records?topic={topic}&filter={encoded}&until={encoded}",
-            $"explain?principal={encoded}&resource=group:{encoded}", .. GetLinks(rows),
+        var queue = new Queue<string>([
+            "./",
+            $"topics?q={encoded}&sort={encoded}",
+            $"topic?topic={encoded}",
+            $"records?topic={topic}&filter={encoded}&until={encoded}",
+            $"explain?principal={encoded}&resource=group:{encoded}",
+            .. GetLinks(rows),
         ]);
         var (seen, withMarkup) = (new HashSet<string>(), new HashSet<string>());
         AssertIsInert(rows);
@@ -123,16 +131,34 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
             Assert.True(page.Status < HttpStatusCode.InternalServerError, $"{url}: {page.Text}");
             AssertIsInert(page);
             withMarkup.Add(page.Text.Contains("<img src=x onerror=alert(1)>") ? page.Url.AbsolutePath[1..] : "");
-            GetLinks(page).Where(
-                link => !Regex.IsMatch(link, "^(export|download)|[?&](sort|page|range)=") && seen.Add(Regex.Replace(link, "key=.*", "")))
-                .ToList().ForEach(queue.Enqueue);
+            GetLinks(page)
+                .Where(link =>
+                    !Regex.IsMatch(link, "^(export|download)|[?&](sort|page|range)=") && seen.Add(Regex.Replace(link, "key=.*", ""))
+                )
+                .ToList()
+                .ForEach(queue.Enqueue);
         }
 
         string[] expected =
         [
-            "record", "groups", "group", "topic-groups", "cluster", "broker", "transactions", "clients", "users", "acls", "quotas",
+            "record",
+            "groups",
+            "group",
+            "topic-groups",
+            "cluster",
+            "broker",
+            "transactions",
+            "clients",
+            "users",
+            "acls",
+            "quotas",
             "schedule",
-            "delete-group", "remove-user", "remove-acl", "abort-transaction", "resolve-scheduled", "explain",
+            "delete-group",
+            "remove-user",
+            "remove-acl",
+            "abort-transaction",
+            "resolve-scheduled",
+            "explain",
         ];
         Assert.Empty(expected.Except(withMarkup));
 
@@ -147,20 +173,26 @@ public sealed class DefenseTests(TestConsole console) : IDisposable
     }
 
     [Fact]
-    public void Templates_never_write_raw_HTML_and_scripts_parse_it_in_one_place() => Sources.AssertNone(
-        "Text must pass through Razor's encoder, and only fragments.js may parse HTML:",
-        from file in Sources.All
-        where file.Path.StartsWith("src/Barnabas.WebConsole/") && !file.Path.EndsWith("/fragments.js")
-        from match in Regex.Matches(
-            file.Text, @"HtmlString|IHtmlContent|WriteHtml|WriteLiteral|\.Raw\(|innerHTML|outerHTML|insertAdjacentHTML|JSON\.parse")
-        select $"{file.Path}: {match.Value}");
+    public void Templates_never_write_raw_HTML_and_scripts_parse_it_in_one_place() =>
+        Sources.AssertNone(
+            "Text must pass through Razor's encoder, and only fragments.js may parse HTML:",
+            from file in Sources.All
+            where file.Path.StartsWith("src/Barnabas.WebConsole/") && !file.Path.EndsWith("/fragments.js")
+            from match in Regex.Matches(
+                file.Text,
+                @"HtmlString|IHtmlContent|WriteHtml|WriteLiteral|\.Raw\(|innerHTML|outerHTML|insertAdjacentHTML|JSON\.parse"
+            )
+            select $"{file.Path}: {match.Value}"
+        );
 
     [Fact]
     public async Task Download_is_an_attachment_with_the_stored_bytes()
     {
         var response = await _browser.Http.GetAsync($"download?topic={await console.CreateTopicAsync(1, Markup)}&partition=0&offset=0");
-        Assert.Equal(("attachment", "application/octet-stream"),
-            (response.Content.Headers.ContentDisposition!.DispositionType, $"{response.Content.Headers.ContentType}"));
+        Assert.Equal(
+            ("attachment", "application/octet-stream"),
+            (response.Content.Headers.ContentDisposition!.DispositionType, $"{response.Content.Headers.ContentType}")
+        );
         Assert.Equal(Encoding.UTF8.GetBytes(Markup), await response.Content.ReadAsByteArrayAsync());
     }
 

@@ -9,7 +9,10 @@ namespace Barnabas.Tests.WebConsole;
 public sealed class GroupTypeTests
 {
     private static readonly string[] Settings =
-        ["share.coordinator.state.topic.num.partitions=1", "group.streams.initial.rebalance.delay.ms=0"];
+    [
+        "share.coordinator.state.topic.num.partitions=1",
+        "group.streams.initial.rebalance.delay.ms=0",
+    ];
 
     [Fact]
     public async Task Share_group_shows_its_unfinished_records_and_can_be_reset()

@@ -17,10 +17,14 @@ public sealed class MirrorPageTests
         var options = new ProducerOptions { BootstrapServers = console.Brokers };
         await using (var producer = new Producer<string, string>(options))
         {
-            await producer.SendAsync("_mirror.copy", "status", """
+            await producer.SendAsync(
+                "_mirror.copy",
+                "status",
+                """
                 {"phase":"Mirroring","instance":"host:1","source":"east:9092","patterns":"orders","measuredMs":1,
                 "topics":[{"name":"orders","target":"east.orders","phase":"Mirroring","lag":0,"behindMs":0}]}
-                """);
+                """
+            );
         }
 
         var page = await browser.GetUntilAsync("mirrors", "0 instances running");

@@ -34,10 +34,15 @@ public sealed class PartialFigureTests(TestConsole console)
         using var browser = console.CreateBrowser();
         var (read, unread) = (await console.CreateTopicAsync(1, "a"), await console.CreateTopicAsync(1, "b"));
         var group = await console.CreateGroupAsync(read, 1);
-        await using var consumer = new Consumer<byte[]?, byte[]?>(new ConsumerOptions
-        {
-            BootstrapServers = console.Brokers, GroupId = group, EnableAutoCommit = false, OffsetReset = OffsetReset.Earliest,
-        });
+        await using var consumer = new Consumer<byte[]?, byte[]?>(
+            new ConsumerOptions
+            {
+                BootstrapServers = console.Brokers,
+                GroupId = group,
+                EnableAutoCommit = false,
+                OffsetReset = OffsetReset.Earliest,
+            }
+        );
         consumer.Subscribe([read, unread]);
         await consumer.ReadAsync().FirstAsync();
         foreach (var url in new[] { $"group?group={group}", $"groups?q={group}" })
@@ -54,13 +59,18 @@ public sealed class PartialFigureTests(TestConsole console)
         string[] shared = [.. TestConsole.Secured[1..5], "sasl.enabled.mechanisms=PLAIN", "offsets.topic.num.partitions=1"];
         await using var first = TestNode.With(
             ["data"],
-            [.. shared, $"listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:{secured},CONTROLLER://127.0.0.1:{controller}"]);
+            [.. shared, $"listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:{secured},CONTROLLER://127.0.0.1:{controller}"]
+        );
         await using var second = TestNode.With(
             ["data"],
             [
-                .. shared, "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
+                .. shared,
+                "process.roles=broker",
+                "node.id=2",
+                "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0",
                 $"controller.quorum.bootstrap.servers=127.0.0.1:{controller}",
-            ]);
+            ]
+        );
         first.OpensController = true;
         await first.Start();
         await second.Start();

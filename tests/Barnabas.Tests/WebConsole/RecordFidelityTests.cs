@@ -39,10 +39,12 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
     {
         var (letters, topic) = (await console.CreateTopicAsync(), await console.CreateTopicAsync(6));
         await using var producer = console.CreateProducer();
-        await producer.SendAsync(new(letters, Key, [1])
-        {
-            Headers = [new(topicHeader, Encoding.UTF8.GetBytes(topic)), new(partitionHeader, Encoding.UTF8.GetBytes(partition))],
-        });
+        await producer.SendAsync(
+            new(letters, Key, [1])
+            {
+                Headers = [new(topicHeader, Encoding.UTF8.GetBytes(topic)), new(partitionHeader, Encoding.UTF8.GetBytes(partition))],
+            }
+        );
         Assert.Contains("of partition 5", (await _browser.SubmitAsync($"resend?topic={letters}&partition=0&offset=0", "Resend")).Text);
     }
 
@@ -169,7 +171,18 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
         await using var producer = console.CreateProducer();
         for (var i = 0; i < 2; i++)
         {
-            await producer.SendAsync(new(topic, i != index ? Key : oldKey is null ? null : "edited"u8.ToArray(), [1]) { Partition = 5 });
+            await producer.SendAsync(
+                new(
+                    topic,
+                    i != index ? Key
+                        : oldKey is null ? null
+                        : "edited"u8.ToArray(),
+                    [1]
+                )
+                {
+                    Partition = 5,
+                }
+            );
         }
 
         var file = Path.Join(console.DataFolder, $"{topic}.jsonl");
@@ -193,8 +206,9 @@ public sealed class RecordFidelityTests(TestConsole console) : IDisposable
     }
 
     private async Task<List<string>> ExportAsync(string query, string field) =>
-    [
-        .. (await _browser.Http.GetStringAsync($"export?{query}")).Split('\n', StringSplitOptions.RemoveEmptyEntries)
-            .Select(line => JsonElement.Parse(line).TryGetProperty(field, out var value) ? value.ToString() : ""),
-    ];
+        [
+            .. (await _browser.Http.GetStringAsync($"export?{query}"))
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries)
+                .Select(line => JsonElement.Parse(line).TryGetProperty(field, out var value) ? value.ToString() : ""),
+        ];
 }

@@ -77,10 +77,14 @@ public sealed class RecordFilterTests
     public void Size_and_depth_are_limited()
     {
         Assert.Contains("1 to 2000", Assert.Throws<ArgumentException>(() => RecordFilter.Parse(new string('a', 2001))).Message);
-        foreach (var deep in new[]
-        {
-            new string('(', 900) + "key == 1", new string('!', 900) + "key == 1", "value" + string.Concat(Enumerable.Repeat(".a", 900)),
-        })
+        foreach (
+            var deep in new[]
+            {
+                new string('(', 900) + "key == 1",
+                new string('!', 900) + "key == 1",
+                "value" + string.Concat(Enumerable.Repeat(".a", 900)),
+            }
+        )
         {
             Assert.Contains("nested", Assert.Throws<ArgumentException>(() => RecordFilter.Parse(deep)).Message);
         }
@@ -100,10 +104,22 @@ public sealed class RecordFilterTests
         }
     }
 
-    private static FilterResult Evaluate(string filter, string? value) => RecordFilter.Parse(filter).Evaluate(new RecordView
-    {
-        Partition = 3, Offset = 7, TimestampMs = 1_577_900_000_000, Key = "42"u8,
-        Value = value is null ? null : Encoding.UTF8.GetBytes(value),
-        Headers = new ConsumeHeaders([new("trace", "first"u8.ToArray()), new("no-value", null), new("trace", "second"u8.ToArray())]).Read(),
-    });
+    private static FilterResult Evaluate(string filter, string? value) =>
+        RecordFilter
+            .Parse(filter)
+            .Evaluate(
+                new RecordView
+                {
+                    Partition = 3,
+                    Offset = 7,
+                    TimestampMs = 1_577_900_000_000,
+                    Key = "42"u8,
+                    Value = value is null ? null : Encoding.UTF8.GetBytes(value),
+                    Headers = new ConsumeHeaders([
+                        new("trace", "first"u8.ToArray()),
+                        new("no-value", null),
+                        new("trace", "second"u8.ToArray()),
+                    ]).Read(),
+                }
+            );
 }

@@ -24,18 +24,33 @@ public sealed class RecordScanTests(TestConsole console)
         await using var producer = new Producer<string?, string>(
             new ProducerOptions
             {
-                BootstrapServers = console.Brokers, TransactionalId = topic, Compression = CompressionType.Lz4, BatchBytes = 30_000,
-            });
+                BootstrapServers = console.Brokers,
+                TransactionalId = topic,
+                Compression = CompressionType.Lz4,
+                BatchBytes = 30_000,
+            }
+        );
         for (var (round, number) = (0, 0); round < 12; round++)
         {
             await using var transaction = await producer.BeginTransactionAsync();
             var values = Enumerable.Range(0, random.Next(1, 150)).Select(_ => $"{++number} {(random.Next(4) == 0 ? "x" : "")}").ToList();
-            await Task.WhenAll(values.Select(value => producer.SendAsync(
-                new ProduceRecord<string?, string>(
-                    topic, Convert.ToHexString([.. Enumerable.Range(0, random.Next(2000)).Select(_ => (byte)random.Next())]), value)
-                {
-                    Partition = random.Next(3), Timestamp = DateTimeOffset.UtcNow.Date.AddMilliseconds(int.Parse(value.Split(' ')[0])),
-                }).AsTask()));
+            await Task.WhenAll(
+                values.Select(value =>
+                    producer
+                        .SendAsync(
+                            new ProduceRecord<string?, string>(
+                                topic,
+                                Convert.ToHexString([.. Enumerable.Range(0, random.Next(2000)).Select(_ => (byte)random.Next())]),
+                                value
+                            )
+                            {
+                                Partition = random.Next(3),
+                                Timestamp = DateTimeOffset.UtcNow.Date.AddMilliseconds(int.Parse(value.Split(' ')[0])),
+                            }
+                        )
+                        .AsTask()
+                )
+            );
             await (round % 3 == 1 ? transaction.AbortAsync() : transaction.CommitAsync());
             committed.AddRange(round % 3 == 1 ? [] : values);
         }
@@ -44,19 +59,24 @@ public sealed class RecordScanTests(TestConsole console)
         await using var last = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, null, "open x");
         var reader = await OpenAsync(topic);
-        foreach (var (filter, maxMatches, maxBytes) in new[]
-        {
-            (null, 37, long.MaxValue), ("x", 11, long.MaxValue), ((string?)"x", 500, 1),
-        })
+        foreach (
+            var (filter, maxMatches, maxBytes) in new[] { (null, 37, long.MaxValue), ("x", 11, long.MaxValue), ((string?)"x", 500, 1) }
+        )
         {
             var (found, ranges) = (new List<string>(), await reader.GetRangesAsync([0, 1, 2], default));
             while (ranges.Count > 0)
             {
-                using var scan = new RecordScan(reader, OffsetRange.Parse(OffsetRange.Format(ranges)), new ScanOptions
-                {
-                    IsNewestFirst = isNewestFirst, Filter = filter is null ? null : RecordFilter.Parse(filter), MaxMatches = maxMatches,
-                    MaxBytes = maxBytes,
-                });
+                using var scan = new RecordScan(
+                    reader,
+                    OffsetRange.Parse(OffsetRange.Format(ranges)),
+                    new ScanOptions
+                    {
+                        IsNewestFirst = isNewestFirst,
+                        Filter = filter is null ? null : RecordFilter.Parse(filter),
+                        MaxMatches = maxMatches,
+                        MaxBytes = maxBytes,
+                    }
+                );
                 found.AddRange(GetValues(await scan.ReadToEndAsync(default)));
                 Assert.NotEqual(ranges, scan.Remaining);
                 ranges = scan.Remaining;
@@ -95,8 +115,14 @@ public sealed class RecordScanTests(TestConsole console)
         var topic = await console.CreateTopicAsync(1, "first");
         await console.ProduceAsync(topic, 1, "second");
         await console.ProduceAsync(topic, 1, "third");
-        using (var file = File.Open(Directory.GetFiles(Path.Join(console.DataFolder, $"{topic}-0"), "*.log")[0], FileMode.Open,
-            FileAccess.ReadWrite, FileShare.ReadWrite))
+        using (
+            var file = File.Open(
+                Directory.GetFiles(Path.Join(console.DataFolder, $"{topic}-0"), "*.log")[0],
+                FileMode.Open,
+                FileAccess.ReadWrite,
+                FileShare.ReadWrite
+            )
+        )
         {
             var bytes = new byte[300];
             file.Position = bytes.AsSpan(0, file.Read(bytes)).IndexOf("second"u8);
@@ -113,13 +139,24 @@ public sealed class RecordScanTests(TestConsole console)
     {
         var topic = await console.CreateTopicAsync(8);
         await using var producer = console.CreateProducer();
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(partition =>
-            producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>(topic, "k"u8.ToArray(), []) { Partition = partition }).AsTask()));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 8)
+                .Select(partition =>
+                    producer.SendAsync(new ProduceRecord<byte[]?, byte[]?>(topic, "k"u8.ToArray(), []) { Partition = partition }).AsTask()
+                )
+        );
         var reader = await OpenAsync(topic);
         using var scan = new RecordScan(
-            reader, await reader.GetRangesAsync([.. Enumerable.Range(0, 8)], default), new() { Filter = RecordFilter.Parse("key == 'k'") });
+            reader,
+            await reader.GetRangesAsync([.. Enumerable.Range(0, 8)], default),
+            new() { Filter = RecordFilter.Parse("key == 'k'") }
+        );
         HashSet<int> likely =
-            [KeyPartitioner.GetPartition("k"u8, KeyHash.Murmur2, 8), KeyPartitioner.GetPartition("k"u8, KeyHash.Crc32, 8)];
+        [
+            KeyPartitioner.GetPartition("k"u8, KeyHash.Murmur2, 8),
+            KeyPartitioner.GetPartition("k"u8, KeyHash.Crc32, 8),
+        ];
         Assert.Equal(likely, [.. (await scan.ReadAsync(default)).Select(found => found.Record.Partition)]);
         Assert.Equal(8 - likely.Count, (await scan.ReadToEndAsync(default)).Count);
     }

@@ -21,16 +21,25 @@ internal sealed class SeparateConsole : IAsyncDisposable
             client.BootstrapServers = brokers;
             if (user is not null)
             {
-                (client.Security.Sasl, client.Security.Username, client.Security.Password) =
-                    (SaslMechanism.Plain, user, TestConsole.Password);
+                (client.Security.Sasl, client.Security.Username, client.Security.Password) = (
+                    SaslMechanism.Plain,
+                    user,
+                    TestConsole.Password
+                );
             }
         }
 
-        _server = new ConsoleServer(ListenSocket.Open(new IPEndPoint(IPAddress.Loopback, 0), NodeConsole.Backlog), new ConsoleOptions
-        {
-            ConfigureClient = Configure, Commands = new ConsoleCommands(),
-            OnError = (_, error) => _errors.Enqueue(error), PageTimeout = pageTimeout ?? Polling.Limit, CallTimeout = Polling.Limit,
-        });
+        _server = new ConsoleServer(
+            ListenSocket.Open(new IPEndPoint(IPAddress.Loopback, 0), NodeConsole.Backlog),
+            new ConsoleOptions
+            {
+                ConfigureClient = Configure,
+                Commands = new ConsoleCommands(),
+                OnError = (_, error) => _errors.Enqueue(error),
+                PageTimeout = pageTimeout ?? Polling.Limit,
+                CallTimeout = Polling.Limit,
+            }
+        );
         Browser = new TestBrowser(new Uri(_server.Address));
     }
 

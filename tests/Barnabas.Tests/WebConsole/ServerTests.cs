@@ -14,8 +14,11 @@ public sealed class ServerTests
     private const string Listen = "barnabas.console.listen";
 
     private static readonly string[] SaslAndTls =
-        ["listeners=SASL_SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "inter.broker.listener.name=SASL_SSL",
-            "sasl.enabled.mechanisms=SCRAM-SHA-512"];
+    [
+        "listeners=SASL_SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+        "inter.broker.listener.name=SASL_SSL",
+        "sasl.enabled.mechanisms=SCRAM-SHA-512",
+    ];
 
     [Fact]
     [ConfigKey("barnabas.console.listen")]
@@ -48,7 +51,8 @@ public sealed class ServerTests
         Assert.NotNull(ConsoleConfig.Read(Load([Public, "barnabas.insecure.allow.public=true"])));
         Assert.Throws<StartupException>(() => ConsoleConfig.Read(Load([.. SaslAndTls, Public, "barnabas.console.tls=false"])));
         Assert.Throws<StartupException>(() =>
-            ConsoleConfig.Read(Load(["listeners=SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "inter.broker.listener.name=SSL", Public])));
+            ConsoleConfig.Read(Load(["listeners=SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "inter.broker.listener.name=SSL", Public]))
+        );
     }
 
     [Fact]
@@ -57,11 +61,15 @@ public sealed class ServerTests
         using var taken = new TcpListener(IPAddress.Loopback, 0);
         taken.Start();
         var config = Load([$"{Listen}={taken.LocalEndpoint}"]);
-        Assert.Contains($"the port is in use; choose another address with {Listen}",
-            Assert.Throws<StartupException>(() => NodeConsole.Bind(config, OperatorLog.None)).Message);
+        Assert.Contains(
+            $"the port is in use; choose another address with {Listen}",
+            Assert.Throws<StartupException>(() => NodeConsole.Bind(config, OperatorLog.None)).Message
+        );
 
         var settings = config.Static.ToDictionary(
-            each => each.Key, each => each.Key == Listen ? each.Value with { Origin = SingleNodeProfile.Origin } : each.Value);
+            each => each.Key,
+            each => each.Key == Listen ? each.Value with { Origin = SingleNodeProfile.Origin } : each.Value
+        );
         using var output = new MemoryStream();
         Assert.Null(NodeConsole.Bind(new BrokerConfig(settings, null), new OperatorLog(output, isJson: true, LogLevel.Info)));
         Polling.Until(() => System.Text.Encoding.UTF8.GetString(output.ToArray()).Contains("the web console is off"));
@@ -72,10 +80,12 @@ public sealed class ServerTests
     public async Task Web_server_starts_at_the_first_connection_and_survives_an_exception()
     {
         var isBroken = true;
-        await using var console = await TestConsole.StartAsync([], options => options with
-        {
-            ConfigureClient = client => (isBroken ? throw new InvalidOperationException("a bug") : options.ConfigureClient)(client),
-        });
+        await using var console = await TestConsole.StartAsync([], options =>
+            options with
+            {
+                ConfigureClient = client => (isBroken ? throw new InvalidOperationException("a bug") : options.ConfigureClient)(client),
+            }
+        );
         await console.CreateTopicAsync();
         Assert.False(console.Server.IsStarted);
         using var browser = console.CreateBrowser();
@@ -93,10 +103,12 @@ public sealed class ServerTests
     {
         var keystore = Path.GetTempFileName();
         File.WriteAllText(keystore, new TestCertificateAuthority().IssueKeystore());
-        await using var console = await TestConsole.StartAsync(
-        [
-            "listeners=PLAINTEXT://127.0.0.1:0,SSL://localhost:0,CONTROLLER://127.0.0.1:0", "barnabas.console.listener.name=SSL",
-            "barnabas.console.tls=true", "ssl.keystore.type=PEM", $"ssl.keystore.location={keystore}",
+        await using var console = await TestConsole.StartAsync([
+            "listeners=PLAINTEXT://127.0.0.1:0,SSL://localhost:0,CONTROLLER://127.0.0.1:0",
+            "barnabas.console.listener.name=SSL",
+            "barnabas.console.tls=true",
+            "ssl.keystore.type=PEM",
+            $"ssl.keystore.location={keystore}",
         ]);
         File.Delete(keystore);
         Assert.Equal($"https://localhost:{console.Url.Port}", console.Server.Address);
@@ -109,16 +121,23 @@ public sealed class ServerTests
     [Trait("Category", "Slow")]
     public async Task Page_names_a_late_read_and_a_later_page_receives_it()
     {
-        await using var console =
-            await TestConsole.StartAsync([], options => options with { PageTimeout = TimeSpan.FromMilliseconds(100) });
+        await using var console = await TestConsole.StartAsync([], options =>
+            options with
+            {
+                PageTimeout = TimeSpan.FromMilliseconds(100),
+            }
+        );
         using var browser = console.CreateBrowser();
         await console.Admin.Quotas.SetAsync(new("alice"), new Dictionary<string, double?> { ["request_percentage"] = 5 });
         console.Faults.Add("DescribeClientQuotas", new() { Delay = TimeSpan.FromHours(1) });
         Assert.Contains("It has not returned the quotas yet", (await browser.GetAsync("quotas")).Text);
         Assert.Equal("1", (await browser.GetAsync("quotas")).Document.QuerySelector(".page")!.GetAttribute("data-refresh"));
 
-        var (cache, result, reads) =
-            (new ReadCache(new Microsoft.Extensions.Time.Testing.FakeTimeProvider()), new TaskCompletionSource<string>(), 0);
+        var (cache, result, reads) = (
+            new ReadCache(new Microsoft.Extensions.Time.Testing.FakeTimeProvider()),
+            new TaskCompletionSource<string>(),
+            0
+        );
         Task<string> GetAsync(TimeSpan timeout) =>
             cache.GetAsync("key", TimeSpan.Zero, () => ++reads == 1 ? result.Task : Task.FromResult("new"), timeout, default);
         await Assert.ThrowsAsync<TimeoutException>(() => GetAsync(TimeSpan.Zero));
@@ -135,16 +154,23 @@ public sealed class ServerTests
         var (first, second) = (new StreamSlots(2, 1, node), new StreamSlots(2, 1, node));
         Task SearchAsync(StreamSlots slots) => slots.RunAsync(isTail: false, () => release.Task, default);
         Task[] running = [SearchAsync(first), SearchAsync(first), SearchAsync(second)];
-        var rejected =
-            await Task.WhenAll(new[] { first, second }.Select(slots => Assert.ThrowsAsync<PageException>(() => SearchAsync(slots))));
-        Assert.Equal(["This principal already runs 2 searches", "The console already runs 3 searches"],
-            rejected.Select(error => error.Message.Split('.')[0]));
+        var rejected = await Task.WhenAll(
+            new[] { first, second }.Select(slots => Assert.ThrowsAsync<PageException>(() => SearchAsync(slots)))
+        );
+        Assert.Equal(
+            ["This principal already runs 2 searches", "The console already runs 3 searches"],
+            rejected.Select(error => error.Message.Split('.')[0])
+        );
         release.SetResult();
         await Task.WhenAll([.. running, SearchAsync(first)]);
     }
 
-    private static BrokerConfig Load(string[] settings) => ConfigLoader.Load(new ConfigInputs
-    {
-        HasConsole = true, Flags = [.. settings.Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
-    });
+    private static BrokerConfig Load(string[] settings) =>
+        ConfigLoader.Load(
+            new ConfigInputs
+            {
+                HasConsole = true,
+                Flags = [.. settings.Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
+            }
+        );
 }

@@ -50,19 +50,21 @@ public sealed class SignInTests : IAsyncLifetime
         Assert.Equal("/sign-in", (await _browser.SubmitAsync(page, "Sign out")).Url.AbsolutePath);
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
-            while (await tail.MoveNextAsync())
-            {
-            }
+            while (await tail.MoveNextAsync()) { }
         });
     }
 
     [Fact]
     public async Task Cookie_is_random_protected_and_worthless_after_a_sign_out()
     {
-        using var http =
-            new HttpClient(new SocketsHttpHandler { UseCookies = false, AllowAutoRedirect = false }) { BaseAddress = _console.Url };
+        using var http = new HttpClient(new SocketsHttpHandler { UseCookies = false, AllowAutoRedirect = false })
+        {
+            BaseAddress = _console.Url,
+        };
         var response = await http.PostAsync(
-            "sign-in?next=//other.example", new FormUrlEncodedContent([new("user", "admin"), new("password", TestConsole.Password)]));
+            "sign-in?next=//other.example",
+            new FormUrlEncodedContent([new("user", "admin"), new("password", TestConsole.Password)])
+        );
         var cookie = response.Headers.GetValues("Set-Cookie").Single();
         Assert.Matches($"^barnabas-{_console.Url.Port}=[-_A-Za-z0-9]{{43}}; HttpOnly; SameSite=Strict$", cookie);
         Assert.Equal("./", response.Headers.Location!.OriginalString);
@@ -128,14 +130,20 @@ public sealed class SignInTests : IAsyncLifetime
             var claims = $$"""{"sub":"{{user}}","iat":1,"exp":{{DateTimeOffset.UtcNow.AddHours(1).ToUnixTimeSeconds()}}}""";
             var token = $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
             var basic = Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{TestConsole.Password}"));
-            foreach (var (name, value) in new[]
-            {
-                ("Authorization", $"Basic {basic}"), ("Authorization", $"Bearer {token}"), ("X-Forwarded-Access-Token", token),
-            })
+            foreach (
+                var (name, value) in new[]
+                {
+                    ("Authorization", $"Basic {basic}"),
+                    ("Authorization", $"Bearer {token}"),
+                    ("X-Forwarded-Access-Token", token),
+                }
+            )
             {
                 var response = await _browser.Http.SendAsync(new(HttpMethod.Get, "topics") { Headers = { { name, value } } });
                 Assert.Equal(
-                    (HttpStatusCode.OK, isAdmin), (response.StatusCode, (await response.Content.ReadAsStringAsync()).Contains(topic)));
+                    (HttpStatusCode.OK, isAdmin),
+                    (response.StatusCode, (await response.Content.ReadAsStringAsync()).Contains(topic))
+                );
             }
         }
 
@@ -155,8 +163,20 @@ public sealed class SignInTests : IAsyncLifetime
         }
 
         await _browser.SignInAsync("guest");
-        string[] lists = ["", "topics", "groups", "cluster", "quorum", "reassignments", "transactions", "broker?broker=1", "clients",
-            "schedules", "captures"];
+        string[] lists =
+        [
+            "",
+            "topics",
+            "groups",
+            "cluster",
+            "quorum",
+            "reassignments",
+            "transactions",
+            "broker?broker=1",
+            "clients",
+            "schedules",
+            "captures",
+        ];
         foreach (var url in lists)
         {
             var page = await _browser.GetAsync(url);
@@ -166,11 +186,15 @@ public sealed class SignInTests : IAsyncLifetime
 
         (string Url, string Permission)[] denied =
         [
-            ("users", "Describe on the cluster"), ("acls", "Describe on the cluster"), ("quotas", "DescribeConfigs on the cluster"),
-            ("broker-config?broker=1", "DescribeConfigs on the cluster"), ($"topic?topic={topic}", $"Describe on topic:{topic}"),
+            ("users", "Describe on the cluster"),
+            ("acls", "Describe on the cluster"),
+            ("quotas", "DescribeConfigs on the cluster"),
+            ("broker-config?broker=1", "DescribeConfigs on the cluster"),
+            ($"topic?topic={topic}", $"Describe on topic:{topic}"),
             ($"record?topic={topic}&partition=0&offset=0", $"Describe on topic:{topic}"),
             ($"export?topic={topic}", $"Describe on topic:{topic}"),
-            ($"group?group={group}", $"Describe on group:{group}"), ("mirrors", "Describe and DescribeConfigs on the cluster"),
+            ($"group?group={group}", $"Describe on group:{group}"),
+            ("mirrors", "Describe and DescribeConfigs on the cluster"),
         ];
         foreach (var (url, permission) in denied)
         {
@@ -178,7 +202,9 @@ public sealed class SignInTests : IAsyncLifetime
         }
 
         Assert.Contains(
-            "User:guest needs Create on topic:mine.", (await _browser.SubmitAsync("create-topic", "Create topic", ("name", "mine"))).Text);
+            "User:guest needs Create on topic:mine.",
+            (await _browser.SubmitAsync("create-topic", "Create topic", ("name", "mine"))).Text
+        );
     }
 
     [Fact]
@@ -218,9 +244,7 @@ public sealed class SignInTests : IAsyncLifetime
         _time.Advance(TimeSpan.FromMinutes(1));
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
-            while (await tail.MoveNextAsync())
-            {
-            }
+            while (await tail.MoveNextAsync()) { }
         });
     }
 }

@@ -41,9 +41,10 @@ internal sealed class TestBrowser(Uri root) : IDisposable
 {
     public HttpClient Http { get; } =
         new(new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = (_, _, _, _) => true } })
-    {
-        BaseAddress = root, Timeout = 2 * Polling.Limit,
-    };
+        {
+            BaseAddress = root,
+            Timeout = 2 * Polling.Limit,
+        };
 
     public async Task<WebPage> GetAsync(string url) => await ReadAsync(await Http.GetAsync(url));
 
@@ -52,31 +53,47 @@ internal sealed class TestBrowser(Uri root) : IDisposable
     {
         var page = await GetAsync(url);
         await Polling.Until(
-            () => page.Text.Contains(text), async () => { await Task.Delay(20); page = await GetAsync(url); }, $"{text} in {url}");
+            () => page.Text.Contains(text),
+            async () =>
+            {
+                await Task.Delay(20);
+                page = await GetAsync(url);
+            },
+            $"{text} in {url}"
+        );
         return page;
     }
 
     /// <summary>Submits the form that has a button, with some fields changed.</summary>
     public async Task<WebPage> SubmitAsync(WebPage page, string button, params (string Name, string Value)[] changes)
     {
-        var form = page.Document.QuerySelectorAll<IHtmlFormElement>("form[method=post]")
+        var form = page
+            .Document.QuerySelectorAll<IHtmlFormElement>("form[method=post]")
             .FirstOrDefault(each => each.QuerySelector("button:not([type])")!.TextContent == button);
         Assert.True(form is not null, $"There is no button '{button}' in: {page.Text}");
-        var fields = form.QuerySelectorAll("input:not([type=checkbox]), input:checked, textarea, select").ToDictionary(
-            each => each.GetAttribute("name")!, each => each switch
-            {
-                IHtmlSelectElement choice => (choice.QuerySelector("option[selected]") ?? choice.Options[0]).GetAttribute("value"),
-                IHtmlTextAreaElement lines => lines.Value,
-                _ => each.GetAttribute("value") ?? "",
-            });
+        var fields = form.QuerySelectorAll("input:not([type=checkbox]), input:checked, textarea, select")
+            .ToDictionary(
+                each => each.GetAttribute("name")!,
+                each =>
+                    each switch
+                    {
+                        IHtmlSelectElement choice => (choice.QuerySelector("option[selected]") ?? choice.Options[0]).GetAttribute("value"),
+                        IHtmlTextAreaElement lines => lines.Value,
+                        _ => each.GetAttribute("value") ?? "",
+                    }
+            );
         foreach (var (name, value) in changes)
         {
             Assert.NotNull(form.QuerySelector($"[name={name}]"));
             fields[name] = value;
         }
 
-        return await ReadAsync(await Http.PostAsync(new Uri(page.Url, form.GetAttribute("action")), new FormUrlEncodedContent(
-            fields.Select(each => KeyValuePair.Create(each.Key, each.Value!.ReplaceLineEndings("\r\n"))))));
+        return await ReadAsync(
+            await Http.PostAsync(
+                new Uri(page.Url, form.GetAttribute("action")),
+                new FormUrlEncodedContent(fields.Select(each => KeyValuePair.Create(each.Key, each.Value!.ReplaceLineEndings("\r\n"))))
+            )
+        );
     }
 
     public async Task<WebPage> SubmitAsync(string url, string button, params (string Name, string Value)[] changes) =>
@@ -92,8 +109,11 @@ internal sealed class TestBrowser(Uri root) : IDisposable
         using var response = await Http.GetAsync(url, HttpCompletionOption.ResponseHeadersRead);
         await foreach (var item in SseParser.Create(await response.Content.ReadAsStreamAsync()).EnumerateAsync(timeout.Token))
         {
-            yield return (item.EventType, item.EventId,
-                new(response.StatusCode, root, item.EventType == "rows" ? $"<table>{item.Data}</table>" : item.Data));
+            yield return (
+                item.EventType,
+                item.EventId,
+                new(response.StatusCode, root, item.EventType == "rows" ? $"<table>{item.Data}</table>" : item.Data)
+            );
         }
     }
 
@@ -101,8 +121,10 @@ internal sealed class TestBrowser(Uri root) : IDisposable
     {
         var events = await FollowAsync($"search?{query}").ToListAsync();
         Assert.Equal("done", events[^1].Type);
-        return new(new(HttpStatusCode.OK, root,
-            string.Concat(events.Where(each => each.Type == "rows").Select(each => each.Fragment.Html))), events[^1].Fragment);
+        return new(
+            new(HttpStatusCode.OK, root, string.Concat(events.Where(each => each.Type == "rows").Select(each => each.Fragment.Html))),
+            events[^1].Fragment
+        );
     }
 
     public void Dispose() => Http.Dispose();

@@ -24,8 +24,10 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
         "sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN",
         "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required "
             + $"user_admin=\"{Password}\" user_guest=\"{Password}\";",
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS;User:admin",
-        "barnabas.console.listener.name=sasl_plaintext", "connection.failed.authentication.delay.ms=0",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:ANONYMOUS;User:admin",
+        "barnabas.console.listener.name=sasl_plaintext",
+        "connection.failed.authentication.delay.ms=0",
     ];
 
     private readonly TempFolder _folder = new();
@@ -69,7 +71,14 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
     internal TestBrowser CreateBrowser() => new(Url);
 
     public Producer<byte[]?, byte[]?> CreateProducer(string? transactionalId = null) =>
-        new(new ProducerOptions { BootstrapServers = Brokers, TransactionalId = transactionalId, LingerMs = 0 });
+        new(
+            new ProducerOptions
+            {
+                BootstrapServers = Brokers,
+                TransactionalId = transactionalId,
+                LingerMs = 0,
+            }
+        );
 
     /// <summary>Creates a topic with a unique name, and writes values to its partitions round-robin.</summary>
     public async Task<string> CreateTopicAsync(int partitions = 1, params IEnumerable<string> values)
@@ -83,8 +92,19 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
     public async Task ProduceAsync(string topic, int partitions, params IEnumerable<string> values)
     {
         await using var producer = CreateProducer();
-        await Task.WhenAll(values.Select((value, index) => producer.SendAsync(
-            new ProduceRecord<byte[]?, byte[]?>(topic, null, Encoding.UTF8.GetBytes(value)) { Partition = index % partitions }).AsTask()));
+        await Task.WhenAll(
+            values.Select(
+                (value, index) =>
+                    producer
+                        .SendAsync(
+                            new ProduceRecord<byte[]?, byte[]?>(topic, null, Encoding.UTF8.GetBytes(value))
+                            {
+                                Partition = index % partitions,
+                            }
+                        )
+                        .AsTask()
+            )
+        );
     }
 
     /// <summary>Commits an offset of partition 0 for a new group, and returns the group's ID.</summary>
@@ -99,20 +119,31 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
     {
         string[] defaults =
         [
-            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.console.listen=0", "offsets.topic.num.partitions=1",
+            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+            "barnabas.console.listen=0",
+            "offsets.topic.num.partitions=1",
             "transaction.state.log.num.partitions=1",
         ];
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Data = _folder.Path,
-            Flags = [.. defaults.Concat(settings).Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1]))],
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Data = _folder.Path,
+                Flags =
+                [
+                    .. defaults.Concat(settings).Select(each => each.Split('=', 2)).Select(pair => KeyValuePair.Create(pair[0], pair[1])),
+                ],
+            }
+        );
         var bound = NodeConsole.Bind(config, OperatorLog.None)!;
         _node = await BrokerNode.StartAsync(new BrokerNodeOptions { Config = config, Faults = Faults = new() });
-        var options = change(bound.CreateOptions(_node, OperatorLog.None) with
-        {
-            PageTimeout = Polling.Limit, CallTimeout = Polling.Limit, OnError = (_, error) => Errors.Enqueue(error),
-        });
+        var options = change(
+            bound.CreateOptions(_node, OperatorLog.None) with
+            {
+                PageTimeout = Polling.Limit,
+                CallTimeout = Polling.Limit,
+                OnError = (_, error) => Errors.Enqueue(error),
+            }
+        );
         Url = new Uri($"{(options.GetCertificate is null ? "http" : "https")}://{bound.Socket.LocalEndPoint}/");
         (Server, Admin) = (new ConsoleServer(bound.Socket, options), new Admin(new AdminOptions { BootstrapServers = Brokers }));
     }

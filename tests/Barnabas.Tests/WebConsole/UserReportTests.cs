@@ -19,7 +19,9 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     public async Task Search_states_its_coverage_and_continues_to_every_match()
     {
         var topic = await console.CreateTopicAsync(
-            2, Enumerable.Range(0, 100).Select(number => number % 4 == 0 ? $"needle {number}" : "hay"));
+            2,
+            Enumerable.Range(0, 100).Select(number => number % 4 == 0 ? $"needle {number}" : "hay")
+        );
         var first = await _browser.SearchAsync($"topic={topic}&filter=needle&count=20");
         Assert.Matches(@"20 records contained the text in \d\d?% of the range .* remain\. Continue the search", first.Status.Text);
         var second = await _browser.SearchAsync(first.Next!);
@@ -36,14 +38,17 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         for (var day = 1; day <= 9; day++)
         {
             await producer.SendAsync(
-                new(topic, null, [(byte)('0' + day)]) { Timestamp = new DateTimeOffset(2020, 1, day, 0, 0, 0, default) });
+                new(topic, null, [(byte)('0' + day)]) { Timestamp = new DateTimeOffset(2020, 1, day, 0, 0, 0, default) }
+            );
         }
 
         Assert.Equal(["3", "4", "5"], (await _browser.SearchAsync($"topic={topic}&from=time&at=2020-01-03&until=2020-01-06")).Values);
         Assert.Equal(["9", "8"], (await _browser.SearchAsync($"topic={topic}&until=2020-01-08")).Values);
         Assert.Equal(["5", "6"], (await _browser.SearchAsync($"topic={topic}&from=offset&at=4&count=2")).Values);
         Assert.Equal(
-            ["8", "9"], (await _browser.SearchAsync($"topic={topic}&from=group&at={await console.CreateGroupAsync(topic, 7)}")).Values);
+            ["8", "9"],
+            (await _browser.SearchAsync($"topic={topic}&from=group&at={await console.CreateGroupAsync(topic, 7)}")).Values
+        );
     }
 
     // https://github.com/kafbat/kafka-ui/issues/1896. The browser test checks the rows that a live tail keeps.
@@ -62,19 +67,26 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [Trait("Category", "Slow")]
     public async Task Search_jumps_over_the_gaps_of_a_compacted_topic()
     {
-        var configs =
-            new Dictionary<string, string> { ["cleanup.policy"] = "compact", ["segment.ms"] = "100", ["min.cleanable.dirty.ratio"] = "0" };
+        var configs = new Dictionary<string, string>
+        {
+            ["cleanup.policy"] = "compact",
+            ["segment.ms"] = "100",
+            ["min.cleanable.dirty.ratio"] = "0",
+        };
         await console.Admin.Topics.CreateAsync(new NewTopic("compacted", 1) { Configs = configs });
         await using var producer = console.CreateProducer();
         await producer.SendAsync("compacted", [1], "first"u8.ToArray());
         await Task.WhenAll(Enumerable.Range(0, 50_000).Select(_ => producer.SendAsync("compacted", [2], "middle"u8.ToArray()).AsTask()));
         List<string> values = [];
-        await Polling.Until(() => values.Contains("first"), async () =>
-        {
-            await Task.Delay(150);
-            await producer.SendAsync("compacted", [3], "last"u8.ToArray());
-            values = (await _browser.SearchAsync("topic=compacted&count=500")).Values;
-        });
+        await Polling.Until(
+            () => values.Contains("first"),
+            async () =>
+            {
+                await Task.Delay(150);
+                await producer.SendAsync("compacted", [3], "last"u8.ToArray());
+                values = (await _browser.SearchAsync("topic=compacted&count=500")).Values;
+            }
+        );
         Assert.Equal(["last", "middle", "first"], values.Distinct());
         Assert.Contains("Compaction has removed it", (await _browser.GetAsync("record?topic=compacted&partition=0&offset=5")).Text);
     }
@@ -132,9 +144,15 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         var topic = await console.CreateTopicAsync(1, """{"id":9007199254740993,"price":1.10,"big":123456789012345678901234567890E+2}""");
         const string Expected = "{\n  \"id\": 9007199254740993,\n  \"price\": 1.10,\n  \"big\": 123456789012345678901234567890E+2\n}";
         Assert.Equal(
-            Expected, (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=0")).Document.QuerySelector("pre")!.TextContent);
-        Assert.Equal(Expected, (await _browser.SearchAsync(
-            $"topic={topic}&filter=value.id==9007199254740993")).Table.Document.QuerySelector("pre")!.TextContent);
+            Expected,
+            (await _browser.GetAsync($"record?topic={topic}&partition=0&offset=0")).Document.QuerySelector("pre")!.TextContent
+        );
+        Assert.Equal(
+            Expected,
+            (await _browser.SearchAsync($"topic={topic}&filter=value.id==9007199254740993"))
+                .Table.Document.QuerySelector("pre")!
+                .TextContent
+        );
         Assert.Empty((await _browser.SearchAsync($"topic={topic}&filter=value.id==9007199254740992")).Values);
     }
 
@@ -163,7 +181,9 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         Assert.Equal("caught up", (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 50)}")).Rows[0][5]);
         await console.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 2 });
         Assert.Equal(
-            "1 records expired unread", (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 0)}")).Rows[0][5]);
+            "1 records expired unread",
+            (await _browser.GetAsync($"group?group={await console.CreateGroupAsync(topic, 0)}")).Rows[0][5]
+        );
     }
 
     // https://github.com/kafbat/kafka-ui/issues/233
@@ -173,13 +193,19 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     {
         var topic = await console.CreateTopicAsync();
         WebPage? page = null;
-        await Polling.Until(() => page?.Document.QuerySelectorAll(".legend li")[2].GetAttribute("data-values")!.Split('|').Any(
-            value => value is not ("–" or "0/s")) == true, async () =>
-        {
-            await console.ProduceAsync(topic, 1, "a");
-            await Task.Delay(100);
-            page = await _browser.GetAsync($"topic?topic={topic}");
-        });
+        await Polling.Until(
+            () =>
+                page?.Document.QuerySelectorAll(".legend li")[2]
+                    .GetAttribute("data-values")!
+                    .Split('|')
+                    .Any(value => value is not ("–" or "0/s")) == true,
+            async () =>
+            {
+                await console.ProduceAsync(topic, 1, "a");
+                await Task.Delay(100);
+                page = await _browser.GetAsync($"topic?topic={topic}");
+            }
+        );
         Assert.Equal(4, (await _browser.GetAsync("?range=7d")).Document.QuerySelectorAll(".chart").Length);
     }
 
@@ -220,17 +246,23 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     public async Task Group_of_the_consumer_protocol_is_described_with_its_members()
     {
         var topic = await console.CreateTopicAsync(1, "a");
-        await using var consumer = new Consumer<string?, string>(ConsumerOptions.FromProperties(
-        [
-            new("bootstrap.servers", console.Brokers), new("group.id", topic), new("group.protocol", "consumer"),
-            new("auto.offset.reset", "earliest"), new("client.id", "modern"),
-        ]));
+        await using var consumer = new Consumer<string?, string>(
+            ConsumerOptions.FromProperties([
+                new("bootstrap.servers", console.Brokers),
+                new("group.id", topic),
+                new("group.protocol", "consumer"),
+                new("auto.offset.reset", "earliest"),
+                new("client.id", "modern"),
+            ])
+        );
         consumer.Subscribe([topic]);
         await consumer.ReadAsync().FirstAsync();
         var page = await _browser.GetUntilAsync($"group?group={topic}", "Stable consumer group");
         Assert.Equal($"{topic} (0)", page.Rows[^1][2]);
         Assert.Contains(
-            "Stop these consumers first: modern on 127.0.0.1", (await _browser.SubmitAsync($"reset-offsets?group={topic}", "Review")).Text);
+            "Stop these consumers first: modern on 127.0.0.1",
+            (await _browser.SubmitAsync($"reset-offsets?group={topic}", "Review")).Text
+        );
         Assert.Equal(HttpStatusCode.Conflict, (await _browser.GetAsync($"delete-group?group={topic}")).Status);
     }
 
@@ -239,9 +271,13 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [InlineData("key == 1 || java.lang.Runtime.exec('id')", "'java' is unknown")]
     [InlineData("value.getClass().forName('x')", "'getClass' is not a function")]
     [InlineData("while(true){}", "0 records contained the text")]
-    public async Task Filter_runs_no_code(string filter, string message) => Assert.Contains(
-        message,
-        (await _browser.SearchAsync($"topic={await console.CreateTopicAsync(1, "a")}&filter={Uri.EscapeDataString(filter)}")).Status.Text);
+    public async Task Filter_runs_no_code(string filter, string message) =>
+        Assert.Contains(
+            message,
+            (await _browser.SearchAsync($"topic={await console.CreateTopicAsync(1, "a")}&filter={Uri.EscapeDataString(filter)}"))
+                .Status
+                .Text
+        );
 
     // https://github.com/provectus/kafka-ui/issues/4228
     [Fact]
@@ -249,8 +285,10 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     [Trait("Category", "Slow")]
     public async Task Console_works_below_a_path_prefix()
     {
-        await using var proxied =
-            await TestConsole.StartAsync([.. TestConsole.Secured, "barnabas.console.url=http://tools.example/ops/kafka"]);
+        await using var proxied = await TestConsole.StartAsync([
+            .. TestConsole.Secured,
+            "barnabas.console.url=http://tools.example/ops/kafka",
+        ]);
         Assert.Equal("http://tools.example/ops/kafka/", proxied.Server.Address);
         using var browser = proxied.CreateBrowser();
         await browser.SignInAsync("admin", url: "ops/kafka");
@@ -275,7 +313,11 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
     {
         var (letters, orders) = (await console.CreateTopicAsync(), await console.CreateTopicAsync());
         KeyValuePair<string, byte[]?>[] headers =
-            [new("barnabas.failed.topic", Encoding.UTF8.GetBytes(orders)), new("a=b", null), new("a=b", [0xff])];
+        [
+            new("barnabas.failed.topic", Encoding.UTF8.GetBytes(orders)),
+            new("a=b", null),
+            new("a=b", [0xff]),
+        ];
         (byte[]? Key, byte[]? Value)[] records = [(null, null), ([], [0, 0xfe]), ("\nline\n"u8.ToArray(), "a\r\nb"u8.ToArray())];
         await using var producer = console.CreateProducer();
         foreach (var (key, value) in records)
@@ -286,7 +328,9 @@ public sealed class UserReportTests(TestConsole console) : IDisposable
         }
 
         async Task<IEnumerable<string>> ExportAsync(string topic) =>
-            (await _browser.Http.GetStringAsync($"export?topic={topic}&from=oldest")).TrimEnd().Split('\n')
+            (await _browser.Http.GetStringAsync($"export?topic={topic}&from=oldest"))
+                .TrimEnd()
+                .Split('\n')
                 .Select(line => line[line.IndexOf("\"key")..]);
         Assert.Equal(await ExportAsync(letters), await ExportAsync(orders));
         Assert.StartsWith("\"key\":null,\"value\":null,", (await ExportAsync(orders)).First());

@@ -15,8 +15,12 @@ internal static class AdminCommand
 
     /// <summary>Creates a command whose action receives an admin client.</summary>
     public static Command Create(
-        string name, string description, IEnumerable<Symbol> symbols, Func<Admin, ParseResult, CancellationToken, Task> action,
-        ClientKinds kinds = ClientKinds.AdminOnly)
+        string name,
+        string description,
+        IEnumerable<Symbol> symbols,
+        Func<Admin, ParseResult, CancellationToken, Task> action,
+        ClientKinds kinds = ClientKinds.AdminOnly
+    )
     {
         var command = new Command(name, description);
         foreach (var symbol in symbols)
@@ -32,24 +36,26 @@ internal static class AdminCommand
         }
 
         ConnectionOptions.Shared.AddTo(command, kinds);
-        command.SetCheckedAction(async (parsed, cancellationToken) =>
-        {
-            var admin = await CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
-            await using (admin.ConfigureAwait(false))
+        command.SetCheckedAction(
+            async (parsed, cancellationToken) =>
             {
-                await action(admin, parsed, cancellationToken).ConfigureAwait(false);
-            }
+                var admin = await CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+                await using (admin.ConfigureAwait(false))
+                {
+                    await action(admin, parsed, cancellationToken).ConfigureAwait(false);
+                }
 
-            return 0;
-        });
+                return 0;
+            }
+        );
         return command;
     }
 
     /// <summary>Creates an admin client for the cluster that the options select.</summary>
     public static async Task<Admin> CreateAdminAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var options =
-            await ConnectionOptions.Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallTimeoutMs }, cancellationToken)
+        var options = await ConnectionOptions
+            .Shared.ReadAsync(parsed, new AdminOptions { CallTimeoutMs = CallTimeoutMs }, cancellationToken)
             .ConfigureAwait(false);
         return new Admin(options);
     }
@@ -58,9 +64,11 @@ internal static class AdminCommand
     public static async Task<IReadOnlyDictionary<string, string>> GetBrokerConfigAsync(Admin admin, CancellationToken cancellationToken)
     {
         var brokers = (await admin.Cluster.DescribeAsync(cancellationToken).ConfigureAwait(false)).Brokers;
-        var config = await admin.Configs.DescribeAsync(
-            ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancellationToken).ConfigureAwait(false);
-        return config.Where(entry => entry.Value is not null)
+        var config = await admin
+            .Configs.DescribeAsync(ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id), cancellationToken)
+            .ConfigureAwait(false);
+        return config
+            .Where(entry => entry.Value is not null)
             .ToDictionary(entry => entry.Name, entry => entry.Value!, StringComparer.Ordinal);
     }
 
@@ -71,13 +79,15 @@ internal static class AdminCommand
     /// <summary>The option for the partition count of a new topic.</summary>
     public static Option<int?> CreatePartitionsOption() =>
         new Option<int?>("--partitions", "-p") { Description = "The number of partitions. Default: the broker's num.partitions" }.AtLeast(
-            -1);
+            -1
+        );
 
     /// <summary>The option for the replication factor of a new topic.</summary>
-    public static Option<int?> CreateReplicasOption() => new Option<int?>("--replicas", "-r", "--replication-factor")
-    {
-        Description = "The replication factor. Default: the broker's default.replication.factor",
-    }.AtLeast(-1, short.MaxValue);
+    public static Option<int?> CreateReplicasOption() =>
+        new Option<int?>("--replicas", "-r", "--replication-factor")
+        {
+            Description = "The replication factor. Default: the broker's default.replication.factor",
+        }.AtLeast(-1, short.MaxValue);
 
     /// <summary>Creates an option whose value is a <see cref="RecordPosition"/>.</summary>
     /// <param name="name">The name of the option.</param>
@@ -96,22 +106,37 @@ internal static class AdminCommand
 
     /// <summary>Resolves a position to an offset in each of the given partitions.</summary>
     public static Task<IReadOnlyDictionary<TopicPartition, long>> FindOffsetsAsync(
-        Admin admin, ParseResult parsed, RecordPosition position, TopicPartition[] partitions, CancellationToken cancellationToken) =>
+        Admin admin,
+        ParseResult parsed,
+        RecordPosition position,
+        TopicPartition[] partitions,
+        CancellationToken cancellationToken
+    ) =>
         position.FindAsync(
-            admin, partitions, ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()), cancellationToken);
+            admin,
+            partitions,
+            ConnectionOptions.Shared.GetSettings(parsed).Configure(new ConsumerOptions()),
+            cancellationToken
+        );
 
     /// <summary>Creates <c>--execute</c>. Without that option, a destructive command only prints its plan.</summary>
     public static Option<bool> CreateExecuteOption() => new("--execute") { Description = "Apply the change. Default: only show the plan" };
 
     /// <summary>Creates the option that skips the checks of <see cref="InternalTopicGuard"/>.</summary>
-    public static Option<bool> CreateAllowInternalOption() => new(InternalTopicGuard.Override)
-    {
-        Description = "Allow a change that destroys the state in an internal topic, such as the offsets of all groups",
-    };
+    public static Option<bool> CreateAllowInternalOption() =>
+        new(InternalTopicGuard.Override)
+        {
+            Description = "Allow a change that destroys the state in an internal topic, such as the offsets of all groups",
+        };
 
     /// <summary>Prints a plan and the cluster that it applies to. Returns true if the user asked to execute it.</summary>
     public static async Task<bool> ConfirmAsync(
-        Admin admin, ParseResult parsed, Table plan, Option<bool> execute, CancellationToken cancellationToken)
+        Admin admin,
+        ParseResult parsed,
+        Table plan,
+        Option<bool> execute,
+        CancellationToken cancellationToken
+    )
     {
         await PlanOutput.PrintClusterAsync(admin, parsed, cancellationToken).ConfigureAwait(false);
         Print(plan, null);
@@ -127,6 +152,8 @@ internal static class AdminCommand
 
     /// <summary>Parses <c>KEY=VALUE</c>.</summary>
     /// <exception cref="ArgumentException">The key or the equals sign is missing.</exception>
-    public static KeyValuePair<string, string> ParseSetting(string text) => text.IndexOf('=') is > 0 and var separator
-        ? KeyValuePair.Create(text[..separator], text[(separator + 1)..]) : throw new ArgumentException($"{text}: expected KEY=VALUE");
+    public static KeyValuePair<string, string> ParseSetting(string text) =>
+        text.IndexOf('=') is > 0 and var separator
+            ? KeyValuePair.Create(text[..separator], text[(separator + 1)..])
+            : throw new ArgumentException($"{text}: expected KEY=VALUE");
 }

@@ -13,7 +13,8 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas config</c>: shows and changes dynamic configuration. Stateless.</summary>
 internal static class ConfigCommands
 {
-    private const string AllBrokers = "all", Forms = "'topic NAME', 'broker ID', 'broker all' or 'group NAME'";
+    private const string AllBrokers = "all",
+        Forms = "'topic NAME', 'broker ID', 'broker all' or 'group NAME'";
 
     /// <summary>The prefix of per-listener keys. Brokers list these keys only when they are set.</summary>
     private const string ListenerKeyPrefix = "listener.name.";
@@ -25,64 +26,97 @@ internal static class ConfigCommands
     public static Table CreateTable(List<ConfigEntry> settings)
     {
         var table = new Table("setting", "value", "source");
-        settings.ForEach(setting => table.Add(
-            setting.Name, setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value, FormatSource(setting.Source)));
+        settings.ForEach(setting =>
+            table.Add(
+                setting.Name,
+                setting is { IsSensitive: true, Value: null } ? "(secret)" : setting.Value,
+                FormatSource(setting.Source)
+            )
+        );
         return table;
     }
 
     private static Command Get()
     {
-        var (kind, name, keys) = (CreateKindArgument(), CreateNameArgument(), new Argument<string[]>("key")
-        {
-            Description = "The keys to show. Default: all keys that are set", Arity = ArgumentArity.ZeroOrMore,
-        });
+        var (kind, name, keys) = (
+            CreateKindArgument(),
+            CreateNameArgument(),
+            new Argument<string[]>("key")
+            {
+                Description = "The keys to show. Default: all keys that are set",
+                Arity = ArgumentArity.ZeroOrMore,
+            }
+        );
         var all = new Option<bool>("--all") { Description = "Include keys that have their default value" };
         var format = AdminCommand.CreateFormatOption();
-        return AdminCommand.Create("get", "Show configuration values and their sources", [kind, name, keys, all, format],
+        return AdminCommand.Create(
+            "get",
+            "Show configuration values and their sources",
+            [kind, name, keys, all, format],
             async (admin, parsed, cancellationToken) =>
-        {
-            var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
-            var settings = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
-            var requestedKeys = parsed.GetValue(keys) ?? [];
-            await CheckKeysAsync(admin, resource, settings, requestedKeys, cancellationToken).ConfigureAwait(false);
-            var shown = settings.Where(setting => requestedKeys.Length > 0 ? requestedKeys.Contains(setting.Name)
-                : parsed.GetValue(all) || setting.Source is not ConfigSource.Default).ToList();
-            AdminCommand.Print(CreateTable(shown), parsed.GetValue(format));
-            if (requestedKeys.Length == 0 && settings.Count > shown.Count)
             {
-                Console.Error.WriteLine($"{settings.Count - shown.Count} other keys have their default values. Use --all to show them.");
+                var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
+                var settings = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
+                var requestedKeys = parsed.GetValue(keys) ?? [];
+                await CheckKeysAsync(admin, resource, settings, requestedKeys, cancellationToken).ConfigureAwait(false);
+                var shown = settings
+                    .Where(setting =>
+                        requestedKeys.Length > 0
+                            ? requestedKeys.Contains(setting.Name)
+                            : parsed.GetValue(all) || setting.Source is not ConfigSource.Default
+                    )
+                    .ToList();
+                AdminCommand.Print(CreateTable(shown), parsed.GetValue(format));
+                if (requestedKeys.Length == 0 && settings.Count > shown.Count)
+                {
+                    Console.Error.WriteLine(
+                        $"{settings.Count - shown.Count} other keys have their default values. Use --all to show them."
+                    );
+                }
             }
-        });
+        );
     }
 
     private static Command Set()
     {
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
-        var changes =
-            new Argument<string[]>("key=value") { Description = "The keys and their new values", Arity = ArgumentArity.OneOrMore };
-        return CreateChange(
-            "set", "Set configuration keys. The change is persistent and needs no restart", kind, name, changes,
-            text => AdminCommand.ParseSetting(text)!);
+        var changes = new Argument<string[]>("key=value")
+        {
+            Description = "The keys and their new values",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        return CreateChange("set", "Set configuration keys. The change is persistent and needs no restart", kind, name, changes, text =>
+            AdminCommand.ParseSetting(text)!
+        );
     }
 
     private static Command Unset()
     {
         var (kind, name) = (CreateKindArgument(), CreateNameArgument());
         var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
-        return CreateChange(
-            "unset", "Remove configuration overrides, and show the values that then apply", kind, name, keys, key => new(key, null));
+        return CreateChange("unset", "Remove configuration overrides, and show the values that then apply", kind, name, keys, key =>
+            new(key, null)
+        );
     }
 
     private static Command CreateChange(
-        string command, string description, Argument<string> kind, Argument<string> name, Argument<string[]> changes,
-        Func<string, KeyValuePair<string, string?>> parse)
+        string command,
+        string description,
+        Argument<string> kind,
+        Argument<string> name,
+        Argument<string[]> changes,
+        Func<string, KeyValuePair<string, string?>> parse
+    )
     {
         var allowInternal = AdminCommand.CreateAllowInternalOption();
         return AdminCommand.Create(command, description, [kind, name, changes, allowInternal], (admin, parsed, cancellationToken) =>
         {
             // The last value of a key wins, as in a file.
             var resource = ParseResource(parsed.GetValue(kind)!, parsed.GetValue(name)!);
-            var values = parsed.GetValue(changes)!.Select(parse).GroupBy(change => change.Key)
+            var values = parsed
+                .GetValue(changes)!
+                .Select(parse)
+                .GroupBy(change => change.Key)
                 .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
             if (!parsed.GetValue(allowInternal))
             {
@@ -102,14 +136,19 @@ internal static class ConfigCommands
 
     private static Argument<string> CreateNameArgument() =>
         new Argument<string>("name") { Description = "The topic name, the group ID, the broker ID, or 'all' for the cluster-wide default" }
-        .CompleteTopics(line => HasKind(line, "topic")).CompleteGroups(line => HasKind(line, "group"));
+            .CompleteTopics(line => HasKind(line, "topic"))
+            .CompleteGroups(line => HasKind(line, "group"));
 
-    private static bool HasKind(ParseResult line, string kind) => line.CommandResult.Command.Arguments[0] is var first
-        && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
+    private static bool HasKind(ParseResult line, string kind) =>
+        line.CommandResult.Command.Arguments[0] is var first && line.GetResult(first)?.Tokens is [var word] && word.Value == kind;
 
     /// <summary>Sets configuration keys, removes those whose value is null, and prints the old and new values.</summary>
     public static async Task ChangeAsync(
-        Admin admin, ConfigResource resource, IReadOnlyDictionary<string, string?> values, CancellationToken cancellationToken)
+        Admin admin,
+        ConfigResource resource,
+        IReadOnlyDictionary<string, string?> values,
+        CancellationToken cancellationToken
+    )
     {
         var before = await DescribeAsync(admin, resource, cancellationToken).ConfigureAwait(false);
         await CheckKeysAsync(admin, resource, before, values.Keys, cancellationToken).ConfigureAwait(false);
@@ -119,31 +158,40 @@ internal static class ConfigCommands
         {
             var setting = before.FirstOrDefault(setting => setting.Name == key);
             var isSecret = setting is { IsSensitive: true };
-            table.Add(key, isSecret
-                ? "(secret)"
-                : setting?.Value, isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)");
+            table.Add(
+                key,
+                isSecret ? "(secret)" : setting?.Value,
+                isSecret && value is not null ? "(secret)" : value ?? setting?.Inherited ?? "(the default)"
+            );
         }
 
         AdminCommand.Print(table, null);
     }
 
-    private static ConfigResource ParseResource(string kind, string name) => (kind, name) switch
-    {
-        ("topic", _) => ConfigResource.Topic(name),
-        ("group", _) => ConfigResource.Group(name),
-        ("broker", AllBrokers) => ConfigResource.AllBrokers,
-        ("broker", _) => int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-            ? ConfigResource.Broker(id) : throw new ArgumentException($"broker {name}: expected a broker ID or 'all'"),
-        _ => throw new ArgumentException($"unknown resource type '{kind}'; expected {Forms}"),
-    };
+    private static ConfigResource ParseResource(string kind, string name) =>
+        (kind, name) switch
+        {
+            ("topic", _) => ConfigResource.Topic(name),
+            ("group", _) => ConfigResource.Group(name),
+            ("broker", AllBrokers) => ConfigResource.AllBrokers,
+            ("broker", _) => int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                ? ConfigResource.Broker(id)
+                : throw new ArgumentException($"broker {name}: expected a broker ID or 'all'"),
+            _ => throw new ArgumentException($"unknown resource type '{kind}'; expected {Forms}"),
+        };
 
     private static async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(
-        Admin admin, ConfigResource resource, CancellationToken cancellationToken)
+        Admin admin,
+        ConfigResource resource,
+        CancellationToken cancellationToken
+    )
     {
         if (resource is { Kind: ConfigKind.Broker, Name.Length: > 0 })
         {
-            var brokers = (await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Brokers.Where(
-                broker => !broker.IsFenced).Select(broker => $"{broker.Id}").ToList();
+            var brokers = (await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false))
+                .Brokers.Where(broker => !broker.IsFenced)
+                .Select(broker => $"{broker.Id}")
+                .ToList();
             if (!brokers.Contains(resource.Name))
             {
                 throw new ArgumentException($"broker {resource.Name} is not running; the running brokers are {string.Join(", ", brokers)}");
@@ -167,8 +215,12 @@ internal static class ConfigCommands
     /// them.
     /// </summary>
     private static async Task CheckKeysAsync(
-        Admin admin, ConfigResource resource, IReadOnlyList<ConfigEntry> settings, IEnumerable<string> keys,
-        CancellationToken cancellationToken)
+        Admin admin,
+        ConfigResource resource,
+        IReadOnlyList<ConfigEntry> settings,
+        IEnumerable<string> keys,
+        CancellationToken cancellationToken
+    )
     {
         var known = settings.Select(setting => setting.Name).ToHashSet();
         var unknown = keys.Where(key => !known.Contains(key) && !key.StartsWith(ListenerKeyPrefix, StringComparison.Ordinal)).ToList();
@@ -177,8 +229,9 @@ internal static class ConfigCommands
             // The cluster-wide resource lists only the keys that are set, while a broker lists all keys.
             var brokers = (await admin.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Brokers;
             var brokerResource = ConfigResource.Broker(brokers.First(broker => !broker.IsFenced).Id);
-            known.UnionWith((await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(
-                setting => setting.Name));
+            known.UnionWith(
+                (await admin.Configs.DescribeAsync(brokerResource, cancellationToken).ConfigureAwait(false)).Select(setting => setting.Name)
+            );
             unknown.RemoveAll(known.Contains);
         }
 
@@ -191,10 +244,11 @@ internal static class ConfigCommands
         }
     }
 
-    private static string FormatSource(ConfigSource source) => source switch
-    {
-        ConfigSource.AllBrokers => "all brokers",
-        ConfigSource.File => "broker's file",
-        _ => $"{source}".ToLowerInvariant(),
-    };
+    private static string FormatSource(ConfigSource source) =>
+        source switch
+        {
+            ConfigSource.AllBrokers => "all brokers",
+            ConfigSource.File => "broker's file",
+            _ => $"{source}".ToLowerInvariant(),
+        };
 }

@@ -58,15 +58,21 @@ internal static class GroupCommands
     {
         var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
         var topology = new Option<bool>("--topology") { Description = "Show the topology of a streams group instead of its members" };
-        return AdminCommand.Create("describe", "Show the members of a group and their partitions or tasks", [name, topology, format],
+        return AdminCommand.Create(
+            "describe",
+            "Show the members of a group and their partitions or tasks",
+            [name, topology, format],
             async (admin, parsed, cancellationToken) =>
-        {
-            var group = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken)
-                .ConfigureAwait(false);
-            Console.Error.WriteLine(
-                $"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}");
-            AdminCommand.Print(parsed.GetValue(topology) ? TabulateTopology(group) : TabulateMembers(group), parsed.GetValue(format));
-        });
+            {
+                var group = await ResourceNames
+                    .QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.DescribeAsync, cancellationToken)
+                    .ConfigureAwait(false);
+                Console.Error.WriteLine(
+                    $"{group.Id}: {group.State}, {group.Kind} protocol{(group.Assignor.Length > 0 ? $", {group.Assignor}" : "")}"
+                );
+                AdminCommand.Print(parsed.GetValue(topology) ? TabulateTopology(group) : TabulateMembers(group), parsed.GetValue(format));
+            }
+        );
     }
 
     private static Table TabulateMembers(GroupInfo group)
@@ -76,9 +82,18 @@ internal static class GroupCommands
         foreach (var member in group.Members)
         {
             object?[] cells = [member.Id, member.InstanceId, member.ClientId, member.Host, string.Join(' ', member.Partitions.Order())];
-            table.Add(member.Streams is not { } streams ? cells : [
-                .. cells, streams.ProcessId, streams.Endpoint, string.Join(' ', streams.ActiveTasks),
-                string.Join(' ', streams.StandbyTasks.Concat(streams.WarmupTasks))]);
+            table.Add(
+                member.Streams is not { } streams
+                    ? cells
+                    :
+                    [
+                        .. cells,
+                        streams.ProcessId,
+                        streams.Endpoint,
+                        string.Join(' ', streams.ActiveTasks),
+                        string.Join(' ', streams.StandbyTasks.Concat(streams.WarmupTasks)),
+                    ]
+            );
         }
 
         return table;
@@ -95,8 +110,12 @@ internal static class GroupCommands
         foreach (var part in group.Topology?.Subtopologies ?? [])
         {
             table.Add(
-                part.Id, string.Join(' ', part.SourceTopics), string.Join(' ', part.RepartitionSourceTopics),
-                string.Join(' ', part.RepartitionSinkTopics), string.Join(' ', part.ChangelogTopics));
+                part.Id,
+                string.Join(' ', part.SourceTopics),
+                string.Join(' ', part.RepartitionSourceTopics),
+                string.Join(' ', part.RepartitionSinkTopics),
+                string.Join(' ', part.ChangelogTopics)
+            );
         }
 
         return table;
@@ -106,18 +125,23 @@ internal static class GroupCommands
     {
         var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
         return AdminCommand.Create(
-            "lag", "Show the lag of a group for each partition", [name, format], async (admin, parsed, cancellationToken) =>
-        {
-            var lags = await ResourceNames.QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken)
-                .ConfigureAwait(false);
-            var table = CreateLagTable(lags);
-            AdminCommand.Print(table, parsed.GetValue(format));
-            if (parsed.GetValue(format) is null or "table")
+            "lag",
+            "Show the lag of a group for each partition",
+            [name, format],
+            async (admin, parsed, cancellationToken) =>
             {
-                var unknown = lags.Count(lag => lag.Lag is null) is > 0 and var count ? $" (unknown for {count} partitions)" : "";
-                Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{unknown}");
+                var lags = await ResourceNames
+                    .QueryGroupAsync(admin, parsed.GetValue(name)!, admin.Groups.GetLagAsync, cancellationToken)
+                    .ConfigureAwait(false);
+                var table = CreateLagTable(lags);
+                AdminCommand.Print(table, parsed.GetValue(format));
+                if (parsed.GetValue(format) is null or "table")
+                {
+                    var unknown = lags.Count(lag => lag.Lag is null) is > 0 and var count ? $" (unknown for {count} partitions)" : "";
+                    Console.Out.WriteLine($"Total lag: {lags.Sum(lag => lag.Lag)}{unknown}");
+                }
             }
-        });
+        );
     }
 
     private static Command Seek()
@@ -127,8 +151,11 @@ internal static class GroupCommands
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         var to = AdminCommand.CreatePositionOption("--to", "The position at which the group resumes");
-        var shift = new Option<long?>(
-            "--shift-by") { Description = "Add this number to each committed offset; negative to read again", HelpName = "N" };
+        var shift = new Option<long?>("--shift-by")
+        {
+            Description = "Add this number to each committed offset; negative to read again",
+            HelpName = "N",
+        };
         var share = new Option<bool>("--share") { Description = "If the group does not exist, create it as a share group" };
         Symbol[] symbols = [name, topics, allTopics, partition, to, shift, share, execute];
         return AdminCommand.Create("seek", "Reset the offsets of a group that has no members", symbols, async (admin, parsed, token) =>
@@ -144,13 +171,19 @@ internal static class GroupCommands
             var names = parsed.Has(topics) ? parsed.GetValue(topics)! : [.. known.Order().Select(topicPartition => topicPartition.Topic)];
             var found = await TopicLookup.FindAllAsync(admin, names, token, skipsMissing: parsed.Has(allTopics)).ConfigureAwait(false);
             var partitions = TopicLookup.SelectPartitions(found, parsed.GetValue(partition));
-            var offsets = partitions.Length == 0 ? new Dictionary<TopicPartition, long>() : await (position is null
-                ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
-                : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)).ConfigureAwait(false);
+            var offsets =
+                partitions.Length == 0
+                    ? new Dictionary<TopicPartition, long>()
+                    : await (
+                        position is null
+                            ? ShiftAsync(admin, committed, partitions, parsed.GetValue(shift)!.Value, token)
+                            : AdminCommand.FindOffsetsAsync(admin, parsed, position, partitions, token)
+                    ).ConfigureAwait(false);
             if (offsets.Count == 0)
             {
                 throw new ArgumentException(
-                    $"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to");
+                    $"group '{group}' has no committed offsets for these partitions; check its name, or use --topic with --to"
+                );
             }
 
             var table = new Table("topic", "partition", "from", "to");
@@ -163,8 +196,9 @@ internal static class GroupCommands
             if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
             {
                 var moved = offsets.ToDictionary(pair => pair.Key, pair => new GroupOffset(pair.Value));
-                await (isShare ? admin.ShareGroups.SetOffsetsAsync(group, offsets, token)
-                    : admin.Groups.SetOffsetsAsync(group, moved, token)).ConfigureAwait(false);
+                await (
+                    isShare ? admin.ShareGroups.SetOffsetsAsync(group, offsets, token) : admin.Groups.SetOffsetsAsync(group, moved, token)
+                ).ConfigureAwait(false);
                 Console.Error.WriteLine("moved");
             }
         });
@@ -177,7 +211,8 @@ internal static class GroupCommands
         try
         {
             var kind = (await admin.Groups.DescribeAsync(group, cancellationToken).ConfigureAwait(false)).Kind;
-            return kind == GroupKind.Share || !isRequested ? kind == GroupKind.Share
+            return kind == GroupKind.Share || !isRequested
+                ? kind == GroupKind.Share
                 : throw new ArgumentException($"{group} is a {$"{kind}".ToLowerInvariant()} group, not a share group; remove --share");
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
@@ -191,43 +226,68 @@ internal static class GroupCommands
     /// omitted.
     /// </summary>
     private static async Task<IReadOnlyDictionary<TopicPartition, long>> ShiftAsync(
-        Admin admin, IReadOnlyDictionary<TopicPartition, GroupOffset> committed, TopicPartition[] partitions, long shift,
-        CancellationToken cancellationToken)
+        Admin admin,
+        IReadOnlyDictionary<TopicPartition, GroupOffset> committed,
+        TopicPartition[] partitions,
+        long shift,
+        CancellationToken cancellationToken
+    )
     {
         var starts = await admin.Topics.GetBeginningOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
         var ends = await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false);
-        return partitions.Where(committed.ContainsKey).ToDictionary(
-            topicPartition => topicPartition, topicPartition =>
-                (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition]));
+        return partitions
+            .Where(committed.ContainsKey)
+            .ToDictionary(
+                topicPartition => topicPartition,
+                topicPartition =>
+                    (long)Int128.Clamp((Int128)committed[topicPartition].Offset + shift, starts[topicPartition], ends[topicPartition])
+            );
     }
 
     private static Command Delete()
     {
-        var names = new Argument<string[]>(
-            "group") { Description = "One or more group IDs", Arity = ArgumentArity.OneOrMore }.CompleteGroups();
-        var execute = AdminCommand.CreateExecuteOption();
-        return AdminCommand.Create("delete", "Delete groups that have no members, and their committed offsets", [names, execute],
-            async (admin, parsed, cancellationToken) =>
+        var names = new Argument<string[]>("group")
         {
-            var table = new Table("group", "state", "partitions with offsets");
-            var groups = await admin.Groups.TryDescribeAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
-            var ids = groups.ToLookup(each => each.Value.Value?.Kind == GroupKind.Share, each => each.Key);
-            var committed = await admin.Groups.CreateReader(cancellationToken).ReadCommittedAsync(ids[false]).ConfigureAwait(false);
-            var shared = await admin.ShareGroups.TryGetOffsetsAsync(ids[true], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
-            foreach (var (name, group) in groups)
+            Description = "One or more group IDs",
+            Arity = ArgumentArity.OneOrMore,
+        }.CompleteGroups();
+        var execute = AdminCommand.CreateExecuteOption();
+        return AdminCommand.Create(
+            "delete",
+            "Delete groups that have no members, and their committed offsets",
+            [names, execute],
+            async (admin, parsed, cancellationToken) =>
             {
-                var state = group.Failure is null ? group.Value!.State : await ResourceNames.QueryGroupAsync(
-                    admin, name, (id, token) => GetStateAsync(admin, id, token), cancellationToken).ConfigureAwait(false);
-                table.Add(name, $"{state}", shared.TryGetValue(name, out var offsets)
-                    ? GroupOffsetReader.ToGroupOffsets(offsets.GetValue()).Count : committed[name].GetValue().Count);
-            }
+                var table = new Table("group", "state", "partitions with offsets");
+                var groups = await admin.Groups.TryDescribeAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
+                var ids = groups.ToLookup(each => each.Value.Value?.Kind == GroupKind.Share, each => each.Key);
+                var committed = await admin.Groups.CreateReader(cancellationToken).ReadCommittedAsync(ids[false]).ConfigureAwait(false);
+                var shared = await admin
+                    .ShareGroups.TryGetOffsetsAsync(ids[true], admin.Calls.Begin(cancellationToken))
+                    .ConfigureAwait(false);
+                foreach (var (name, group) in groups)
+                {
+                    var state = group.Failure is null
+                        ? group.Value!.State
+                        : await ResourceNames
+                            .QueryGroupAsync(admin, name, (id, token) => GetStateAsync(admin, id, token), cancellationToken)
+                            .ConfigureAwait(false);
+                    table.Add(
+                        name,
+                        $"{state}",
+                        shared.TryGetValue(name, out var offsets)
+                            ? GroupOffsetReader.ToGroupOffsets(offsets.GetValue()).Count
+                            : committed[name].GetValue().Count
+                    );
+                }
 
-            if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))
-            {
-                await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
-                Console.Error.WriteLine("deleted");
+                if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, cancellationToken).ConfigureAwait(false))
+                {
+                    await admin.Groups.DeleteAsync(parsed.GetValue(names)!, cancellationToken).ConfigureAwait(false);
+                    Console.Error.WriteLine("deleted");
+                }
             }
-        });
+        );
     }
 
     // While share.version or streams.version is 0, brokers list and delete the groups of that type, but do not describe them.

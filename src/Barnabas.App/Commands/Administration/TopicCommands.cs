@@ -15,10 +15,8 @@ namespace Barnabas.App.Commands.Administration;
 /// <summary><c>barnabas topic</c>: creates, shows, changes and deletes topics. Stateless.</summary>
 internal static class TopicCommands
 {
-    public static Command CreateCommand() => new("topic", "Manage topics")
-    {
-        Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete(),
-    };
+    public static Command CreateCommand() =>
+        new("topic", "Manage topics") { Create(), List(), Describe(), Alter(), AddPartitions(), Trim(), Purge(), Delete() };
 
     /// <summary>Returns the output of <c>topic list</c>.</summary>
     public static async Task<Table> ListAsync(Admin admin, bool includesInternal, Action<string>? warn, CancellationToken token)
@@ -31,9 +29,12 @@ internal static class TopicCommands
             if (!topic.IsInternal || includesInternal)
             {
                 table.Add(
-                    topic.Name, topic.Partitions.Count, topic.Partitions.Max(partition => (int?)partition.ReplicationFactor),
+                    topic.Name,
+                    topic.Partitions.Count,
+                    topic.Partitions.Max(partition => (int?)partition.ReplicationFactor),
                     isStale ? Table.Unknown : topic.Partitions.Count(partition => partition.Leader is null),
-                    isStale ? Table.Unknown : topic.Partitions.Count(partition => partition.IsUnderReplicated));
+                    isStale ? Table.Unknown : topic.Partitions.Count(partition => partition.IsUnderReplicated)
+                );
             }
         }
 
@@ -58,7 +59,11 @@ internal static class TopicCommands
             var topicPartition = new TopicPartition(topic, partition.Partition);
             object?[] row =
             [
-                topic, partition.Partition, missing ?? partition.Leader, partition.Replicas, missing ?? partition.Isr,
+                topic,
+                partition.Partition,
+                missing ?? partition.Leader,
+                partition.Replicas,
+                missing ?? partition.Isr,
                 starts.TryGetValue(topicPartition, out var start) ? start : missing,
                 ends.TryGetValue(topicPartition, out var end) ? end : missing,
             ];
@@ -82,26 +87,37 @@ internal static class TopicCommands
     private static Argument<string[]> CreateTopicsArgument() =>
         new("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore };
 
-    private static Option<string[]> CreateConfigOption() => new("--config", "-c")
-    {
-        Description = "A topic configuration key, such as retention.ms=3600000; repeatable", HelpName = "KEY=VALUE",
-    };
+    private static Option<string[]> CreateConfigOption() =>
+        new("--config", "-c")
+        {
+            Description = "A topic configuration key, such as retention.ms=3600000; repeatable",
+            HelpName = "KEY=VALUE",
+        };
 
     private static Dictionary<string, string> ParseConfigs(string[]? settings) =>
-        (settings ?? []).Select(AdminCommand.ParseSetting).GroupBy(pair => pair.Key)
+        (settings ?? [])
+            .Select(AdminCommand.ParseSetting)
+            .GroupBy(pair => pair.Key)
             .ToDictionary(duplicates => duplicates.Key, duplicates => duplicates.Last().Value);
 
     private static Command Create()
     {
-        var (names, configs, partitions, replicas) =
-            (CreateTopicsArgument(), CreateConfigOption(), AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
+        var (names, configs, partitions, replicas) = (
+            CreateTopicsArgument(),
+            CreateConfigOption(),
+            AdminCommand.CreatePartitionsOption(),
+            AdminCommand.CreateReplicasOption()
+        );
         var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
         Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
         return AdminCommand.Create("create", "Create topics", symbols, async (admin, parsed, token) =>
         {
             var settings = ParseConfigs(parsed.GetValue(configs));
-            var topics = parsed.GetValue(names)!.Distinct()
-                .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings }).ToList();
+            var topics = parsed
+                .GetValue(names)!
+                .Distinct()
+                .Select(name => new NewTopic(name, parsed.GetValue(partitions), parsed.GetValue(replicas)) { Configs = settings })
+                .ToList();
             await Task.WhenAll(topics.Select(topic => InternalTopicGuard.CheckCreationAsync(admin, topic, token))).ConfigureAwait(false);
             IReadOnlyList<AdminFailure> failures = [];
             try
@@ -142,22 +158,27 @@ internal static class TopicCommands
     {
         var (names, format) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateFormatOption());
         return AdminCommand.Create(
-            "describe", "Show the partitions and configuration of topics", [names, format], async (admin, parsed, token) =>
-        {
-            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            var table = await DescribeAsync(admin, topics, text => ErrorOutput.Report(text), token).ConfigureAwait(false);
-            AdminCommand.Print(table, parsed.GetValue(format));
-            if (parsed.GetValue(format) is null or "table")
+            "describe",
+            "Show the partitions and configuration of topics",
+            [names, format],
+            async (admin, parsed, token) =>
             {
-                await PrintSettingsAsync(admin, topics, token).ConfigureAwait(false);
+                var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+                var table = await DescribeAsync(admin, topics, text => ErrorOutput.Report(text), token).ConfigureAwait(false);
+                AdminCommand.Print(table, parsed.GetValue(format));
+                if (parsed.GetValue(format) is null or "table")
+                {
+                    await PrintSettingsAsync(admin, topics, token).ConfigureAwait(false);
+                }
             }
-        });
+        );
     }
 
     private static async Task PrintSettingsAsync(Admin admin, List<TopicInfo> topics, CancellationToken cancellationToken)
     {
         var (table, isEmpty) = (new Table("topic", "setting", "value"), true);
-        var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
+        var configs = await admin
+            .Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
             .ConfigureAwait(false);
         foreach (var topic in topics)
         {
@@ -190,54 +211,63 @@ internal static class TopicCommands
         var allowInternal = AdminCommand.CreateAllowInternalOption();
         Symbol[] symbols = [names, partitions, configs, replicas, allowInternal];
         return AdminCommand.Create(
-            "alter", "Change the partition count or configuration of topics", symbols, async (admin, parsed, token) =>
-        {
-            var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
-            if (parsed.GetValue(replicas) is { } factor)
+            "alter",
+            "Change the partition count or configuration of topics",
+            symbols,
+            async (admin, parsed, token) =>
             {
-                var reassign = new ShellCommand("cluster reassign", parsed.GetValue(names)!).With("--replication-factor", factor)
-                    .Format(ConnectionOptions.Shared.GetWords(parsed));
-                throw new ArgumentException($"a new replication factor moves data, so it needs a plan: run '{reassign}'");
-            }
-
-            if (changes.Count == 0 && !parsed.Has(partitions))
-            {
-                throw new ArgumentException("alter needs --partitions or --config");
-            }
-
-            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
-            if (topics.Find(topic => topic.Partitions.Count > parsed.GetValue(partitions)) is { } larger)
-            {
-                throw new ArgumentException($"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed");
-            }
-
-            foreach (var topic in parsed.GetValue(allowInternal) ? [] : topics)
-            {
-                InternalTopicGuard.CheckConfig(ConfigResource.Topic(topic.Name), changes);
-                if (parsed.GetValue(partitions) > topic.Partitions.Count)
+                var changes = ParseConfigs(parsed.GetValue(configs)).ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
+                if (parsed.GetValue(replicas) is { } factor)
                 {
-                    InternalTopicGuard.CheckNewPartitions(topic.Name);
+                    var reassign = new ShellCommand("cluster reassign", parsed.GetValue(names)!)
+                        .With("--replication-factor", factor)
+                        .Format(ConnectionOptions.Shared.GetWords(parsed));
+                    throw new ArgumentException($"a new replication factor moves data, so it needs a plan: run '{reassign}'");
+                }
+
+                if (changes.Count == 0 && !parsed.Has(partitions))
+                {
+                    throw new ArgumentException("alter needs --partitions or --config");
+                }
+
+                var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token).ConfigureAwait(false);
+                if (topics.Find(topic => topic.Partitions.Count > parsed.GetValue(partitions)) is { } larger)
+                {
+                    throw new ArgumentException(
+                        $"{larger.Name} has {larger.Partitions.Count} partitions, and partitions cannot be removed"
+                    );
+                }
+
+                foreach (var topic in parsed.GetValue(allowInternal) ? [] : topics)
+                {
+                    InternalTopicGuard.CheckConfig(ConfigResource.Topic(topic.Name), changes);
+                    if (parsed.GetValue(partitions) > topic.Partitions.Count)
+                    {
+                        InternalTopicGuard.CheckNewPartitions(topic.Name);
+                    }
+                }
+
+                // The configuration is changed first, because the cluster may reject it, and adding partitions cannot be undone.
+                foreach (var topic in changes.Count > 0 ? topics : [])
+                {
+                    await ConfigCommands.ChangeAsync(admin, ConfigResource.Topic(topic.Name), changes, token).ConfigureAwait(false);
+                }
+
+                foreach (var topic in parsed.Has(partitions) ? topics : [])
+                {
+                    await SetPartitionCountAsync(admin, topic, parsed.GetValue(partitions)!.Value, token).ConfigureAwait(false);
                 }
             }
-
-            // The configuration is changed first, because the cluster may reject it, and adding partitions cannot be undone.
-            foreach (var topic in changes.Count > 0 ? topics : [])
-            {
-                await ConfigCommands.ChangeAsync(admin, ConfigResource.Topic(topic.Name), changes, token).ConfigureAwait(false);
-            }
-
-            foreach (var topic in parsed.Has(partitions) ? topics : [])
-            {
-                await SetPartitionCountAsync(admin, topic, parsed.GetValue(partitions)!.Value, token).ConfigureAwait(false);
-            }
-        });
+        );
     }
 
     private static Command AddPartitions()
     {
         var names = CreateTopicsArgument().CompleteTopics();
-        var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }
-            .AtLeast(1, 1_000_000);
+        var count = new Option<int?>("--num", "-n") { Description = "The number of partitions to add", Required = true }.AtLeast(
+            1,
+            1_000_000
+        );
         var allowInternal = AdminCommand.CreateAllowInternalOption();
         Symbol[] symbols = [names, count, allowInternal];
         return AdminCommand.Create("add-partitions", "Add partitions to topics", symbols, async (admin, parsed, token) =>
@@ -301,28 +331,33 @@ internal static class TopicCommands
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
         var allowInternal = AdminCommand.CreateAllowInternalOption();
         return AdminCommand.Create(
-            "delete", "Delete topics and all their records", [names, ifExists, allowInternal, execute], async (admin, parsed, token) =>
-        {
-            Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckDeletion);
-            var topics = await TopicLookup.FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
-                .ConfigureAwait(false);
-            var table = new Table("topic", "partitions", "records");
-            var counts = await Task.WhenAll(topics.Select(topic => CountRecordsAsync(admin, topic, token))).ConfigureAwait(false);
-            foreach (var (topic, count) in topics.Zip(counts))
+            "delete",
+            "Delete topics and all their records",
+            [names, ifExists, allowInternal, execute],
+            async (admin, parsed, token) =>
             {
-                table.Add(topic.Name, topic.Partitions.Count, (object?)count ?? "unknown");
-            }
+                Array.ForEach(parsed.GetValue(allowInternal) ? [] : parsed.GetValue(names)!, InternalTopicGuard.CheckDeletion);
+                var topics = await TopicLookup
+                    .FindAllAsync(admin, parsed.GetValue(names)!, token, parsed.GetValue(ifExists))
+                    .ConfigureAwait(false);
+                var table = new Table("topic", "partitions", "records");
+                var counts = await Task.WhenAll(topics.Select(topic => CountRecordsAsync(admin, topic, token))).ConfigureAwait(false);
+                foreach (var (topic, count) in topics.Zip(counts))
+                {
+                    table.Add(topic.Name, topic.Partitions.Count, (object?)count ?? "unknown");
+                }
 
-            if (topics.Count == 0)
-            {
-                Console.Error.WriteLine("none of the topics exists");
+                if (topics.Count == 0)
+                {
+                    Console.Error.WriteLine("none of the topics exists");
+                }
+                else if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
+                {
+                    await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], token).ConfigureAwait(false);
+                    Console.Error.WriteLine("deleted");
+                }
             }
-            else if (await AdminCommand.ConfirmAsync(admin, parsed, table, execute, token).ConfigureAwait(false))
-            {
-                await admin.Topics.DeleteAsync([.. topics.Select(topic => topic.Name)], token).ConfigureAwait(false);
-                Console.Error.WriteLine("deleted");
-            }
-        });
+        );
     }
 
     // Returns null if a partition is unavailable, which must not prevent the deletion of its topic.

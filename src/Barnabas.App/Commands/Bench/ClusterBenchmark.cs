@@ -7,7 +7,13 @@ namespace Barnabas.App.Commands.Bench;
 
 /// <summary>Measures produce throughput, consume throughput, and then latency at a low rate. Used by one caller.</summary>
 internal sealed class ClusterBenchmark(
-    string topic, ProducerOptions producerOptions, ConsumerOptions consumerOptions, TimeSpan maxDuration, int sizeBytes, Table table)
+    string topic,
+    ProducerOptions producerOptions,
+    ConsumerOptions consumerOptions,
+    TimeSpan maxDuration,
+    int sizeBytes,
+    Table table
+)
 {
     /// <summary>The maximum amount of data that the benchmark produces, so that it cannot fill a fast disk.</summary>
     private const long MaxBytes = 1 << 30;
@@ -15,23 +21,33 @@ internal sealed class ClusterBenchmark(
     /// <summary>The record rate of the latency step. It is low enough that records do not queue.</summary>
     private const int LatencyRecordsPerSecond = 1000;
 
-    private const int DisposeTimeoutMs = 1000, WarmUpRecords = 50;
+    private const int DisposeTimeoutMs = 1000,
+        WarmUpRecords = 50;
 
     /// <summary>Runs all steps, and adds a table row for each.</summary>
     public async Task RunAsync(Admin admin, CancellationToken cancellationToken)
     {
-        (producerOptions.DisposeTimeoutMs, consumerOptions.OffsetReset, consumerOptions.GroupId) =
-            (DisposeTimeoutMs, OffsetReset.Earliest, null);
-        var partitions = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false)).Partitions
-            .Select(partition => new TopicPartition(topic, partition.Partition)).ToArray();
+        (producerOptions.DisposeTimeoutMs, consumerOptions.OffsetReset, consumerOptions.GroupId) = (
+            DisposeTimeoutMs,
+            OffsetReset.Earliest,
+            null
+        );
+        var partitions = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false))
+            .Partitions.Select(partition => new TopicPartition(topic, partition.Partition))
+            .ToArray();
         Console.Error.WriteLine(
-            $"producing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")} for up to {maxDuration.TotalSeconds} s");
+            $"producing to {partitions.Length} partition{(partitions.Length == 1 ? "" : "s")} for up to {maxDuration.TotalSeconds} s"
+        );
         var written = await WriteAsync(cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine("consuming the records");
         await ReadAsync(partitions, written, cancellationToken).ConfigureAwait(false);
         Console.Error.WriteLine($"measuring latency at {LatencyRecordsPerSecond} records per second for {maxDuration.TotalSeconds} s");
-        await MeasureLatencyAsync(partitions, await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false),
-            cancellationToken).ConfigureAwait(false);
+        await MeasureLatencyAsync(
+                partitions,
+                await admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken).ConfigureAwait(false),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
     }
 
     private async Task<int> WriteAsync(CancellationToken cancellationToken)
@@ -73,7 +89,10 @@ internal sealed class ClusterBenchmark(
     }
 
     private async Task MeasureLatencyAsync(
-        TopicPartition[] partitions, IReadOnlyDictionary<TopicPartition, long> ends, CancellationToken cancellationToken)
+        TopicPartition[] partitions,
+        IReadOnlyDictionary<TopicPartition, long> ends,
+        CancellationToken cancellationToken
+    )
     {
         var producer = new Producer<byte[]?, byte[]>(producerOptions);
         await using var _ = producer.ConfigureAwait(false);
@@ -92,7 +111,7 @@ internal sealed class ClusterBenchmark(
         var arriving = MeasureEndToEndAsync(consumer, partitions.Length * WarmUpRecords, arrived, cancellationToken);
         var sent = new Task[count];
         var clock = Stopwatch.StartNew();
-        for (var i = 0; i < count;)
+        for (var i = 0; i < count; )
         {
             for (var due = Math.Min(count, (int)(clock.Elapsed.TotalSeconds * LatencyRecordsPerSecond)); i < due; i++)
             {
@@ -112,9 +131,15 @@ internal sealed class ClusterBenchmark(
     {
         for (var i = 0; i < partitions.Length * WarmUpRecords; i++)
         {
-            await producer.SendAsync(
-                new ProduceRecord<byte[]?, byte[]>(topic, null, CreateValue()) { Partition = partitions[i % partitions.Length].Partition },
-                cancellationToken).ConfigureAwait(false);
+            await producer
+                .SendAsync(
+                    new ProduceRecord<byte[]?, byte[]>(topic, null, CreateValue())
+                    {
+                        Partition = partitions[i % partitions.Length].Partition,
+                    },
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
         }
     }
 
@@ -127,7 +152,11 @@ internal sealed class ClusterBenchmark(
     }
 
     private static async Task MeasureEndToEndAsync(
-        Consumer<byte[]?, byte[]> consumer, int untimed, double[] times, CancellationToken cancellationToken)
+        Consumer<byte[]?, byte[]> consumer,
+        int untimed,
+        double[] times,
+        CancellationToken cancellationToken
+    )
     {
         var count = -untimed;
         await foreach (var record in consumer.ReadAsync(cancellationToken).ConfigureAwait(false))
@@ -152,15 +181,31 @@ internal sealed class ClusterBenchmark(
         return value;
     }
 
-    private void AddRate(string step, int count, TimeSpan time) => table.Add(
-        step, count, (long)(count / time.TotalSeconds), Math.Round((double)count * sizeBytes / (1 << 20) / time.TotalSeconds, 1), null,
-        null, null, null);
+    private void AddRate(string step, int count, TimeSpan time) =>
+        table.Add(
+            step,
+            count,
+            (long)(count / time.TotalSeconds),
+            Math.Round((double)count * sizeBytes / (1 << 20) / time.TotalSeconds, 1),
+            null,
+            null,
+            null,
+            null
+        );
 
     private void AddLatencies(string step, double[] times)
     {
         Array.Sort(times);
         double Percentile(double fraction) => Math.Round(times[(int)(fraction * (times.Length - 1))], 2);
-        table.Add(step, times.Length, LatencyRecordsPerSecond, Math.Round((double)LatencyRecordsPerSecond * sizeBytes / (1 << 20), 1),
-            Percentile(0.5), Percentile(0.99), Percentile(0.999), Percentile(1));
+        table.Add(
+            step,
+            times.Length,
+            LatencyRecordsPerSecond,
+            Math.Round((double)LatencyRecordsPerSecond * sizeBytes / (1 << 20), 1),
+            Percentile(0.5),
+            Percentile(0.99),
+            Percentile(0.999),
+            Percentile(1)
+        );
     }
 }

@@ -19,7 +19,8 @@ internal static class CaptureCheckCommand
             Description = "The output format: json (one array) or jsonl (one line per finding or route). Default: text",
             HelpName = "FORMAT",
         }.OneOf("json", "jsonl");
-        const string Description = "Check the database, the grants and the routes, and print the SQL that fixes each problem. "
+        const string Description =
+            "Check the database, the grants and the routes, and print the SQL that fixes each problem. "
             + "Changes nothing, and exits with 1 if it finds an error";
         return CaptureFile.CreateCommand("check", Description, [format], async (settings, parsed, cancellationToken) =>
         {
@@ -84,8 +85,15 @@ internal static class CaptureCheckCommand
         foreach (var route in check.Routes)
         {
             table.Add(
-                "route", null, null, route.Table.ToString(), route.Topic.Name, IsNew(check, route), CountPartitions(check, route),
-                route.Partitioning);
+                "route",
+                null,
+                null,
+                route.Table.ToString(),
+                route.Topic.Name,
+                IsNew(check, route),
+                CountPartitions(check, route),
+                route.Partitioning
+            );
         }
 
         return table;

@@ -14,15 +14,23 @@ namespace Barnabas.App.Commands.Capture;
 /// <summary><c>barnabas capture</c>, and those of its commands that need only Kafka. Stateless.</summary>
 internal static class CaptureCommands
 {
-    public static Command CreateCommand() => new("capture", "Capture the row changes of MySQL, MariaDB or PostgreSQL into topics")
-    {
-        CaptureCheckCommand.CreateCommand(), CaptureRunCommand.CreateCommand(), CreateStatusCommand(), CreateSnapshotCommand(),
-        CaptureStateCommands.CreateResetCommand(), CaptureStateCommands.CreateDeleteCommand(),
-    };
+    public static Command CreateCommand() =>
+        new("capture", "Capture the row changes of MySQL, MariaDB or PostgreSQL into topics")
+        {
+            CaptureCheckCommand.CreateCommand(),
+            CaptureRunCommand.CreateCommand(),
+            CreateStatusCommand(),
+            CreateSnapshotCommand(),
+            CaptureStateCommands.CreateResetCommand(),
+            CaptureStateCommands.CreateDeleteCommand(),
+        };
 
     /// <summary>Reads the state of captures.</summary>
     public static async Task<List<(string Name, CaptureReport Report)>> DescribeAsync(
-        IEnumerable<string> names, Action<ClientOptions> configure, CancellationToken cancellationToken)
+        IEnumerable<string> names,
+        Action<ClientOptions> configure,
+        CancellationToken cancellationToken
+    )
     {
         List<(string Name, CaptureReport Report)> captures = [];
         foreach (var capture in names)
@@ -42,7 +50,8 @@ internal static class CaptureCommands
     {
         var name = new Argument<string?>("name")
         {
-            Description = "The name of the capture. Default: all captures", Arity = ArgumentArity.ZeroOrOne,
+            Description = "The name of the capture. Default: all captures",
+            Arity = ArgumentArity.ZeroOrOne,
         }.Complete(ListAsync);
         var format = AdminCommand.CreateFormatOption();
         const string Description = "Show the state, position, lag, snapshot progress and last error of a capture";
@@ -52,7 +61,11 @@ internal static class CaptureCommands
                 ? [await FindAsync(admin, single, cancellationToken).ConfigureAwait(false)]
                 : await ListAsync(admin, cancellationToken).ConfigureAwait(false);
             var captures = await DescribeAsync(
-                names, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options), cancellationToken).ConfigureAwait(false);
+                    names,
+                    options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options),
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
             CaptureStatusPrinter.Print(captures, parsed.GetValue(format));
         });
     }
@@ -62,21 +75,32 @@ internal static class CaptureCommands
         var name = new Argument<string>("name") { Description = "The name of the capture" }.Complete(ListAsync);
         var tables = new Argument<string[]>("table")
         {
-            Description = "The tables, as DATABASE.TABLE or SCHEMA.TABLE", Arity = ArgumentArity.OneOrMore,
+            Description = "The tables, as DATABASE.TABLE or SCHEMA.TABLE",
+            Arity = ArgumentArity.OneOrMore,
         };
         const string Description = "Read tables again. Consumers receive a truncate event, and then every row";
-        return AdminCommand.Create("snapshot", Description, [name, tables], async (admin, parsed, cancellationToken) =>
-        {
-            var capture = await FindAsync(admin, parsed.GetValue(name)!, cancellationToken).ConfigureAwait(false);
-            var control = new CaptureControl(capture, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options));
-            await using var _ = control.ConfigureAwait(false);
-            var report = await control.DescribeAsync(cancellationToken).ConfigureAwait(false);
-            await control.RequestSnapshotAsync(parsed.GetValue(tables)!, cancellationToken).ConfigureAwait(false);
-            Console.Error.WriteLine($"Requested a snapshot of {Terminal.Escape(string.Join(", ", parsed.GetValue(tables)!))}. "
-                + (report is { Instances: > 0 }
-                    ? $"Follow it with 'barnabas capture status {capture}'."
-                    : "The capture is not running; the snapshot begins when it starts."));
-        }, ClientKinds.Producer);
+        return AdminCommand.Create(
+            "snapshot",
+            Description,
+            [name, tables],
+            async (admin, parsed, cancellationToken) =>
+            {
+                var capture = await FindAsync(admin, parsed.GetValue(name)!, cancellationToken).ConfigureAwait(false);
+                var control = new CaptureControl(capture, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options));
+                await using var _ = control.ConfigureAwait(false);
+                var report = await control.DescribeAsync(cancellationToken).ConfigureAwait(false);
+                await control.RequestSnapshotAsync(parsed.GetValue(tables)!, cancellationToken).ConfigureAwait(false);
+                Console.Error.WriteLine(
+                    $"Requested a snapshot of {Terminal.Escape(string.Join(", ", parsed.GetValue(tables)!))}. "
+                        + (
+                            report is { Instances: > 0 }
+                                ? $"Follow it with 'barnabas capture status {capture}'."
+                                : "The capture is not running; the snapshot begins when it starts."
+                        )
+                );
+            },
+            ClientKinds.Producer
+        );
     }
 
     /// <summary>Returns the names of the captures.</summary>
@@ -86,10 +110,17 @@ internal static class CaptureCommands
     private static async Task<string> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
     {
         var names = (await ListAsync(admin, cancellationToken).ConfigureAwait(false)).ToList();
-        return names.Contains(name) ? name : throw new ArgumentException($"there is no capture '{name}'; "
-            + (File.Exists(name) ? "specify the value of the name key instead of the file"
-            : NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
-            : names.Count > 0 ? "'barnabas capture status' lists the captures"
-            : $"the cluster has none, or this principal may not describe the topic {ConnectorKind.Capture.StateTopicPrefix}{name}"));
+        return names.Contains(name)
+            ? name
+            : throw new ArgumentException(
+                $"there is no capture '{name}'; "
+                    + (
+                        File.Exists(name) ? "specify the value of the name key instead of the file"
+                        : NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
+                        : names.Count > 0 ? "'barnabas capture status' lists the captures"
+                        : "the cluster has none, or this principal may not describe the topic "
+                            + $"{ConnectorKind.Capture.StateTopicPrefix}{name}"
+                    )
+            );
     }
 }

@@ -9,16 +9,25 @@ internal static class CaptureFile
 {
     /// <summary>Creates a command whose action receives the settings of the file.</summary>
     public static Command CreateCommand(
-        string name, string description, Option[] options, Func<CaptureSettings, ParseResult, CancellationToken, Task<int>> action)
+        string name,
+        string description,
+        Option[] options,
+        Func<CaptureSettings, ParseResult, CancellationToken, Task<int>> action
+    )
     {
         var file = new Argument<string>("file") { Description = "The properties file of the capture" };
         var command = new Command(name, description) { file };
         Array.ForEach(options, command.Add);
 
         // The usual hint after an authorization error names connection options, which these commands take from the file.
-        command.SetAction((parsed, cancellationToken) => CommandRunner.RunAsync(
-            () => action(SettingsFile.Load(parsed.GetValue(file)!), parsed, cancellationToken), failure => failure.Message,
-            cancellationToken));
+        command.SetAction(
+            (parsed, cancellationToken) =>
+                CommandRunner.RunAsync(
+                    () => action(SettingsFile.Load(parsed.GetValue(file)!), parsed, cancellationToken),
+                    failure => failure.Message,
+                    cancellationToken
+                )
+        );
         return command;
     }
 

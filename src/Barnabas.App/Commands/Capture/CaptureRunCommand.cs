@@ -11,16 +11,24 @@ namespace Barnabas.App.Commands.Capture;
 /// <summary><c>barnabas capture run</c>: runs one instance of a capture in the foreground. Stateless.</summary>
 internal static class CaptureRunCommand
 {
-    public static Command CreateCommand() => CaptureFile.CreateCommand(
-        "run", "Run a capture until it is interrupted. A second instance stands by", [],
-        (settings, _, cancellationToken) => RunAsync(settings, cancellationToken));
+    public static Command CreateCommand() =>
+        CaptureFile.CreateCommand(
+            "run",
+            "Run a capture until it is interrupted. A second instance stands by",
+            [],
+            (settings, _, cancellationToken) => RunAsync(settings, cancellationToken)
+        );
 
     private static async Task<int> RunAsync(CaptureSettings settings, CancellationToken cancellationToken)
     {
         using var output = new ConnectorOutput(settings.Name);
         var display = new SnapshotDisplay(output);
         var pipeline = new CapturePipeline(
-            settings, SourceFactory.Create(settings), new ChangeEncoder(settings), new ConnectLog(output.Inform, output.Warn));
+            settings,
+            SourceFactory.Create(settings),
+            new ChangeEncoder(settings),
+            new ConnectLog(output.Inform, output.Warn)
+        );
         await new ConnectorProcess(ConnectorKind.Capture, output)
         {
             Description = $"The source is {settings.Source}, and Kafka is at {CaptureFile.GetBrokers(settings)}.",
@@ -30,7 +38,9 @@ internal static class CaptureRunCommand
             WriteMetrics = text => CaptureMetrics.Write(text, settings.Name, pipeline.Status),
             Warnings = settings.Warnings,
             OnTick = () => display.ShowProgress(pipeline.Status),
-        }.RunAsync(pipeline.RunAsync, cancellationToken).ConfigureAwait(false);
+        }
+            .RunAsync(pipeline.RunAsync, cancellationToken)
+            .ConfigureAwait(false);
         output.Inform(pipeline.Status.Position is { } position ? $"Stopped at position {position}." : "Stopped.");
         return 0;
     }

@@ -11,14 +11,16 @@ namespace Barnabas.App.Commands.Capture;
 /// <summary><c>barnabas capture reset</c> and <c>delete</c>, which change the state of a stopped capture. Stateless.</summary>
 internal static class CaptureStateCommands
 {
-    private const string Snapshot = "snapshot", Now = "now";
+    private const string Snapshot = "snapshot",
+        Now = "now";
 
     public static Command CreateResetCommand()
     {
         var to = new Option<string>("--to")
         {
             Description = "snapshot reads every table again; now skips all pending changes; a position is a GTID set or an LSN",
-            HelpName = "snapshot|now|POSITION", Required = true,
+            HelpName = "snapshot|now|POSITION",
+            Required = true,
         };
         to.CompletionSources.Add(Snapshot, Now);
         var execute = AdminCommand.CreateExecuteOption();
@@ -28,27 +30,35 @@ internal static class CaptureStateCommands
             var (source, target) = (SourceFactory.Create(settings), parsed.GetValue(to)!);
 
             // An empty GTID set is a valid position, but here it is more likely an unset shell variable.
-            var position = target is Snapshot or Now ? Now
+            var position =
+                target is Snapshot or Now ? Now
                 : string.IsNullOrWhiteSpace(target) ? throw new ArgumentException("--to is empty; specify snapshot, now or a position")
                 : source.ParsePosition(target).ToString();
             var control = await ConnectAsync(settings, cancellationToken).ConfigureAwait(false);
             await using var _ = control.ConfigureAwait(false);
             var report = await control.DescribeAsync(cancellationToken).ConfigureAwait(false);
             var plan = new Table("name", "position", "new position", "effect");
-            plan.Add(settings.Name, report?.Status.Position, position, target switch
-            {
-                Snapshot when settings.Format == CaptureFormat.Canal =>
-                    "each table gets a new snapshot, after a truncate event if all its rows are in one partition",
-                Snapshot => "each table gets a truncate event and a new snapshot",
-                Now => "pending changes are never published",
-                _ => "changes between the two positions are skipped or published again",
-            });
+            plan.Add(
+                settings.Name,
+                report?.Status.Position,
+                position,
+                target switch
+                {
+                    Snapshot when settings.Format == CaptureFormat.Canal =>
+                        "each table gets a new snapshot, after a truncate event if all its rows are in one partition",
+                    Snapshot => "each table gets a truncate event and a new snapshot",
+                    Now => "pending changes are never published",
+                    _ => "changes between the two positions are skipped or published again",
+                }
+            );
             AdminCommand.Print(plan, null);
             if (!parsed.GetValue(execute))
             {
-                Console.Error.WriteLine(report is { Instances: > 0 }
-                    ? "Nothing was changed. Stop every instance of the capture, and add --execute to apply this plan."
-                    : "Nothing was changed. Add --execute to apply this plan.");
+                Console.Error.WriteLine(
+                    report is { Instances: > 0 }
+                        ? "Nothing was changed. Stop every instance of the capture, and add --execute to apply this plan."
+                        : "Nothing was changed. Add --execute to apply this plan."
+                );
                 return 0;
             }
 
@@ -81,12 +91,18 @@ internal static class CaptureStateCommands
 
             // The plan comes first, so that nothing is deleted if it cannot be printed.
             AdminCommand.Print(plan, null);
-            if (settings.Source.Kind == SourceKind.PostgreSql && new ObjectNames(settings).Slot is var slot
-                && !objects.Contains($"replication slot {slot}"))
+            if (
+                settings.Source.Kind == SourceKind.PostgreSql
+                && new ObjectNames(settings).Slot is var slot
+                && !objects.Contains($"replication slot {slot}")
+            )
             {
-                Console.Error.WriteLine(Terminal.Escape(
-                    $"The capture drops only a slot that it created. If the slot {slot} exists and has no other reader, it retains WAL "
-                    + $"until you run: SELECT pg_drop_replication_slot('{slot}')"));
+                Console.Error.WriteLine(
+                    Terminal.Escape(
+                        $"The capture drops only a slot that it created. If the slot {slot} exists and has no other reader, it retains WAL "
+                            + $"until you run: SELECT pg_drop_replication_slot('{slot}')"
+                    )
+                );
             }
 
             if (parsed.GetValue(execute))
@@ -94,9 +110,11 @@ internal static class CaptureStateCommands
                 await control.DeleteAsync(source, execute: true, cancellationToken).ConfigureAwait(false);
             }
 
-            Console.Error.WriteLine(parsed.GetValue(execute)
-                ? $"Deleted the capture {settings.Name}. Its data topics remain."
-                : "Nothing was changed. Add --execute to apply this plan.");
+            Console.Error.WriteLine(
+                parsed.GetValue(execute)
+                    ? $"Deleted the capture {settings.Name}. Its data topics remain."
+                    : "Nothing was changed. Add --execute to apply this plan."
+            );
             return 0;
         });
     }

@@ -39,22 +39,32 @@ internal static class CaptureStatusPrinter
     }
 
     /// <summary>Returns what the table and the web console show of a capture.</summary>
-    public static CaptureSummary Summarize(string name, CaptureReport report) => new(
-        name, GetState(report), report.Status.Position, GetLagMs(report),
-        report.Status.Position is null ? null : SnapshotText.Describe(report.Status.Snapshot), CountStandbys(report), report.Tables.Count,
-        [.. GetNotes(report)]);
+    public static CaptureSummary Summarize(string name, CaptureReport report) =>
+        new(
+            name,
+            GetState(report),
+            report.Status.Position,
+            GetLagMs(report),
+            report.Status.Position is null ? null : SnapshotText.Describe(report.Status.Snapshot),
+            CountStandbys(report),
+            report.Tables.Count,
+            [.. GetNotes(report)]
+        );
 
     /// <summary>Returns the name of a phase in the status, in <c>/health</c> and in the metrics.</summary>
     public static string GetName(CapturePhase phase) => phase.ToString().ToLowerInvariant();
 
     // A killed instance cannot store that it has stopped, and a new one has not stored a status yet. The group shows both.
-    private static string GetState(CaptureReport report) => GetName((report.Instances, report.Status.Phase) switch
-    {
-        (0, CapturePhase.Failed) => CapturePhase.Failed,
-        (0, _) => CapturePhase.Stopped,
-        (_, CapturePhase.Stopped or CapturePhase.Failed) => CapturePhase.Starting,
-        var (_, phase) => phase,
-    });
+    private static string GetState(CaptureReport report) =>
+        GetName(
+            (report.Instances, report.Status.Phase) switch
+            {
+                (0, CapturePhase.Failed) => CapturePhase.Failed,
+                (0, _) => CapturePhase.Stopped,
+                (_, CapturePhase.Stopped or CapturePhase.Failed) => CapturePhase.Starting,
+                var (_, phase) => phase,
+            }
+        );
 
     private static long? GetLagMs(CaptureReport report) =>
         report is { Instances: > 0, Status.Phase: CapturePhase.Streaming or CapturePhase.Snapshot } ? report.Status.LagMs : null;
@@ -90,24 +100,55 @@ internal static class CaptureStatusPrinter
     public static Table CreateDetails(List<(string Name, CaptureReport Report)> captures)
     {
         var table = new Table(
-            "name", "state", "position", "lag ms", "standbys", "instance", "server", "sequence", "tables", "snapshot tables pending",
-            "snapshot table", "snapshot rows", "snapshot estimated rows", "retained wal bytes", "last error", "last error time", "updated",
-            "tolerated errors");
+            "name",
+            "state",
+            "position",
+            "lag ms",
+            "standbys",
+            "instance",
+            "server",
+            "sequence",
+            "tables",
+            "snapshot tables pending",
+            "snapshot table",
+            "snapshot rows",
+            "snapshot estimated rows",
+            "retained wal bytes",
+            "last error",
+            "last error time",
+            "updated",
+            "tolerated errors"
+        );
         foreach (var (name, report) in captures)
         {
             var (status, snapshot) = (report.Status, report.Status.Snapshot);
             table.Add(
-                name, GetState(report), status.Position, GetLagMs(report), CountStandbys(report),
-                status.Instance.Length > 0 ? status.Instance : null, status.Server, status.Sequence, report.Tables.Count,
-                snapshot.TablesPending, snapshot.Table, snapshot.Table is null ? null : snapshot.Rows, snapshot.EstimatedRows,
-                status.RetainedBytes, status.LastError, FormatTime(status.LastErrorMs), FormatTime(status.UpdatedMs),
-                status.ToleratedErrors ?? []);
+                name,
+                GetState(report),
+                status.Position,
+                GetLagMs(report),
+                CountStandbys(report),
+                status.Instance.Length > 0 ? status.Instance : null,
+                status.Server,
+                status.Sequence,
+                report.Tables.Count,
+                snapshot.TablesPending,
+                snapshot.Table,
+                snapshot.Table is null ? null : snapshot.Rows,
+                snapshot.EstimatedRows,
+                status.RetainedBytes,
+                status.LastError,
+                FormatTime(status.LastErrorMs),
+                FormatTime(status.UpdatedMs),
+                status.ToleratedErrors ?? []
+            );
         }
 
         return table;
     }
 
-    private static string? FormatTime(long? timeMs) => timeMs is > 0 and var known
-        ? DateTimeOffset.FromUnixTimeMilliseconds(known).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture)
-        : null;
+    private static string? FormatTime(long? timeMs) =>
+        timeMs is > 0 and var known
+            ? DateTimeOffset.FromUnixTimeMilliseconds(known).ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture)
+            : null;
 }

@@ -8,7 +8,8 @@ namespace Barnabas.App.Commands.Capture;
 /// </summary>
 internal sealed class SnapshotDisplay(ConnectorOutput output)
 {
-    private const int RedrawIntervalMs = 250, LogIntervalMs = 10_000;
+    private const int RedrawIntervalMs = 250,
+        LogIntervalMs = 10_000;
 
     private readonly bool _isLive = !Console.IsOutputRedirected && !Console.IsErrorRedirected;
 

@@ -23,14 +23,15 @@ internal static class SnapshotText
             ? Plural.Format(snapshot.Rows, "row")
             : $"{Format(snapshot.Rows)} of about {Format(estimate.Value)} rows ({snapshot.Rows * 100 / estimate}%)";
         var rate = rowsPerSecond > 0 ? $", {Plural.Format(rowsPerSecond, "row")}/s" : "";
-        var left = rowsPerSecond > 0 && estimate is not null
-            ? $", {FormatSeconds((estimate.Value - snapshot.Rows) / rowsPerSecond)} left"
-            : "";
+        var left =
+            rowsPerSecond > 0 && estimate is not null ? $", {FormatSeconds((estimate.Value - snapshot.Rows) / rowsPerSecond)} left" : "";
         return $"{snapshot.Table} (table {snapshot.TablesDone + 1} of {snapshot.TablesDone + snapshot.TablesPending}): {rows}{rate}{left}";
     }
 
     private static string Format(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
     private static string FormatSeconds(long seconds) =>
-        seconds < 120 ? $"{seconds + 1} s" : seconds < 7200 ? $"{seconds / 60} min" : $"{seconds / 3600} h";
+        seconds < 120 ? $"{seconds + 1} s"
+        : seconds < 7200 ? $"{seconds / 60} min"
+        : $"{seconds / 3600} h";
 }

@@ -20,9 +20,13 @@ internal static class CanStopCommand
     public const string Name = "can-stop";
 
     /// <summary>The exit codes. Every error, including a usage error, is <see cref="Unknown"/>.</summary>
-    public const int Yes = 0, No = 1, Unknown = 2;
+    public const int Yes = 0,
+        No = 1,
+        Unknown = 2;
 
-    private const short MetadataVersion = 12, ConfigsVersion = 4, QuorumVersion = 1;
+    private const short MetadataVersion = 12,
+        ConfigsVersion = 4,
+        QuorumVersion = 1;
     private const sbyte TopicResource = 2;
     private const int RetryBackoffMs = 100;
     private const string MinIsrKey = "min.insync.replicas";
@@ -33,7 +37,11 @@ internal static class CanStopCommand
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
         var command = new Command(
             Name,
-            "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error") { nodes };
+            "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error"
+        )
+        {
+            nodes,
+        };
         NodeProbe.AddOptions(command);
         command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes)));
         return command;
@@ -71,8 +79,11 @@ internal static class CanStopCommand
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
         var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, ": no active controller responds", cancellationToken)
             .ConfigureAwait(false);
-        var known = metadata.Brokers.Select(broker => broker.NodeId).Concat(quorum.Voters.Select(voter => voter.Id))
-            .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes)).ToHashSet();
+        var known = metadata
+            .Brokers.Select(broker => broker.NodeId)
+            .Concat(quorum.Voters.Select(voter => voter.Id))
+            .Concat(metadata.Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.ReplicaNodes))
+            .ToHashSet();
         if (nodes.Except(known).ToList() is { Count: > 0 } unknown)
         {
             throw new ArgumentException($"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", known.Order())}");
@@ -87,18 +98,27 @@ internal static class CanStopCommand
 
     private static ClusterTopics DescribeTopics(DirectConnection broker)
     {
-        var metadata =
-            broker.Send<MetadataResponse>(new MetadataRequest { Topics = null, AllowAutoTopicCreation = false }, MetadataVersion);
+        var metadata = broker.Send<MetadataResponse>(
+            new MetadataRequest { Topics = null, AllowAutoTopicCreation = false },
+            MetadataVersion
+        );
         var request = new DescribeConfigsRequest
         {
-            Resources = [.. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = TopicResource, ResourceName = topic.Name!, ConfigurationKeys = [MinIsrKey],
-            })],
+            Resources =
+            [
+                .. metadata.Topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+                {
+                    ResourceType = TopicResource,
+                    ResourceName = topic.Name!,
+                    ConfigurationKeys = [MinIsrKey],
+                }),
+            ],
         };
         var configs = broker.Send<DescribeConfigsResponse>(request, ConfigsVersion);
         return new ClusterTopics(
-            metadata, metadata.Topics.ToDictionary(topic => topic.Name!, topic => GetMinIsr(topic.Name!, configs), StringComparer.Ordinal));
+            metadata,
+            metadata.Topics.ToDictionary(topic => topic.Name!, topic => GetMinIsr(topic.Name!, configs), StringComparer.Ordinal)
+        );
     }
 
     private static int GetMinIsr(string topic, DescribeConfigsResponse configs) =>
@@ -109,7 +129,8 @@ internal static class CanStopCommand
             // The topic was deleted between the two requests.
             { ErrorCode: ErrorCode.UnknownTopicOrPartition } => 1,
             var result => throw new InvalidDataException(
-                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs describe-configs on every topic"),
+                $"cannot read {MinIsrKey} of topic {topic} ({result?.ErrorCode}); the command needs describe-configs on every topic"
+            ),
         };
 
     // Returns null if the broker cannot describe the quorum. Only the quorum leader can, but Kafka brokers forward the request to it.
@@ -117,14 +138,19 @@ internal static class CanStopCommand
     {
         var response = broker.Send<DescribeQuorumResponse>(QuorumRequests.CreateRequest(), QuorumVersion);
         return response.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None, CurrentVoters.Count: > 0 }] }]
-            ? QuorumAdmin.ToInfo(response) : null;
+            ? QuorumAdmin.ToInfo(response)
+            : null;
     }
 
     // Queries all servers concurrently, because any of them may hang. Retries while a server responds without a result, as during an
     // election.
     private static async Task<T> QueryAnyAsync<T>(
-        NodeProbe probe, IReadOnlyList<BrokerAddress> servers, Func<DirectConnection, T?> query, string timeoutCause,
-        CancellationToken cancellationToken)
+        NodeProbe probe,
+        IReadOnlyList<BrokerAddress> servers,
+        Func<DirectConnection, T?> query,
+        string timeoutCause,
+        CancellationToken cancellationToken
+    )
         where T : class
     {
         try
@@ -155,12 +181,18 @@ internal static class CanStopCommand
         catch (OperationCanceledException error)
         {
             throw new IOException(
-                $"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s{timeoutCause}", error);
+                $"cannot get the cluster state from {string.Join(", ", servers)} within {Timeout.TotalSeconds} s{timeoutCause}",
+                error
+            );
         }
     }
 
     private static async Task<(T? Result, string? Problem)> TryQueryAsync<T>(
-        NodeProbe probe, BrokerAddress server, Func<DirectConnection, T?> query, CancellationToken cancellationToken)
+        NodeProbe probe,
+        BrokerAddress server,
+        Func<DirectConnection, T?> query,
+        CancellationToken cancellationToken
+    )
         where T : class
     {
         try

@@ -17,8 +17,11 @@ internal static class ElectCommand
 
     public static Command CreateCommand()
     {
-        var names = new Argument<string[]>("topic") { Description = "The topics. Default: all", Arity = ArgumentArity.ZeroOrMore }
-            .CompleteTopics();
+        var names = new Argument<string[]>("topic")
+        {
+            Description = "The topics. Default: all",
+            Arity = ArgumentArity.ZeroOrMore,
+        }.CompleteTopics();
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         var unclean = new Option<bool>("--unclean")
         {
@@ -31,7 +34,8 @@ internal static class ElectCommand
             var isUnclean = parsed.GetValue(unclean);
             var plan = await PlanAsync(admin, parsed.GetValue(names) ?? [], parsed.GetValue(partition), isUnclean, token)
                 .ConfigureAwait(false);
-            var skipped = plan.Impossible.Count == 0 ? null
+            var skipped =
+                plan.Impossible.Count == 0 ? null
                 : isUnclean ? $"no running broker has a replica of {Wording.List(plan.Impossible)}: start one that has"
                 : $"the preferred replica of {Wording.List(plan.Impossible)} is not in the ISR: start its broker, "
                     + "or wait until it catches up";
@@ -57,16 +61,21 @@ internal static class ElectCommand
 
             if (isUnclean)
             {
-                Console.Error.WriteLine("Warning: an unclean election loses data. Acknowledged records that the new leader lacks are "
-                    + "deleted from every replica. If a broker with the newest records can return, start it instead.");
+                Console.Error.WriteLine(
+                    "Warning: an unclean election loses data. Acknowledged records that the new leader lacks are "
+                        + "deleted from every replica. If a broker with the newest records can return, start it instead."
+                );
             }
 
             if (PlanOutput.Confirm(parsed, execute))
             {
                 foreach (var batch in plan.Possible.Select(election => election.Partition).Chunk(BatchSize))
                 {
-                    await (isUnclean ? admin.Replicas.ElectUncleanLeadersAsync(batch, token)
-                        : admin.Replicas.ElectPreferredLeadersAsync(batch, token)).ConfigureAwait(false);
+                    await (
+                        isUnclean
+                            ? admin.Replicas.ElectUncleanLeadersAsync(batch, token)
+                            : admin.Replicas.ElectPreferredLeadersAsync(batch, token)
+                    ).ConfigureAwait(false);
                 }
 
                 Console.Error.WriteLine($"elected {Wording.Count(plan.Possible.Count, "leader")}");
@@ -76,12 +85,15 @@ internal static class ElectCommand
 
     private static async Task<ElectionPlan> PlanAsync(Admin admin, string[] names, int? only, bool isUnclean, CancellationToken token)
     {
-        List<TopicInfo> topics = names.Length > 0 ? await TopicLookup.FindAllAsync(admin, names, token).ConfigureAwait(false)
+        List<TopicInfo> topics =
+            names.Length > 0 ? await TopicLookup.FindAllAsync(admin, names, token).ConfigureAwait(false)
             : only is null ? [.. await admin.Topics.ListAsync(token).ConfigureAwait(false)]
             : throw new ArgumentException("--partition needs a topic");
         var partitions = topics.ToDictionary(topic => topic.Name, topic => topic.Partitions);
         return ElectionPlan.Create(
             await admin.Cluster.DescribeAsync(token).ConfigureAwait(false),
-            TopicLookup.SelectPartitions(topics, only).Select(name => (name, partitions[name.Topic][name.Partition])), isUnclean);
+            TopicLookup.SelectPartitions(topics, only).Select(name => (name, partitions[name.Topic][name.Partition])),
+            isUnclean
+        );
     }
 }

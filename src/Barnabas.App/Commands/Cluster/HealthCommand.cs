@@ -15,7 +15,8 @@ namespace Barnabas.App.Commands.Cluster;
 /// </summary>
 internal static class HealthCommand
 {
-    private const short MetadataVersion = 4, DescribeClusterVersion = 1;
+    private const short MetadataVersion = 4,
+        DescribeClusterVersion = 1;
     private const sbyte ControllerEndpointType = 2;
     private const int DescribeOperation = 1 << (int)AclOperation.Describe;
 
@@ -79,14 +80,16 @@ internal static class HealthCommand
         try
         {
             var request = new MetadataRequest { Topics = [] };
-            var metadata = await probe.RunAsync(
-                node, connection => connection.Send<MetadataResponse>(request, MetadataVersion), cancellationToken).ConfigureAwait(false);
+            var metadata = await probe
+                .RunAsync(node, connection => connection.Send<MetadataResponse>(request, MetadataVersion), cancellationToken)
+                .ConfigureAwait(false);
             if (metadata.Brokers.Count == 0)
             {
                 return $"the broker at {node} is fenced by the controller";
             }
 
-            return metadata.ControllerId >= 0 && await HasControllerAsync(probe, node, cancellationToken).ConfigureAwait(false) ? null
+            return metadata.ControllerId >= 0 && await HasControllerAsync(probe, node, cancellationToken).ConfigureAwait(false)
+                ? null
                 : $"the broker at {node} has no active controller";
         }
         catch (EndOfStreamException)
@@ -127,8 +130,8 @@ internal static class HealthCommand
         try
         {
             var request = new DescribeClusterRequest { EndpointType = ControllerEndpointType };
-            var cluster = await probe.RunAsync(
-                node, connection => connection.Send<DescribeClusterResponse>(request, DescribeClusterVersion), cancellationToken)
+            var cluster = await probe
+                .RunAsync(node, connection => connection.Send<DescribeClusterResponse>(request, DescribeClusterVersion), cancellationToken)
                 .ConfigureAwait(false);
             return cluster.ControllerId < 0 ? $"the controller at {node} has no quorum leader" : null;
         }

@@ -109,12 +109,16 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
         catch (Exception error) when (error is OperationCanceledException or BarnabasException { IsRetriable: true })
         {
             var command = $"barnabas cluster reassign{ConnectionOptions.Shared.Repeat(parsed)}";
-            Console.Error.WriteLine(_isComplete ? "Interrupted. To continue, run this command again." : $"""
-                Interrupted. The moves that have started keep running, with their throttle.
-                  To watch them:   {command} --wait
-                  To cancel them:  {command} --cancel --execute
-                To start the remaining moves, run this command again afterwards.
-                """);
+            Console.Error.WriteLine(
+                _isComplete
+                    ? "Interrupted. To continue, run this command again."
+                    : $"""
+                    Interrupted. The moves that have started keep running, with their throttle.
+                      To watch them:   {command} --wait
+                      To cancel them:  {command} --cancel --execute
+                    To start the remaining moves, run this command again afterwards.
+                    """
+            );
             throw;
         }
     }
@@ -132,10 +136,14 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
         _elapsed.Start();
         _isComplete = progress.Completed == progress.Total;
         var rate = (progress.CopiedBytes - (_initialBytes ??= progress.CopiedBytes)) / Math.Max(_elapsed.Elapsed.TotalSeconds, 1);
-        var text = $"{progress.Completed} of {Wording.Count(progress.Total, "partition")}, {new ByteCount(progress.CopiedBytes)} of "
+        var text =
+            $"{progress.Completed} of {Wording.Count(progress.Total, "partition")}, {new ByteCount(progress.CopiedBytes)} of "
             + $"{new ByteCount(progress.TotalBytes)}"
-            + (progress.DownBrokers.Count > 0 ? $"; waiting for broker {string.Join(", ", progress.DownBrokers)}, which is down"
-                : rate >= 1 ? $", {new ByteCount((long)rate)}/s" : "");
+            + (
+                progress.DownBrokers.Count > 0 ? $"; waiting for broker {string.Join(", ", progress.DownBrokers)}, which is down"
+                : rate >= 1 ? $", {new ByteCount((long)rate)}/s"
+                : ""
+            );
         _line.Show(text);
         if (Console.IsErrorRedirected && _elapsed.Elapsed - _loggedAt >= LogInterval)
         {
@@ -154,10 +162,17 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
         var table = new Table(Select("topic", "partition", "replicas", "new replicas", "bytes to copy", "bytes copied", "new log dirs"));
         foreach (var move in plan.Moves)
         {
-            table.Add(Select<object?>(
-                move.Partition.Topic, move.Partition.Partition, move.From, move.To, new ByteCount(move.BytesToCopy),
-                move.IsRunning ? new ByteCount(plan.Cluster.Replicas.GetCopiedBytes(move)) : null,
-                move.LogDirs.Count > 0 ? string.Join(',', move.LogDirs.Select(dir => $"{dir.Key}:{dir.Value}")) : null));
+            table.Add(
+                Select<object?>(
+                    move.Partition.Topic,
+                    move.Partition.Partition,
+                    move.From,
+                    move.To,
+                    new ByteCount(move.BytesToCopy),
+                    move.IsRunning ? new ByteCount(plan.Cluster.Replicas.GetCopiedBytes(move)) : null,
+                    move.LogDirs.Count > 0 ? string.Join(',', move.LogDirs.Select(dir => $"{dir.Key}:{dir.Value}")) : null
+                )
+            );
         }
 
         return table;
@@ -172,8 +187,11 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
             foreach (var (before, after) in plan.Cluster.GetLoads([]).Zip(plan.Cluster.GetLoads(plan.Moves)))
             {
                 loads.Add(
-                    before.Broker, Compare(before.Replicas, after.Replicas), Compare(before.Leaders, after.Leaders),
-                    Compare(new ByteCount(before.Bytes), new ByteCount(after.Bytes)));
+                    before.Broker,
+                    Compare(before.Replicas, after.Replicas),
+                    Compare(before.Leaders, after.Leaders),
+                    Compare(new ByteCount(before.Bytes), new ByteCount(after.Bytes))
+                );
             }
 
             Output.WriteLine();
@@ -182,8 +200,9 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
 
         Console.Error.WriteLine(
             $"The plan changes {Wording.Count(plan.Moves.Count, "partition")}, {Limits.BatchSize} at a time, and copies "
-            + $"{Wording.Count(plan.Moves.Sum(move => move.Copying.Count()), "replica")} with "
-            + $"{new ByteCount(plan.Moves.Sum(move => move.BytesToCopy))}"
-            + (Limits.BytesPerSecond is { } rate ? $" at up to {new ByteCount(rate)}/s per broker." : " without a throttle."));
+                + $"{Wording.Count(plan.Moves.Sum(move => move.Copying.Count()), "replica")} with "
+                + $"{new ByteCount(plan.Moves.Sum(move => move.BytesToCopy))}"
+                + (Limits.BytesPerSecond is { } rate ? $" at up to {new ByteCount(rate)}/s per broker." : " without a throttle.")
+        );
     }
 }

@@ -7,8 +7,10 @@ internal static class NodeIds
 {
     /// <summary>Parses one ID.</summary>
     /// <exception cref="ArgumentException">The text is not an ID.</exception>
-    public static int Parse(string text) => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-        ? id : throw new ArgumentException($"'{text}' is not a node ID; expected a number, such as 2");
+    public static int Parse(string text) =>
+        int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : throw new ArgumentException($"'{text}' is not a node ID; expected a number, such as 2");
 
     /// <summary>Parses the value of an option that lists distinct IDs, separated by commas.</summary>
     /// <exception cref="ArgumentException">An item is not an ID, or is repeated.</exception>

@@ -24,26 +24,37 @@ internal sealed class NodeProbe
     /// <exception cref="IOException">The properties file cannot be read.</exception>
     public NodeProbe(ParseResult parsed)
     {
-        var brokersOption = parsed.Tokens.LastOrDefault(
-            token => token.Type == TokenType.Option
-                && (token.Value == BootstrapOption || ConnectionOptions.BrokerOptions.Contains(token.Value)));
-        var brokers =
-            parsed.GetValue<string?>(brokersOption?.Value == BootstrapOption ? BootstrapOption : ConnectionOptions.BrokerOptions[0]);
+        var brokersOption = parsed.Tokens.LastOrDefault(token =>
+            token.Type == TokenType.Option && (token.Value == BootstrapOption || ConnectionOptions.BrokerOptions.Contains(token.Value))
+        );
+        var brokers = parsed.GetValue<string?>(
+            brokersOption?.Value == BootstrapOption ? BootstrapOption : ConnectionOptions.BrokerOptions[0]
+        );
         var settings = ClientSettings.ReadStrictly(
-            brokers, parsed.GetValue<string?>(ConnectionOptions.FileOption), parsed.GetValue<string[]>("-X") ?? [], ClientKinds.AdminOnly);
+            brokers,
+            parsed.GetValue<string?>(ConnectionOptions.FileOption),
+            parsed.GetValue<string[]>("-X") ?? [],
+            ClientKinds.AdminOnly
+        );
         if (settings.ArgumentKeys.FirstOrDefault(key => key.EndsWith(".ms", StringComparison.Ordinal) || key == "client.id") is { } unused)
         {
             throw new ArgumentException($"-X {unused} has no effect on this command, which uses only the address and security settings");
         }
 
         var security = settings.Configure(new AdminOptions()).Security;
-        var addresses = settings.Brokers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(item => HostAndPort.TryParse(item.Split("://")[^1], out var address) && address.Host.Length > 0 && address.Port > 0
-                ? new BrokerAddress(address.Host, address.Port)
-                : throw new ArgumentException($"{settings.Origin}: '{item}' is not HOST:PORT"));
+        var addresses = settings
+            .Brokers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(item =>
+                HostAndPort.TryParse(item.Split("://")[^1], out var address) && address.Host.Length > 0 && address.Port > 0
+                    ? new BrokerAddress(address.Host, address.Port)
+                    : throw new ArgumentException($"{settings.Origin}: '{item}' is not HOST:PORT")
+            );
         _settings = new ConnectionSettings
         {
-            Bootstrap = [.. addresses], ClientId = "barnabas", Tls = security.ToTls(), Sasl = security.ToSasl(),
+            Bootstrap = [.. addresses],
+            ClientId = "barnabas",
+            Tls = security.ToTls(),
+            Sasl = security.ToSasl(),
         };
     }
 

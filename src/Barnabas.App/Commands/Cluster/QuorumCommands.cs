@@ -19,9 +19,11 @@ internal static class QuorumCommands
             var output = parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(format) is null or "table")
             {
-                output.WriteLine($"{(quorum.IsStatic ? "Static" : "Dynamic")} quorum, leader {quorum.Leader}, epoch {quorum.LeaderEpoch}, "
-                    + $"high watermark {quorum.HighWatermark}; {quorum.Voters.Count(quorum.IsAvailable)} of "
-                    + $"{Wording.Count(quorum.Voters.Count, "voter")} available");
+                output.WriteLine(
+                    $"{(quorum.IsStatic ? "Static" : "Dynamic")} quorum, leader {quorum.Leader}, epoch {quorum.LeaderEpoch}, "
+                        + $"high watermark {quorum.HighWatermark}; {quorum.Voters.Count(quorum.IsAvailable)} of "
+                        + $"{Wording.Count(quorum.Voters.Count, "voter")} available"
+                );
                 output.WriteLine();
             }
 
@@ -41,11 +43,17 @@ internal static class QuorumCommands
         {
             var (isVoter, isKnown) = (quorum.Voters.Contains(node), node.LogEnd >= 0);
             table.Add(
-                node.Id, quorum.IsLeader(node) ? "leader" : isVoter ? "voter" : "observer", quorum.IsAvailable(node),
-                isKnown ? node.LogEnd : null, isKnown ? quorum.GetLag(node) : null, (long?)quorum.GetFetchAge(node)?.TotalMilliseconds,
+                node.Id,
+                quorum.IsLeader(node) ? "leader"
+                    : isVoter ? "voter"
+                    : "observer",
+                quorum.IsAvailable(node),
+                isKnown ? node.LogEnd : null,
+                isKnown ? quorum.GetLag(node) : null,
+                (long?)quorum.GetFetchAge(node)?.TotalMilliseconds,
                 node.DirectoryId == default ? null : $"{node.DirectoryId}",
-                isVoter && quorum.Endpoints[node.Id].Any() ? string.Join(',', quorum.Endpoints[node.Id].Select(each => each.Url))
-                    : null);
+                isVoter && quorum.Endpoints[node.Id].Any() ? string.Join(',', quorum.Endpoints[node.Id].Select(each => each.Url)) : null
+            );
         }
 
         return table;
@@ -65,12 +73,15 @@ internal static class QuorumCommands
         var (node, execute) = (CreateNodeArgument(), AdminCommand.CreateExecuteOption());
         var listeners = new Argument<string[]>("listener")
         {
-            Description = "The controller's advertised listeners, such as CONTROLLER://kafka4:9093", Arity = ArgumentArity.OneOrMore,
+            Description = "The controller's advertised listeners, such as CONTROLLER://kafka4:9093",
+            Arity = ArgumentArity.OneOrMore,
         };
         return AdminCommand.Create("add", "Make a running controller a voter", [node, listeners, execute], async (admin, parsed, token) =>
         {
-            var (id, endpoints) =
-                (NodeIds.Parse(parsed.GetRequiredValue(node)), Array.ConvertAll(parsed.GetValue(listeners)!, ParseEndpoint));
+            var (id, endpoints) = (
+                NodeIds.Parse(parsed.GetRequiredValue(node)),
+                Array.ConvertAll(parsed.GetValue(listeners)!, ParseEndpoint)
+            );
             var quorum = await admin.Quorum.DescribeAsync(token).ConfigureAwait(false);
             var observer = QuorumChecks.FindObserver(quorum, id);
             if (observer is null && quorum.Voters.Any(voter => voter.Id == id))
@@ -97,8 +108,10 @@ internal static class QuorumCommands
         {
             var id = NodeIds.Parse(parsed.GetRequiredValue(node));
             var quorum = await admin.Quorum.DescribeAsync(token).ConfigureAwait(false);
-            var voter = quorum.Voters.FirstOrDefault(each => each.Id == id) ?? throw new ArgumentException(
-                $"node {id} is not a voter; the voters are {string.Join(", ", quorum.Voters.Select(each => each.Id).Order())}");
+            var voter = quorum.Voters.FirstOrDefault(each => each.Id == id)
+                ?? throw new ArgumentException(
+                    $"node {id} is not a voter; the voters are {string.Join(", ", quorum.Voters.Select(each => each.Id).Order())}"
+                );
             PlanOutput.Reject(QuorumChecks.CheckRemoval(quorum, [id]));
             await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
             PrintChange(parsed, $"Remove node {id} with directory {voter.DirectoryId}", quorum.Voters.Where(each => each != voter));
@@ -113,7 +126,9 @@ internal static class QuorumCommands
     private static void PrintChange(ParseResult parsed, string change, IEnumerable<QuorumNode> voters)
     {
         var ids = voters.Select(voter => voter.Id).Order().ToList();
-        parsed.InvocationConfiguration.Output.WriteLine($"{change}. The voters are then {string.Join(", ", ids)}, "
-            + $"and the quorum tolerates {Wording.Count((ids.Count - 1) / 2, "failure")}.");
+        parsed.InvocationConfiguration.Output.WriteLine(
+            $"{change}. The voters are then {string.Join(", ", ids)}, "
+                + $"and the quorum tolerates {Wording.Count((ids.Count - 1) / 2, "failure")}."
+        );
     }
 }

@@ -36,7 +36,8 @@ internal sealed class ReassignCommand
 
     private readonly Option<string?> _file = new("--file", "-f")
     {
-        Description = "A plan in the JSON format of kafka-reassign-partitions; - for standard input", HelpName = "FILE",
+        Description = "A plan in the JSON format of kafka-reassign-partitions; - for standard input",
+        HelpName = "FILE",
     };
 
     private readonly Option<bool> _wait = new("--wait") { Description = "Wait for the moves in progress, and remove their throttles" };
@@ -46,10 +47,20 @@ internal sealed class ReassignCommand
     {
         var command = new ReassignCommand();
         return AdminCommand.Create(
-            "reassign", "Move partitions or change a replication factor, and watch, throttle or cancel the moves",
-            [command._topics, command._factor, command._to, command._partition, command._file, command._wait, command._cancel,
-                .. command._options.All],
-            command.RunAsync);
+            "reassign",
+            "Move partitions or change a replication factor, and watch, throttle or cancel the moves",
+            [
+                command._topics,
+                command._factor,
+                command._to,
+                command._partition,
+                command._file,
+                command._wait,
+                command._cancel,
+                .. command._options.All,
+            ],
+            command.RunAsync
+        );
     }
 
     private async Task RunAsync(Admin admin, ParseResult parsed, CancellationToken token)
@@ -74,9 +85,12 @@ internal sealed class ReassignCommand
             assignments = [.. partitions.Select(partition => new Assignment(partition, brokers, new Dictionary<int, string>()))];
         }
 
-        await display.OfferAsync(
-            assignments is null ? planner.Reassign(partitions, brokers, factor) : planner.Assign(assignments),
-            "the partitions already have these replicas").ConfigureAwait(false);
+        await display
+            .OfferAsync(
+                assignments is null ? planner.Reassign(partitions, brokers, factor) : planner.Assign(assignments),
+                "the partitions already have these replicas"
+            )
+            .ConfigureAwait(false);
     }
 
     private void Validate(ParseResult parsed, bool hasTopics)
@@ -101,8 +115,11 @@ internal sealed class ReassignCommand
             throw new ArgumentException("name the topics to move, as in 'barnabas cluster reassign orders --replication-factor 3'");
         }
 
-        if (!hasTarget && !parsed.Has(_file)
-            && (parsed.Has(_partition) || parsed.Has(_options.Save) || (parsed.Has(_options.Execute) && !managesRunning)))
+        if (
+            !hasTarget
+            && !parsed.Has(_file)
+            && (parsed.Has(_partition) || parsed.Has(_options.Save) || (parsed.Has(_options.Execute) && !managesRunning))
+        )
         {
             throw new ArgumentException("reassign needs --to, --replication-factor or --file to move partitions");
         }
@@ -140,7 +157,8 @@ internal sealed class ReassignCommand
         {
             await new MoveThrottle(admin).ApplyAsync(running.Moves, rate, running.Cluster.LiveBrokers, token).ConfigureAwait(false);
             Console.Error.WriteLine(
-                $"the throttle is now {new ByteCount(rate)}/s; 'barnabas cluster reassign --wait' removes it after the moves");
+                $"the throttle is now {new ByteCount(rate)}/s; 'barnabas cluster reassign --wait' removes it after the moves"
+            );
         }
     }
 }

@@ -18,12 +18,15 @@ namespace Barnabas.App.Commands.Cluster;
 internal static class RecoverQuorumCommand
 {
     /// <summary>The name of the command, and its former name, which remains as a hidden alias.</summary>
-    public const string Name = "recover-quorum", FormerName = "rescue";
+    public const string Name = "recover-quorum",
+        FormerName = "rescue";
 
     public static Command CreateCommand()
     {
-        var command =
-            new Command(Name, "Make a stopped controller the only voter, after a majority of the controllers is permanently lost");
+        var command = new Command(
+            Name,
+            "Make a stopped controller the only voter, after a majority of the controllers is permanently lost"
+        );
 
         // All options of start are accepted, so that an operator can reuse the node's command line.
         var options = new StartOptions(command);
@@ -69,23 +72,28 @@ internal static class RecoverQuorumCommand
         }
     }
 
-    private static string FormatState(BrokerConfig config, MetadataLogSummary state) => string.Create(CultureInfo.InvariantCulture, $"""
-        node        {config.NodeId} in {config.MetadataLogDir}
-        cluster     {state.ClusterId}
-        voters      {string.Join(", ", state.Voters)}
-        epoch       {state.Epoch}
-        changes     {state.Changes}
-        last change {DateTimeOffset.FromUnixTimeMilliseconds(state.LastChangeMs):yyyy-MM-dd HH:mm:ss} UTC
-        topics      {state.Topics} with {state.Partitions} partitions
+    private static string FormatState(BrokerConfig config, MetadataLogSummary state) =>
+        string.Create(
+            CultureInfo.InvariantCulture,
+            $"""
+            node        {config.NodeId} in {config.MetadataLogDir}
+            cluster     {state.ClusterId}
+            voters      {string.Join(", ", state.Voters)}
+            epoch       {state.Epoch}
+            changes     {state.Changes}
+            last change {DateTimeOffset.FromUnixTimeMilliseconds(state.LastChangeMs):yyyy-MM-dd HH:mm:ss} UTC
+            topics      {state.Topics} with {state.Partitions} partitions
 
-        """);
+            """
+        );
 
     private static string FormatPlan(BrokerConfig config, MetadataLogSummary state, ParseResult parsed)
     {
         var arguments = parsed.Tokens.Where(token => token.Type != TokenType.Command).Select(token => token.Value);
         return $"""
 
-            Nothing was changed. If {(state.Voters.Count / 2) + 1} of the {state.Voters.Count} voters can run again, start them instead: that loses no data.
+            Nothing was changed. If {(state.Voters.Count / 2)
+                + 1} of the {state.Voters.Count} voters can run again, start them instead: that loses no data.
 
             Otherwise, run this command on every surviving controller. Choose the controller with the highest epoch, and
             among those, the one with the most changes. Metadata that only the lost controllers had is lost: recent topics,

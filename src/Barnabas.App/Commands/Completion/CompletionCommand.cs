@@ -65,15 +65,24 @@ internal static class CompletionCommand
         var shell = new Argument<string>("shell") { Description = "bash, zsh, fish or powershell" };
         shell.CompletionSources.Add("bash", "zsh", "fish", "powershell");
         var command = new Command("completion", "Print a shell completion script. Its first line shows how to load it") { shell };
-        command.SetCheckedAction((parsed, _) =>
-        {
-            Console.Out.Write(parsed.GetValue(shell) switch
+        command.SetCheckedAction(
+            (parsed, _) =>
             {
-                "bash" => Bash, "zsh" => Zsh, "fish" => Fish, "powershell" or "pwsh" => PowerShell,
-                var unknown => throw new ArgumentException($"unsupported shell '{unknown}'; expected bash, zsh, fish or powershell"),
-            });
-            return Task.FromResult(0);
-        });
+                Console.Out.Write(
+                    parsed.GetValue(shell) switch
+                    {
+                        "bash" => Bash,
+                        "zsh" => Zsh,
+                        "fish" => Fish,
+                        "powershell" or "pwsh" => PowerShell,
+                        var unknown => throw new ArgumentException(
+                            $"unsupported shell '{unknown}'; expected bash, zsh, fish or powershell"
+                        ),
+                    }
+                );
+                return Task.FromResult(0);
+            }
+        );
         return command;
     }
 }

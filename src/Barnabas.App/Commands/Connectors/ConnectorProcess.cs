@@ -72,8 +72,13 @@ internal sealed class ConnectorProcess(ConnectorKind kind, ConnectorOutput outpu
     {
         try
         {
-            return HttpListen is null ? null : new HttpServer(
-                HttpListen, path => Task.FromResult(Route(path)), (message, failure) => output.Warn($"{message}: {failure.Message}"));
+            return HttpListen is null
+                ? null
+                : new HttpServer(
+                    HttpListen,
+                    path => Task.FromResult(Route(path)),
+                    (message, failure) => output.Warn($"{message}: {failure.Message}")
+                );
         }
         catch (IOException failure)
         {
@@ -88,7 +93,10 @@ internal sealed class ConnectorProcess(ConnectorKind kind, ConnectorOutput outpu
             using var text = new PrometheusText();
             WriteMetrics(text);
             return new HttpReply(
-                200, PrometheusText.ContentType, new ReadOnlyMemory<byte>[] { text.Written.ToArray() }.ToAsyncEnumerable());
+                200,
+                PrometheusText.ContentType,
+                new ReadOnlyMemory<byte>[] { text.Written.ToArray() }.ToAsyncEnumerable()
+            );
         }
 
         return path == "/health" && GetHealth() is var (isHealthy, state) ? HttpReply.FromText(isHealthy ? 200 : 503, state) : null;

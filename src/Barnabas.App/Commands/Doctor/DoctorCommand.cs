@@ -13,36 +13,39 @@ internal static class DoctorCommand
     {
         var format = new Option<string?>("--output", "-o")
         {
-            Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT",
+            Description = "The output format: json (one array) or jsonl (one line per finding). Default: text",
+            HelpName = "FORMAT",
         };
         var command = new Command("doctor", "Diagnose a cluster and suggest fixes. Exits with 1 unless it is healthy") { format };
         ConnectionOptions.Shared.AddTo(command);
-        command.SetCheckedAction(async (parsed, cancellationToken) =>
-        {
-            var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
-            await using var _ = admin.ConfigureAwait(false);
-            var (findings, output) = (new List<Finding>(), parsed.InvocationConfiguration.Output);
-            await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
+        command.SetCheckedAction(
+            async (parsed, cancellationToken) =>
             {
-                findings.Add(finding);
-                if (parsed.GetValue(format) is null)
+                var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
+                await using var _ = admin.ConfigureAwait(false);
+                var (findings, output) = (new List<Finding>(), parsed.InvocationConfiguration.Output);
+                await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
                 {
-                    output.WriteLine(Terminal.Escape(finding.IsProblem ? finding.Message : $"note: {finding.Message}"));
+                    findings.Add(finding);
+                    if (parsed.GetValue(format) is null)
+                    {
+                        output.WriteLine(Terminal.Escape(finding.IsProblem ? finding.Message : $"note: {finding.Message}"));
+                    }
                 }
-            }
 
-            var hasProblem = findings.Exists(finding => finding.IsProblem);
-            if (parsed.GetValue(format) is not null)
-            {
-                AdminCommand.Print(CreateTable(findings), parsed.GetValue(format));
-            }
-            else if (!hasProblem)
-            {
-                output.WriteLine("no problems found");
-            }
+                var hasProblem = findings.Exists(finding => finding.IsProblem);
+                if (parsed.GetValue(format) is not null)
+                {
+                    AdminCommand.Print(CreateTable(findings), parsed.GetValue(format));
+                }
+                else if (!hasProblem)
+                {
+                    output.WriteLine("no problems found");
+                }
 
-            return hasProblem ? 1 : 0;
-        });
+                return hasProblem ? 1 : 0;
+            }
+        );
         return command;
     }
 
@@ -50,12 +53,18 @@ internal static class DoctorCommand
     public static Table CreateTable(List<Finding> findings)
     {
         var table = new Table("about", "finding", "severity");
-        findings.ForEach(finding => table.Add(finding.About, finding.Message, finding switch
-        {
-            { IsUnknown: true } => "unknown",
-            { IsProblem: true } => "problem",
-            _ => "note",
-        }));
+        findings.ForEach(finding =>
+            table.Add(
+                finding.About,
+                finding.Message,
+                finding switch
+                {
+                    { IsUnknown: true } => "unknown",
+                    { IsProblem: true } => "problem",
+                    _ => "note",
+                }
+            )
+        );
         return table;
     }
 }

@@ -77,7 +77,8 @@ internal sealed class BatchFile(IDiskFile file) : IDisposable
 
         _decompressed.Reset();
         var error = RecordCompression.Decompress(Header.Compression, body, _decompressed, Array.MaxLength);
-        return error == ErrorCode.None ? new RecordReader(_decompressed.Written, Header.RecordCount)
+        return error == ErrorCode.None
+            ? new RecordReader(_decompressed.Written, Header.RecordCount)
             : throw new MalformedException($"cannot decompress the batch at byte {Position}: {error}");
     }
 

@@ -22,12 +22,20 @@ namespace Barnabas.App.Commands.LogFiles;
 /// </summary>
 internal sealed class FileDump(bool isJson, CancellationToken cancellationToken) : IDisposable
 {
-    private const string LogSuffix = ".log", SegmentPattern = "????????????????????" + LogSuffix, SnapshotSuffix = ".checkpoint",
+    private const string LogSuffix = ".log",
+        SegmentPattern = "????????????????????" + LogSuffix,
+        SnapshotSuffix = ".checkpoint",
         MetadataTopic = "__cluster_metadata";
 
     /// <summary>The suffixes of text files.</summary>
     private static readonly string[] TextFileSuffixes =
-        ["-checkpoint", "partition.metadata", "meta.properties", "quorum-state", ".kafka_cleanshutdown"];
+    [
+        "-checkpoint",
+        "partition.metadata",
+        "meta.properties",
+        "quorum-state",
+        ".kafka_cleanshutdown",
+    ];
 
     /// <summary>The suffixes of files that log compaction or deletion has not finished with.</summary>
     private static readonly string[] TransientSuffixes = [".deleted", ".cleaned", ".swap"];
@@ -41,11 +49,12 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     /// <summary>The number of files with unreadable content.</summary>
     public int CorruptFileCount { get; private set; }
 
-    private OfflineSegments Segments => _segments ??= new OfflineSegments(warning =>
-    {
-        CorruptFileCount++;
-        ErrorOutput.Report(warning);
-    });
+    private OfflineSegments Segments =>
+        _segments ??= new OfflineSegments(warning =>
+        {
+            CorruptFileCount++;
+            ErrorOutput.Report(warning);
+        });
 
     /// <summary>Prints a file, a partition directory, or all partitions of a data directory.</summary>
     /// <exception cref="IOException">The path has no log files, or reading failed.</exception>
@@ -66,8 +75,13 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         var files = Directory.EnumerateFiles(path, SegmentPattern).Order(StringComparer.Ordinal).ToList();
         if (files.Count == 0)
         {
-            files = [.. Directory.EnumerateDirectories(path).Order(StringComparer.Ordinal)
-                .SelectMany(directory => Directory.EnumerateFiles(directory, SegmentPattern).Order(StringComparer.Ordinal))];
+            files =
+            [
+                .. Directory
+                    .EnumerateDirectories(path)
+                    .Order(StringComparer.Ordinal)
+                    .SelectMany(directory => Directory.EnumerateFiles(directory, SegmentPattern).Order(StringComparer.Ordinal)),
+            ];
         }
 
         if (files.Count == 0)
@@ -141,10 +155,11 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(path)))!;
 
         // A topic name may contain dots. The directory of a deleted or moving replica has a suffix after its last dot.
-        var topicPartition = TopicPartition.TryParse(directory, out var partition)
+        var topicPartition =
+            TopicPartition.TryParse(directory, out var partition)
             || TopicPartition.TryParse(Path.GetFileNameWithoutExtension(directory), out partition)
-            ? partition
-            : new TopicPartition(null!, -1);
+                ? partition
+                : new TopicPartition(null!, -1);
         topicPartition = isSnapshot ? new TopicPartition(MetadataTopic, 0) : topicPartition;
         using var file = new BatchFile(Segments.Open(path));
         var isIntact = true;
@@ -160,12 +175,14 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             if (isJson && !(isCurrent && file.HasValidCrc))
             {
                 isIntact = false;
-                ErrorOutput.Report($"{path}: skipping the batch at byte {file.Position}: "
-                    + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported"));
+                ErrorOutput.Report(
+                    $"{path}: skipping the batch at byte {file.Position}: "
+                        + (isCurrent ? "its CRC is invalid" : $"its message format {file.Magic} is not supported")
+                );
             }
 
-            isIntact &= !isCurrent
-                || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionOutcome(path, file.Header)));
+            isIntact &=
+                !isCurrent || (file.HasValidCrc && TryPrintRecords(file, topicPartition, FindTransactionOutcome(path, file.Header)));
             if (_output.IsFull)
             {
                 _output.Flush();
@@ -270,14 +287,20 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
     private static PlainRecord ToPlainRecord(in Record record, TopicPartition topicPartition, long offset, long timestampMs)
     {
         var headers = new List<KeyValuePair<string, byte[]?>>();
-        for (var reader = record.Headers; reader.TryRead(out var name, out var value);)
+        for (var reader = record.Headers; reader.TryRead(out var name, out var value); )
         {
             headers.Add(new(Encoding.UTF8.GetString(name), value.HasValue ? value.Span.ToArray() : null));
         }
 
         return new PlainRecord(
-            topicPartition.Topic, topicPartition.Partition, offset, timestampMs, record.Key.HasValue ? record.Key.Span.ToArray() : null,
-            record.Value.HasValue ? record.Value.Span.ToArray() : null, headers);
+            topicPartition.Topic,
+            topicPartition.Partition,
+            offset,
+            timestampMs,
+            record.Key.HasValue ? record.Key.Span.ToArray() : null,
+            record.Value.HasValue ? record.Value.Span.ToArray() : null,
+            headers
+        );
     }
 
     private static long GetTimestamp(in RecordBatchHeader batch, in Record record) =>
@@ -291,12 +314,16 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             return $"at byte {file.Position}: {sizeBytes} bytes in legacy message format {file.Magic}, not shown\n";
         }
 
-        var text = new StringBuilder($"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, "
-            + $"epoch {batch.PartitionLeaderEpoch}");
+        var text = new StringBuilder(
+            $"offsets {batch.BaseOffset} to {batch.LastOffset} at byte {file.Position}: {sizeBytes} bytes, "
+                + $"epoch {batch.PartitionLeaderEpoch}"
+        );
         text.Append(batch.Compression == CompressionType.None ? "" : $", {batch.Compression.ToString().ToLowerInvariant()}")
-            .Append(batch.HasProducerId
-                ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}"
-                : "")
+            .Append(
+                batch.HasProducerId
+                    ? $", producer {batch.ProducerId} with epoch {batch.ProducerEpoch} and sequence {batch.BaseSequence}"
+                    : ""
+            )
             .Append(batch.IsTransactional ? ", in a transaction" : "")
             .Append(file.HasValidCrc ? "\n" : ", CORRUPT: invalid CRC\n");
         return text.ToString();

@@ -20,35 +20,59 @@ internal static class InternalRecordJson
         [OffsetCommitKey.RecordType] = (OffsetCommitKey.Schema, OffsetCommitValue.Schema),
         [GroupMetadataKey.RecordType] = (GroupMetadataKey.Schema, GroupMetadataValue.Schema),
         [ConsumerGroupMetadataKey.RecordType] = (ConsumerGroupMetadataKey.Schema, ConsumerGroupMetadataValue.Schema),
-        [ConsumerGroupPartitionMetadataKey.RecordType] = (ConsumerGroupPartitionMetadataKey.Schema,
-            ConsumerGroupPartitionMetadataValue.Schema),
+        [ConsumerGroupPartitionMetadataKey.RecordType] = (
+            ConsumerGroupPartitionMetadataKey.Schema,
+            ConsumerGroupPartitionMetadataValue.Schema
+        ),
         [ConsumerGroupMemberMetadataKey.RecordType] = (ConsumerGroupMemberMetadataKey.Schema, ConsumerGroupMemberMetadataValue.Schema),
-        [ConsumerGroupTargetAssignmentMetadataKey.RecordType] =
-            (ConsumerGroupTargetAssignmentMetadataKey.Schema, ConsumerGroupTargetAssignmentMetadataValue.Schema),
-        [ConsumerGroupTargetAssignmentMemberKey.RecordType] =
-            (ConsumerGroupTargetAssignmentMemberKey.Schema, ConsumerGroupTargetAssignmentMemberValue.Schema),
-        [ConsumerGroupCurrentMemberAssignmentKey.RecordType] =
-            (ConsumerGroupCurrentMemberAssignmentKey.Schema, ConsumerGroupCurrentMemberAssignmentValue.Schema),
-        [ConsumerGroupRegularExpressionKey.RecordType] = (ConsumerGroupRegularExpressionKey.Schema,
-            ConsumerGroupRegularExpressionValue.Schema),
+        [ConsumerGroupTargetAssignmentMetadataKey.RecordType] = (
+            ConsumerGroupTargetAssignmentMetadataKey.Schema,
+            ConsumerGroupTargetAssignmentMetadataValue.Schema
+        ),
+        [ConsumerGroupTargetAssignmentMemberKey.RecordType] = (
+            ConsumerGroupTargetAssignmentMemberKey.Schema,
+            ConsumerGroupTargetAssignmentMemberValue.Schema
+        ),
+        [ConsumerGroupCurrentMemberAssignmentKey.RecordType] = (
+            ConsumerGroupCurrentMemberAssignmentKey.Schema,
+            ConsumerGroupCurrentMemberAssignmentValue.Schema
+        ),
+        [ConsumerGroupRegularExpressionKey.RecordType] = (
+            ConsumerGroupRegularExpressionKey.Schema,
+            ConsumerGroupRegularExpressionValue.Schema
+        ),
         [ShareGroupMemberMetadataKey.RecordType] = (ShareGroupMemberMetadataKey.Schema, ShareGroupMemberMetadataValue.Schema),
         [ShareGroupMetadataKey.RecordType] = (ShareGroupMetadataKey.Schema, ShareGroupMetadataValue.Schema),
-        [ShareGroupTargetAssignmentMetadataKey.RecordType] =
-            (ShareGroupTargetAssignmentMetadataKey.Schema, ShareGroupTargetAssignmentMetadataValue.Schema),
-        [ShareGroupTargetAssignmentMemberKey.RecordType] = (ShareGroupTargetAssignmentMemberKey.Schema,
-            ShareGroupTargetAssignmentMemberValue.Schema),
-        [ShareGroupCurrentMemberAssignmentKey.RecordType] =
-            (ShareGroupCurrentMemberAssignmentKey.Schema, ShareGroupCurrentMemberAssignmentValue.Schema),
-        [ShareGroupStatePartitionMetadataKey.RecordType] =
-            (ShareGroupStatePartitionMetadataKey.Schema, ShareGroupStatePartitionMetadataValue.Schema),
+        [ShareGroupTargetAssignmentMetadataKey.RecordType] = (
+            ShareGroupTargetAssignmentMetadataKey.Schema,
+            ShareGroupTargetAssignmentMetadataValue.Schema
+        ),
+        [ShareGroupTargetAssignmentMemberKey.RecordType] = (
+            ShareGroupTargetAssignmentMemberKey.Schema,
+            ShareGroupTargetAssignmentMemberValue.Schema
+        ),
+        [ShareGroupCurrentMemberAssignmentKey.RecordType] = (
+            ShareGroupCurrentMemberAssignmentKey.Schema,
+            ShareGroupCurrentMemberAssignmentValue.Schema
+        ),
+        [ShareGroupStatePartitionMetadataKey.RecordType] = (
+            ShareGroupStatePartitionMetadataKey.Schema,
+            ShareGroupStatePartitionMetadataValue.Schema
+        ),
         [StreamsGroupMetadataKey.RecordType] = (StreamsGroupMetadataKey.Schema, StreamsGroupMetadataValue.Schema),
         [StreamsGroupMemberMetadataKey.RecordType] = (StreamsGroupMemberMetadataKey.Schema, StreamsGroupMemberMetadataValue.Schema),
-        [StreamsGroupTargetAssignmentMetadataKey.RecordType] =
-            (StreamsGroupTargetAssignmentMetadataKey.Schema, StreamsGroupTargetAssignmentMetadataValue.Schema),
-        [StreamsGroupTargetAssignmentMemberKey.RecordType] =
-            (StreamsGroupTargetAssignmentMemberKey.Schema, StreamsGroupTargetAssignmentMemberValue.Schema),
-        [StreamsGroupCurrentMemberAssignmentKey.RecordType] =
-            (StreamsGroupCurrentMemberAssignmentKey.Schema, StreamsGroupCurrentMemberAssignmentValue.Schema),
+        [StreamsGroupTargetAssignmentMetadataKey.RecordType] = (
+            StreamsGroupTargetAssignmentMetadataKey.Schema,
+            StreamsGroupTargetAssignmentMetadataValue.Schema
+        ),
+        [StreamsGroupTargetAssignmentMemberKey.RecordType] = (
+            StreamsGroupTargetAssignmentMemberKey.Schema,
+            StreamsGroupTargetAssignmentMemberValue.Schema
+        ),
+        [StreamsGroupCurrentMemberAssignmentKey.RecordType] = (
+            StreamsGroupCurrentMemberAssignmentKey.Schema,
+            StreamsGroupCurrentMemberAssignmentValue.Schema
+        ),
         [StreamsGroupTopologyKey.RecordType] = (StreamsGroupTopologyKey.Schema, StreamsGroupTopologyValue.Schema),
     };
 
@@ -66,13 +90,17 @@ internal static class InternalRecordJson
     /// <summary>Returns the schemas of a record's key and value; null for a user record or an unknown record type.</summary>
     public static (MessageSchema Key, MessageSchema Value)? FindSchemas(string? topic, in Record record)
     {
-        var kinds = topic == InternalTopics.ConsumerOffsets.Name ? Groups
+        var kinds =
+            topic == InternalTopics.ConsumerOffsets.Name ? Groups
             : topic == InternalTopics.TransactionState.Name ? Transactions
             : topic == InternalTopics.ShareGroupState.Name ? ShareStates
             : null;
-        return kinds is not null && record.Key.Length >= sizeof(short)
+        return
+            kinds is not null
+            && record.Key.Length >= sizeof(short)
             && kinds.TryGetValue(BinaryPrimitives.ReadInt16BigEndian(record.Key.Span), out var kind)
-            ? kind : null;
+            ? kind
+            : null;
     }
 
     /// <summary>Writes the type, key and value of a record of an internal topic.</summary>
@@ -125,13 +153,14 @@ internal static class InternalRecordJson
         }
     }
 
-    private static MessageSchema? FindControlSchema(ControlRecordType type) => type switch
-    {
-        ControlRecordType.LeaderChange => LeaderChangeMessage.Schema,
-        ControlRecordType.SnapshotHeader => SnapshotHeaderRecord.Schema,
-        ControlRecordType.SnapshotFooter => SnapshotFooterRecord.Schema,
-        ControlRecordType.KRaftVersion => KRaftVersionRecord.Schema,
-        ControlRecordType.KRaftVoters => VotersRecord.Schema,
-        _ => null,
-    };
+    private static MessageSchema? FindControlSchema(ControlRecordType type) =>
+        type switch
+        {
+            ControlRecordType.LeaderChange => LeaderChangeMessage.Schema,
+            ControlRecordType.SnapshotHeader => SnapshotHeaderRecord.Schema,
+            ControlRecordType.SnapshotFooter => SnapshotFooterRecord.Schema,
+            ControlRecordType.KRaftVersion => KRaftVersionRecord.Schema,
+            ControlRecordType.KRaftVoters => VotersRecord.Schema,
+            _ => null,
+        };
 }

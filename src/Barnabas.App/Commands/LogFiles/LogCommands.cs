@@ -12,30 +12,31 @@ internal static class LogCommands
     public static Command CreateCommand() =>
         new("log", "Inspect a broker's files offline, or replay its journal") { Dump(), Verify(), ReplayCommand.Create() };
 
-    private static Argument<string[]> CreatePathsArgument() => new("path")
-    {
-        Description = "A file, a partition directory or a data directory", Arity = ArgumentArity.OneOrMore,
-    };
+    private static Argument<string[]> CreatePathsArgument() =>
+        new("path") { Description = "A file, a partition directory or a data directory", Arity = ArgumentArity.OneOrMore };
 
     private static Command Dump()
     {
         var paths = CreatePathsArgument();
         var format = new Option<string?>("--output", "-o")
         {
-            Description = "Print only the records, in the format that 'barnabas produce -i jsonl' reads", HelpName = "jsonl",
+            Description = "Print only the records, in the format that 'barnabas produce -i jsonl' reads",
+            HelpName = "jsonl",
         };
         var command = new Command("dump", "Print the contents of segments, indexes, snapshots and checkpoints") { paths, format };
-        command.SetCheckedAction((parsed, cancellationToken) =>
-        {
-            if (parsed.GetValue(format) is { } named and not "jsonl")
+        command.SetCheckedAction(
+            (parsed, cancellationToken) =>
             {
-                throw new ArgumentException($"-o {named}: expected jsonl");
-            }
+                if (parsed.GetValue(format) is { } named and not "jsonl")
+                {
+                    throw new ArgumentException($"-o {named}: expected jsonl");
+                }
 
-            using var dump = new FileDump(parsed.GetValue(format) is not null, cancellationToken);
-            Array.ForEach(parsed.GetValue(paths)!, dump.Print);
-            return Task.FromResult(dump.CorruptFileCount > 0 ? 1 : 0);
-        });
+                using var dump = new FileDump(parsed.GetValue(format) is not null, cancellationToken);
+                Array.ForEach(parsed.GetValue(paths)!, dump.Print);
+                return Task.FromResult(dump.CorruptFileCount > 0 ? 1 : 0);
+            }
+        );
         return command;
     }
 
@@ -44,42 +45,49 @@ internal static class LogCommands
         var paths = CreatePathsArgument();
         var format = AdminCommand.CreateFormatOption();
         format.Description = "The output format: table, json (one array) or jsonl (one line per finding). Default: sentences";
-        var command = new Command(
-            "verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing") { paths, format };
-        command.SetCheckedAction((parsed, cancellationToken) =>
+        var command = new Command("verify", "Check files for corruption, and show how a broker would handle it at startup. Changes nothing")
         {
-            var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
-            using var progress = new ProgressLine();
-            foreach (var path in parsed.GetValue(paths)!)
+            paths,
+            format,
+        };
+        command.SetCheckedAction(
+            (parsed, cancellationToken) =>
             {
-                var check = new DataCheck(path) { OnLogStarted = directory => progress.Show($"reading {directory}") };
-                foreach (var finding in check.Run(cancellationToken))
+                var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
+                using var progress = new ProgressLine();
+                foreach (var path in parsed.GetValue(paths)!)
                 {
-                    findings++;
-                    progress.Clear();
-                    table?.Add(finding.Path, finding.Description, finding.Start);
-                    if (table is null)
+                    var check = new DataCheck(path) { OnLogStarted = directory => progress.Show($"reading {directory}") };
+                    foreach (var finding in check.Run(cancellationToken))
                     {
-                        var problem = finding.Description.Contains(finding.Path, StringComparison.Ordinal)
-                            ? finding.Description
-                            : $"{finding.Path}: {finding.Description}";
-                        Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{problem}. The next start {finding.Start}.")));
+                        findings++;
+                        progress.Clear();
+                        table?.Add(finding.Path, finding.Description, finding.Start);
+                        if (table is null)
+                        {
+                            var problem = finding.Description.Contains(finding.Path, StringComparison.Ordinal)
+                                ? finding.Description
+                                : $"{finding.Path}: {finding.Description}";
+                            Console.Out.WriteLine(Terminal.Escape(Encoding.UTF8.GetBytes($"{problem}. The next start {finding.Start}.")));
+                        }
                     }
+
+                    logs += check.LogCount;
                 }
 
-                logs += check.LogCount;
-            }
+                progress.Clear();
+                if (table is not null)
+                {
+                    AdminCommand.Print(table, parsed.GetValue(format));
+                }
 
-            progress.Clear();
-            if (table is not null)
-            {
-                AdminCommand.Print(table, parsed.GetValue(format));
+                Console.Error.WriteLine(
+                    $"{logs} log{(logs == 1 ? "" : "s")} checked, "
+                        + $"{(findings == 0 ? "no problems" : findings == 1 ? "1 problem" : $"{findings} problems")} found"
+                );
+                return Task.FromResult(findings > 0 ? 1 : 0);
             }
-
-            Console.Error.WriteLine($"{logs} log{(logs == 1 ? "" : "s")} checked, "
-                + $"{(findings == 0 ? "no problems" : findings == 1 ? "1 problem" : $"{findings} problems")} found");
-            return Task.FromResult(findings > 0 ? 1 : 0);
-        });
+        );
         return command;
     }
 }

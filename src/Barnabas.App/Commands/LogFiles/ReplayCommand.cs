@@ -14,20 +14,25 @@ internal static class ReplayCommand
         {
             Description = "Discard the records of partitions whose directories are missing or unreadable",
         };
-        var command =
-            new Command("replay", "Move the shared journal's records to their segments, so that Apache Kafka can open the directory")
+        var command = new Command(
+            "replay",
+            "Move the shared journal's records to their segments, so that Apache Kafka can open the directory"
+        )
         {
-            paths, discardsMissing,
+            paths,
+            discardsMissing,
         };
-        command.SetCheckedAction((parsed, _) =>
-        {
-            foreach (var path in parsed.GetValue(paths)!)
+        command.SetCheckedAction(
+            (parsed, _) =>
             {
-                Replay(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), parsed.GetValue(discardsMissing));
-            }
+                foreach (var path in parsed.GetValue(paths)!)
+                {
+                    Replay(Path.TrimEndingDirectorySeparator(Path.GetFullPath(path)), parsed.GetValue(discardsMissing));
+                }
 
-            return Task.FromResult(0);
-        });
+                return Task.FromResult(0);
+            }
+        );
         return command;
     }
 
@@ -37,7 +42,8 @@ internal static class ReplayCommand
         if (!disk.FileExists(Path.Join(path, MetaProperties.FileName)))
         {
             throw new IOException(
-                $"{path} is not a data directory, because it has no {MetaProperties.FileName}; specify an entry of log.dirs");
+                $"{path} is not a data directory, because it has no {MetaProperties.FileName}; specify an entry of log.dirs"
+            );
         }
 
         try

@@ -27,11 +27,19 @@ internal static class ScheduleJournalJson
             json.WriteString(RecordJson.Journal, nameof(JournalType.Carry));
             json.WriteNumber("originalOffset", carried.OriginalOffset);
             json.WriteString("originalTime", RecordTime.Format(carried.AppendMs));
-            json.WriteString("state", carried.Traits.HasFlag(ScheduleTraits.Parked) ? "parked"
-                : carried.Traits.HasFlag(ScheduleTraits.Held) ? "held" : "waiting");
+            json.WriteString(
+                "state",
+                carried.Traits.HasFlag(ScheduleTraits.Parked) ? "parked"
+                    : carried.Traits.HasFlag(ScheduleTraits.Held) ? "held"
+                    : "waiting"
+            );
             json.WriteNumber("checks", carried.Attempts);
             RecordJson.WriteContent(
-                json, record.Key, record.Value, [.. record.Headers.Where(header => header.Key != ScheduleHeaders.Journal)]);
+                json,
+                record.Key,
+                record.Value,
+                [.. record.Headers.Where(header => header.Key != ScheduleHeaders.Journal)]
+            );
         }
         else
         {

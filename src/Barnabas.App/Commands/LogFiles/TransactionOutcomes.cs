@@ -18,7 +18,8 @@ internal sealed class TransactionOutcomes
 
     /// <summary>Takes the transaction markers of a partition, in the order of their offsets.</summary>
     public TransactionOutcomes(IEnumerable<(long ProducerId, long Offset, bool IsCommit)> markers) =>
-        _markers = markers.GroupBy(marker => marker.ProducerId, marker => (marker.Offset, marker.IsCommit))
+        _markers = markers
+            .GroupBy(marker => marker.ProducerId, marker => (marker.Offset, marker.IsCommit))
             .ToDictionary(producer => producer.Key, producer => producer.ToList());
 
     /// <summary>Reads the transaction markers in the given segments, and closes each.</summary>
@@ -68,16 +69,20 @@ internal sealed class TransactionOutcomes
         var index = markers.BinarySearch((offset, true));
         index = index < 0 ? ~index : index + 1;
         return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset)
-            ? RecordJson.Unresolved
-            : markers[index].IsCommit ? null : RecordJson.Aborted;
+                ? RecordJson.Unresolved
+            : markers[index].IsCommit ? null
+            : RecordJson.Aborted;
     }
 
     private bool TryAddMarker(BatchFile file)
     {
         try
         {
-            if (file.ReadRecords().TryRead(out var record) && ControlRecords.TryReadType(record.Key, out var type)
-                && type is ControlRecordType.Commit or ControlRecordType.Abort)
+            if (
+                file.ReadRecords().TryRead(out var record)
+                && ControlRecords.TryReadType(record.Key, out var type)
+                && type is ControlRecordType.Commit or ControlRecordType.Abort
+            )
             {
                 _markers.TryAdd(file.Header.ProducerId, []);
                 _markers[file.Header.ProducerId].Add((file.Header.BaseOffset, type == ControlRecordType.Commit));

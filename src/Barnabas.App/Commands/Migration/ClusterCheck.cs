@@ -18,7 +18,8 @@ internal sealed class ClusterCheck
     /// <summary>The highest <c>metadata.version</c> of Kafka 4.3, the oldest release whose nodes Barnabas can replace.</summary>
     private const int Kafka43 = 30;
 
-    private const int TopicsPerRequest = 1000, MaxNamedTopics = 100;
+    private const int TopicsPerRequest = 1000,
+        MaxNamedTopics = 100;
 
     private readonly List<MigrationFinding> _findings = [];
     private readonly IReadOnlyList<NodeCheck> _nodes;
@@ -29,15 +30,20 @@ internal sealed class ClusterCheck
 
     /// <summary>Checks the cluster, and compares it with the files of its nodes.</summary>
     public static async Task<IReadOnlyList<MigrationFinding>> RunAsync(
-        Func<Task<Admin>> connect, IReadOnlyList<NodeCheck> nodes, CancellationToken cancellationToken)
+        Func<Task<Admin>> connect,
+        IReadOnlyList<NodeCheck> nodes,
+        CancellationToken cancellationToken
+    )
     {
         var check = new ClusterCheck(nodes, cancellationToken);
-        await check.TryAsync(null, "the cluster", async () =>
-        {
-            var admin = await connect().ConfigureAwait(false);
-            await using var _ = admin.ConfigureAwait(false);
-            await check.CheckAsync(admin).ConfigureAwait(false);
-        }).ConfigureAwait(false);
+        await check
+            .TryAsync(null, "the cluster", async () =>
+            {
+                var admin = await connect().ConfigureAwait(false);
+                await using var _ = admin.ConfigureAwait(false);
+                await check.CheckAsync(admin).ConfigureAwait(false);
+            })
+            .ConfigureAwait(false);
         return check._findings;
     }
 
@@ -57,10 +63,17 @@ internal sealed class ClusterCheck
 
         foreach (var feature in features.Where(each => each.Level > 0 && !SupportedFeatures.IsSupported(each.Name, (short)each.Level)))
         {
-            yield return new(Severity.Blocker, null, $"Barnabas does not support {feature.Name}={feature.Level}; "
-                + (SupportedFeatures.All.FirstOrDefault(range => range.Name == feature.Name) is { Name: not null } supported
-                    ? $"change it to a level from {supported.Lowest} to {supported.Highest}" : "disable it")
-                + " with kafka-features, or use a newer Barnabas");
+            yield return new(
+                Severity.Blocker,
+                null,
+                $"Barnabas does not support {feature.Name}={feature.Level}; "
+                    + (
+                        SupportedFeatures.All.FirstOrDefault(range => range.Name == feature.Name) is { Name: not null } supported
+                            ? $"change it to a level from {supported.Lowest} to {supported.Highest}"
+                            : "disable it"
+                    )
+                    + " with kafka-features, or use a newer Barnabas"
+            );
         }
     }
 
@@ -73,13 +86,20 @@ internal sealed class ClusterCheck
             var id = node.Config!.NodeId;
             if (node.LocalClusterId is { } local && local != cluster.Id)
             {
-                Add(Severity.Unchecked, id, $"{node.File}: the data directories belong to cluster {local}, but the bootstrap servers to "
-                    + $"cluster {cluster.Id}; select the node's cluster with --brokers");
+                Add(
+                    Severity.Unchecked,
+                    id,
+                    $"{node.File}: the data directories belong to cluster {local}, but the bootstrap servers to "
+                        + $"cluster {cluster.Id}; select the node's cluster with --brokers"
+                );
             }
             else if (node.Config.HasBroker && cluster.Brokers.All(broker => broker.Id != id))
             {
-                Add(Severity.Unchecked, id, $"{node.File}: cluster {cluster.Id} has no broker {id}; start the broker, or select its "
-                    + "cluster with --brokers");
+                Add(
+                    Severity.Unchecked,
+                    id,
+                    $"{node.File}: cluster {cluster.Id} has no broker {id}; start the broker, or select its " + "cluster with --brokers"
+                );
             }
         }
 
@@ -100,8 +120,14 @@ internal sealed class ClusterCheck
 
     private async Task CheckBrokerAsync(Admin admin, BrokerInfo broker, IEnumerable<NodeCheck?> files)
     {
-        if ((broker.IsFenced ? "it is down or still starting"
-            : await PortProbe.FindProblemAsync(new(broker.Host, broker.Port), _cancellationToken).ConfigureAwait(false)) is { } problem)
+        if (
+            (
+                broker.IsFenced
+                    ? "it is down or still starting"
+                    : await PortProbe.FindProblemAsync(new(broker.Host, broker.Port), _cancellationToken).ConfigureAwait(false)
+            ) is
+            { } problem
+        )
         {
             throw new IOException($"{problem}; repeat the check when the broker accepts connections");
         }
@@ -116,21 +142,30 @@ internal sealed class ClusterCheck
     {
         var id = controller.Config!.NodeId;
         var defaults = await admin.Configs.DescribeAsync(ConfigResource.AllBrokers, _cancellationToken).ConfigureAwait(false);
-        _findings.AddRange(RunningConfigCheck.Run(
-            id, [.. defaults.Select(entry => entry with { Synonyms = [] })], controller));
-        Add(Severity.Skipped, id, "brokers do not report the dynamic settings of a dedicated controller; list them with "
-            + $"'kafka-configs.sh --bootstrap-controller HOST:PORT --describe --broker {id}'");
+        _findings.AddRange(RunningConfigCheck.Run(id, [.. defaults.Select(entry => entry with { Synonyms = [] })], controller));
+        Add(
+            Severity.Skipped,
+            id,
+            "brokers do not report the dynamic settings of a dedicated controller; list them with "
+                + $"'kafka-configs.sh --bootstrap-controller HOST:PORT --describe --broker {id}'"
+        );
     }
 
     // Metadata silently omits the topics that the principal may not describe, whereas this list is complete or denied.
     private async Task CheckTopicsAsync(Admin admin)
     {
         const string Key = StoredConfigCheck.TieredTopicKey;
-        List<string> tiered = [], external = [], unread = [];
-        foreach (var topics in (await admin.Configs.ListAsync(ConfigKind.Topic, _cancellationToken).ConfigureAwait(false))
-            .Chunk(TopicsPerRequest))
+        List<string> tiered = [],
+            external = [],
+            unread = [];
+        foreach (
+            var topics in (await admin.Configs.ListAsync(ConfigKind.Topic, _cancellationToken).ConfigureAwait(false)).Chunk(
+                TopicsPerRequest
+            )
+        )
         {
-            var values = await admin.Configs.GetTopicValuesAsync(topics, [Key, .. ExternalStorageKeys.TopicKeys], _cancellationToken)
+            var values = await admin
+                .Configs.GetTopicValuesAsync(topics, [Key, .. ExternalStorageKeys.TopicKeys], _cancellationToken)
                 .ConfigureAwait(false);
             bool IsOn(string topic, string key) => bool.TryParse(values.GetValueOrDefault((topic, key)), out var isOn) && isOn;
             unread.AddRange(topics.Where(topic => !values.ContainsKey((topic, Key))));
@@ -145,16 +180,24 @@ internal sealed class ClusterCheck
 
         if (tiered.Count > 0)
         {
-            Add(Severity.Blocker, null, $"Barnabas does not support tiered storage, and these topics have {Key}=true: {Join(tiered)}. "
-                + "Copy them to topics without tiered storage. Or set remote.log.copy.disable=true, local.retention.ms=-2 and "
-                + $"local.retention.bytes=-2, wait until the remote records have expired, and then set {Key}=false and "
-                + "remote.log.delete.on.disable=true");
+            Add(
+                Severity.Blocker,
+                null,
+                $"Barnabas does not support tiered storage, and these topics have {Key}=true: {Join(tiered)}. "
+                    + "Copy them to topics without tiered storage. Or set remote.log.copy.disable=true, local.retention.ms=-2 and "
+                    + $"local.retention.bytes=-2, wait until the remote records have expired, and then set {Key}=false and "
+                    + "remote.log.delete.on.disable=true"
+            );
         }
 
         if (unread.Count > 0)
         {
-            Add(Severity.Unchecked, null, $"the use of tiered storage was not checked for these topics: {Join(unread)}; "
-                + "grant the principal DescribeConfigs on all topics");
+            Add(
+                Severity.Unchecked,
+                null,
+                $"the use of tiered storage was not checked for these topics: {Join(unread)}; "
+                    + "grant the principal DescribeConfigs on all topics"
+            );
         }
     }
 
@@ -179,13 +222,21 @@ internal sealed class ClusterCheck
         }
         catch (Exception exception) when (CommandRunner.IsExpected(exception))
         {
-            Add(Severity.Unchecked, node, $"{subject} was not checked: {exception.Message}"
-                + (exception is BarnabasException { Error: ErrorCode.ClusterAuthorizationFailed }
-                    ? "; grant the principal Describe and DescribeConfigs on the cluster" : ""));
+            Add(
+                Severity.Unchecked,
+                node,
+                $"{subject} was not checked: {exception.Message}"
+                    + (
+                        exception is BarnabasException { Error: ErrorCode.ClusterAuthorizationFailed }
+                            ? "; grant the principal Describe and DescribeConfigs on the cluster"
+                            : ""
+                    )
+            );
         }
     }
 
-    private static string Join(List<string> topics) => string.Join(", ", topics.Take(MaxNamedTopics))
+    private static string Join(List<string> topics) =>
+        string.Join(", ", topics.Take(MaxNamedTopics))
         + (topics.Count > MaxNamedTopics ? $" and {topics.Count - MaxNamedTopics} more" : "");
 
     private void Add(Severity severity, int? node, string message) => _findings.Add(new(severity, node, message));

@@ -6,7 +6,9 @@ internal static class ExternalStorageKeys
     /// <summary>What to do about records that are not in <c>log.dirs</c>.</summary>
     public const string Remedy = "Barnabas reads only log.dirs, so copy the topics to a new cluster with 'barnabas mirror run'";
 
-    private const string AutoMq = "AutoMQ's object storage", Confluent = "Confluent's tiered storage", Diskless = "diskless storage";
+    private const string AutoMq = "AutoMQ's object storage",
+        Confluent = "Confluent's tiered storage",
+        Diskless = "diskless storage";
 
     // A switch is in effect if it is true, and a location if it has any value.
     private static readonly Dictionary<string, (string Storage, bool IsSwitch)> BrokerKeys = new(StringComparer.Ordinal)

@@ -19,33 +19,54 @@ internal static class MigrateCommand
     {
         var files = new Argument<string[]>("server.properties")
         {
-            Description = "The configuration files of the Kafka nodes", Arity = ArgumentArity.OneOrMore,
+            Description = "The configuration files of the Kafka nodes",
+            Arity = ArgumentArity.OneOrMore,
         };
         var allowPublic = new Option<bool>("--insecure-allow-public") { Description = "Assume that the nodes will start with this flag" };
         var format = new Option<string?>("--output", "-o")
         {
-            Description = "The output format: json (one array) or jsonl (one line per finding). Default: text", HelpName = "FORMAT",
+            Description = "The output format: json (one array) or jsonl (one line per finding). Default: text",
+            HelpName = "FORMAT",
         }.OneOf("json", "jsonl");
         var check = new Command(
-            "check", "List what blocks a migration from a running Kafka cluster, and change nothing. Exits with 1 if there are blockers, "
-                + "and with 2 if a check could not run")
+            "check",
+            "List what blocks a migration from a running Kafka cluster, and change nothing. Exits with 1 if there are blockers, "
+                + "and with 2 if a check could not run"
+        )
         {
-            files, allowPublic, format,
+            files,
+            allowPublic,
+            format,
         };
         ConnectionOptions.Shared.AddTo(check);
-        check.SetCheckedAction(async (parsed, cancellationToken) =>
-        {
-            // The variable that selects the cluster for commands is not a part of a node's environment.
-            var environment = StartCommand.ReadEnvironment().FindAll(variable => variable.Key != ClientSettings.Variable);
-            NodeCheck[] nodes = [.. parsed.GetRequiredValue(files).DistinctBy(file => file.Length > 0 ? Path.GetFullPath(file) : file)
-                .Select(file => NodeCheck.Run(new StartArguments(file, AllowPublic: parsed.GetValue(allowPublic)), environment))];
-            var cluster = await ClusterCheck.RunAsync(
-                () => AdminCommand.CreateAdminAsync(parsed, cancellationToken), nodes, cancellationToken).ConfigureAwait(false);
-            MigrationFinding[] findings = [.. nodes.SelectMany(node => node.Findings).Concat(cluster).Distinct()
-                .OrderBy(finding => finding.Severity)];
-            Print(findings, parsed.GetValue(format), parsed.InvocationConfiguration.Output);
-            return findings.FirstOrDefault()?.Severity switch { Severity.Blocker => 1, Severity.Unchecked => Incomplete, _ => 0 };
-        });
+        check.SetCheckedAction(
+            async (parsed, cancellationToken) =>
+            {
+                // The variable that selects the cluster for commands is not a part of a node's environment.
+                var environment = StartCommand.ReadEnvironment().FindAll(variable => variable.Key != ClientSettings.Variable);
+                NodeCheck[] nodes =
+                [
+                    .. parsed
+                        .GetRequiredValue(files)
+                        .DistinctBy(file => file.Length > 0 ? Path.GetFullPath(file) : file)
+                        .Select(file => NodeCheck.Run(new StartArguments(file, AllowPublic: parsed.GetValue(allowPublic)), environment)),
+                ];
+                var cluster = await ClusterCheck
+                    .RunAsync(() => AdminCommand.CreateAdminAsync(parsed, cancellationToken), nodes, cancellationToken)
+                    .ConfigureAwait(false);
+                MigrationFinding[] findings =
+                [
+                    .. nodes.SelectMany(node => node.Findings).Concat(cluster).Distinct().OrderBy(finding => finding.Severity),
+                ];
+                Print(findings, parsed.GetValue(format), parsed.InvocationConfiguration.Output);
+                return findings.FirstOrDefault()?.Severity switch
+                {
+                    Severity.Blocker => 1,
+                    Severity.Unchecked => Incomplete,
+                    _ => 0,
+                };
+            }
+        );
         return new Command(Name, "Prepare a migration from Apache Kafka") { check };
     }
 
@@ -65,9 +86,14 @@ internal static class MigrateCommand
         }
 
         var blockers = findings.Count(finding => finding.Severity == Severity.Blocker);
-        output.WriteLine($"{(blockers == 0 ? "no" : blockers)} blocker{(blockers == 1 ? "" : "s")} found" + (
-            Array.Exists(findings, finding => finding.Severity == Severity.Unchecked) ? ", but the check is incomplete"
-            : Array.Exists(findings, finding => finding.Severity == Severity.Skipped) ? "; some checks were skipped" : ""));
+        output.WriteLine(
+            $"{(blockers == 0 ? "no" : blockers)} blocker{(blockers == 1 ? "" : "s")} found"
+                + (
+                    Array.Exists(findings, finding => finding.Severity == Severity.Unchecked) ? ", but the check is incomplete"
+                    : Array.Exists(findings, finding => finding.Severity == Severity.Skipped) ? "; some checks were skipped"
+                    : ""
+                )
+        );
     }
 
     private static string GetName(Severity severity) => severity.ToString().ToLowerInvariant();

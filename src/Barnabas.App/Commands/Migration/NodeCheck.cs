@@ -29,7 +29,10 @@ internal sealed class NodeCheck
     /// <summary>The keys whose Java classes Barnabas ignores, although clients would notice the difference.</summary>
     private static readonly string[] GroupPluginKeys =
     [
-        "group.consumer.assignors", "group.share.assignors", "group.streams.assignors", "group.share.persister.class.name",
+        "group.consumer.assignors",
+        "group.share.assignors",
+        "group.streams.assignors",
+        "group.share.persister.class.name",
         "group.share.dlq.manager.class.name",
     ];
 
@@ -43,21 +46,34 @@ internal sealed class NodeCheck
         try
         {
             var config = ConfigLoader.Load(
-                new ConfigInputs { File = File, Environment = environment, AllowPublic = arguments.AllowPublic, Review = _review },
-                _warnings.Add);
+                new ConfigInputs
+                {
+                    File = File,
+                    Environment = environment,
+                    AllowPublic = arguments.AllowPublic,
+                    Review = _review,
+                },
+                _warnings.Add
+            );
             Config = IsOtherFile ? null : config;
         }
         catch (StartupException exception) when (_review.Settings is not null)
         {
             _review.Errors.AddRange(exception.DependsOnHost ? [] : [exception]);
-            Add(Severity.Unchecked, $"{File}: the listeners and the security settings were not checked"
-                + (exception.DependsOnHost ? $", because {exception.Message}" : "") + "; fix the other findings, and repeat the check");
+            Add(
+                Severity.Unchecked,
+                $"{File}: the listeners and the security settings were not checked"
+                    + (exception.DependsOnHost ? $", because {exception.Message}" : "")
+                    + "; fix the other findings, and repeat the check"
+            );
         }
         catch (StartupException exception)
         {
             // The advice of 'barnabas start' for a missing file does not apply here.
-            Add(Severity.Unchecked, System.IO.File.Exists(File) ? exception.Message
-                : $"{File} is not a file; specify the server.properties of a Kafka node");
+            Add(
+                Severity.Unchecked,
+                System.IO.File.Exists(File) ? exception.Message : $"{File} is not a file; specify the server.properties of a Kafka node"
+            );
         }
     }
 
@@ -112,7 +128,8 @@ internal sealed class NodeCheck
     /// <summary>Describes the keys that Barnabas accepts and ignores, or returns null if there are none.</summary>
     public static string? DescribeIgnoredKeys(IEnumerable<string> keys) =>
         keys.Where(IsIgnored).Order(StringComparer.Ordinal).ToList() is [_, ..] ignored
-            ? $"these settings have no effect in Barnabas: {string.Join(", ", ignored)}" : null;
+            ? $"these settings have no effect in Barnabas: {string.Join(", ", ignored)}"
+            : null;
 
     // Each name gets a different address from the range for documentation, which is neither loopback nor local.
     private static HostResolver CreateOfflineResolver()
@@ -129,7 +146,8 @@ internal sealed class NodeCheck
     {
         try
         {
-            return Config is null ? null
+            return Config is null
+                ? null
                 : StorageFormatter.Inspect(Config).FirstOrDefault(directory => directory.Meta?.NodeId == Config.NodeId).Meta?.ClusterId;
         }
         catch (Exception exception) when (exception is LogDirectoryException or IOException or UnauthorizedAccessException)
@@ -148,8 +166,11 @@ internal sealed class NodeCheck
 
         foreach (var setting in GroupPluginKeys.Select(settings.GetValueOrDefault).OfType<ConfigSetting>())
         {
-            if (ConfigRules.Items(setting.Value).Any(
-                item => item.Contains('.') && !item.StartsWith("org.apache.kafka.", StringComparison.Ordinal)))
+            if (
+                ConfigRules
+                    .Items(setting.Value)
+                    .Any(item => item.Contains('.') && !item.StartsWith("org.apache.kafka.", StringComparison.Ordinal))
+            )
             {
                 Add(Severity.Blocker, $"{setting.Origin}: {setting.Key} names a Java plugin, which Barnabas would ignore; remove it");
             }
@@ -170,8 +191,12 @@ internal sealed class NodeCheck
 
         _review.Errors.ForEach(error => Add(Classify(error), error.Message));
         _warnings.ForEach(warning => Add(Severity.Note, warning));
-        if (DescribeIgnoredKeys(settings.Values.Where(setting => setting.Origin != SingleNodeProfile.Origin).Select(setting => setting.Key))
-            is { } ignored)
+        if (
+            DescribeIgnoredKeys(
+                settings.Values.Where(setting => setting.Origin != SingleNodeProfile.Origin).Select(setting => setting.Key)
+            ) is
+            { } ignored
+        )
         {
             Add(Severity.Note, $"{File}: {ignored}");
         }
@@ -202,15 +227,20 @@ internal sealed class NodeCheck
 
         if (LocalClusterId is null)
         {
-            Add(Severity.Skipped, $"{File}: the node's data directories are not on this host, so its host names, keystores and other files "
-                + "were not checked; repeat the check on the node");
+            Add(
+                Severity.Skipped,
+                $"{File}: the node's data directories are not on this host, so its host names, keystores and other files "
+                    + "were not checked; repeat the check on the node"
+            );
             return;
         }
 
         try
         {
             DirectoryOverlapCheck.Check(
-                new FileDisk(), [.. config.LogDirs.Append(config.MetadataLogDir).Distinct().Where(Directory.Exists)]);
+                new FileDisk(),
+                [.. config.LogDirs.Append(config.MetadataLogDir).Distinct().Where(Directory.Exists)]
+            );
         }
         catch (StartupException exception)
         {
@@ -223,27 +253,29 @@ internal sealed class NodeCheck
         var isLocal = LocalClusterId is not null;
 
         // A store at the same path on another host is a different file, and a store cannot be opened without its password.
-        var isUncertain = error.DependsOnHost || (error.InnerException is CertificateStoreException
-            ? !isLocal || _review.Discarded.Any(key => key.Contains("ssl.", StringComparison.Ordinal))
-            : _review.Errors.IndexOf(error) >= _review.ValueErrorCount
-                && _review.Discarded.Any(key => error.Message.Contains(key, StringComparison.Ordinal)));
-        return !isUncertain ? Severity.Blocker : isLocal ? Severity.Unchecked : Severity.Skipped;
+        var isUncertain =
+            error.DependsOnHost
+            || (
+                error.InnerException is CertificateStoreException
+                    ? !isLocal || _review.Discarded.Any(key => key.Contains("ssl.", StringComparison.Ordinal))
+                    : _review.Errors.IndexOf(error) >= _review.ValueErrorCount
+                        && _review.Discarded.Any(key => error.Message.Contains(key, StringComparison.Ordinal))
+            );
+        return !isUncertain ? Severity.Blocker
+            : isLocal ? Severity.Unchecked
+            : Severity.Skipped;
     }
 
-    private void Add(Severity severity, string message) => _findings.Add(
-        new(severity, Config?.NodeId, ConfigLoader.HideResolvedValues(message, _review.Settings?.Values.ToArray() ?? [])));
+    private void Add(Severity severity, string message) =>
+        _findings.Add(new(severity, Config?.NodeId, ConfigLoader.HideResolvedValues(message, _review.Settings?.Values.ToArray() ?? [])));
 
     /// <summary>Never runs a loop, so that no certificate is reloaded and no token is fetched. Stateless.</summary>
     private sealed class IdleHost : ILoopHost
     {
         public bool RunsInline => false;
 
-        public void Schedule(Loop loop)
-        {
-        }
+        public void Schedule(Loop loop) { }
 
-        public void DueChanged(Loop loop)
-        {
-        }
+        public void DueChanged(Loop loop) { }
     }
 }

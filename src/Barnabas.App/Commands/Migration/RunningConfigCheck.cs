@@ -25,25 +25,37 @@ internal static class RunningConfigCheck
             ? CheckWithoutFile(dynamic.Concat(running))
             : [.. CheckDynamic(node, clusterWide, perBroker), (Severity.Unchecked, DescribeOverrides(node, running))];
         findings = findings.Concat(
-            dynamic.Concat(running).Select(setting => ExternalStorageKeys.Check(setting.Key, setting.Value)).Distinct()
-                .Select(external => (Severity.Blocker, external is null ? null : $"running broker: {external}")));
+            dynamic
+                .Concat(running)
+                .Select(setting => ExternalStorageKeys.Check(setting.Key, setting.Value))
+                .Distinct()
+                .Select(external => (Severity.Blocker, external is null ? null : $"running broker: {external}"))
+        );
         var ignored = NodeCheck.DescribeIgnoredKeys(dynamic.Select(setting => setting.Key).Distinct());
-        return findings.Append((Severity.Note, ignored is not null ? $"dynamic configuration: {ignored}" : null))
-            .Where(finding => finding.Item2 is not null).Select(finding => new MigrationFinding(finding.Item1, id, finding.Item2!));
+        return findings
+            .Append((Severity.Note, ignored is not null ? $"dynamic configuration: {ignored}" : null))
+            .Where(finding => finding.Item2 is not null)
+            .Select(finding => new MigrationFinding(finding.Item1, id, finding.Item2!));
     }
 
     // The synonyms have the value of each level, also if a higher level overrides it. The value of a secret is null.
-    private static Dictionary<string, string?> GetValues(IReadOnlyList<ConfigEntry> entries, ConfigSource source) => entries
-        .SelectMany(entry => entry.Synonyms.Count > 0 ? entry.Synonyms : [new ConfigSynonym(entry.Name, entry.Value, entry.Source)])
-        .Where(synonym => synonym.Source == source).DistinctBy(synonym => synonym.Name)
-        .ToDictionary(synonym => synonym.Name, synonym => synonym.Value);
+    private static Dictionary<string, string?> GetValues(IReadOnlyList<ConfigEntry> entries, ConfigSource source) =>
+        entries
+            .SelectMany(entry => entry.Synonyms.Count > 0 ? entry.Synonyms : [new ConfigSynonym(entry.Name, entry.Value, entry.Source)])
+            .Where(synonym => synonym.Source == source)
+            .DistinctBy(synonym => synonym.Name)
+            .ToDictionary(synonym => synonym.Name, synonym => synonym.Value);
 
-    private static IEnumerable<(Severity, string?)> CheckWithoutFile(IEnumerable<KeyValuePair<string, string?>> settings) => settings
-        .Select(setting => (Severity.Blocker, SafetyCriticalKeys.Validate(setting.Key, setting.Value ?? "")))
-        .Append((Severity.Skipped, "no valid configuration file was given for this broker, so most of its settings were not checked"));
+    private static IEnumerable<(Severity, string?)> CheckWithoutFile(IEnumerable<KeyValuePair<string, string?>> settings) =>
+        settings
+            .Select(setting => (Severity.Blocker, SafetyCriticalKeys.Validate(setting.Key, setting.Value ?? "")))
+            .Append((Severity.Skipped, "no valid configuration file was given for this broker, so most of its settings were not checked"));
 
     private static IEnumerable<(Severity, string?)> CheckDynamic(
-        NodeCheck node, Dictionary<string, string?> clusterWide, Dictionary<string, string?> perBroker)
+        NodeCheck node,
+        Dictionary<string, string?> clusterWide,
+        Dictionary<string, string?> perBroker
+    )
     {
         var config = node.Config!;
         var hidden = new SortedSet<string>(StringComparer.Ordinal);
@@ -67,13 +79,19 @@ internal static class RunningConfigCheck
 
         foreach (var conflict in FindConflicts(config, clusterWide, perBroker).Where(conflict => !node.HasError(conflict.Message)))
         {
-            yield return (Severity.Blocker, $"Barnabas would ignore the dynamic settings {string.Join(", ", conflict.Keys)}: "
-                + $"{conflict.Message}. Change or delete them with kafka-configs");
+            yield return (
+                Severity.Blocker,
+                $"Barnabas would ignore the dynamic settings {string.Join(", ", conflict.Keys)}: "
+                    + $"{conflict.Message}. Change or delete them with kafka-configs"
+            );
         }
     }
 
     private static IReadOnlyList<ConfigConflict> FindConflicts(
-        BrokerConfig config, Dictionary<string, string?> clusterWide, Dictionary<string, string?> perBroker)
+        BrokerConfig config,
+        Dictionary<string, string?> clusterWide,
+        Dictionary<string, string?> perBroker
+    )
     {
         try
         {
@@ -85,22 +103,33 @@ internal static class RunningConfigCheck
             return [];
         }
 
-        IEnumerable<KeyValuePair<string, string>> GetApplicable(Dictionary<string, string?> settings) => settings
-            .Where(setting => setting.Value is not null
-                && StoredConfigCheck.CheckSecuritySetting(config, setting.Key, setting.Value) is null)
-            .Select(setting => KeyValuePair.Create(setting.Key, setting.Value!));
+        IEnumerable<KeyValuePair<string, string>> GetApplicable(Dictionary<string, string?> settings) =>
+            settings
+                .Where(setting =>
+                    setting.Value is not null && StoredConfigCheck.CheckSecuritySetting(config, setting.Key, setting.Value) is null
+                )
+                .Select(setting => KeyValuePair.Create(setting.Key, setting.Value!));
     }
 
     // Kafka may have been started with --override, with another file, or before the file was edited. Barnabas would then run with other
     // settings than Kafka, for example without its authorizer or with a shorter retention.
     private static string? DescribeOverrides(NodeCheck node, Dictionary<string, string?> running)
     {
-        var keys = running.Where(setting => ConfigLoader.Find(setting.Key) is not null
-                && !NodeCheck.IsIgnored(setting.Key) && !node.IsDiscarded(setting.Key)
-                && (node.Config!.Static.GetValueOrDefault(setting.Key) is not { } own
-                    || (setting.Value is not null && !ConfigRules.Items(own.Value).SequenceEqual(ConfigRules.Items(setting.Value)))))
-            .Select(setting => setting.Key).Order(StringComparer.Ordinal).ToList();
-        return keys.Count == 0 ? null
+        var keys = running
+            .Where(setting =>
+                ConfigLoader.Find(setting.Key) is not null
+                && !NodeCheck.IsIgnored(setting.Key)
+                && !node.IsDiscarded(setting.Key)
+                && (
+                    node.Config!.Static.GetValueOrDefault(setting.Key) is not { } own
+                    || (setting.Value is not null && !ConfigRules.Items(own.Value).SequenceEqual(ConfigRules.Items(setting.Value)))
+                )
+            )
+            .Select(setting => setting.Key)
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        return keys.Count == 0
+            ? null
             : $"the running broker has values for {string.Join(", ", keys)} that {node.File} does not have; check that this is the node's "
                 + "file, add any values from --override to it, and restart Kafka if you have edited it";
     }

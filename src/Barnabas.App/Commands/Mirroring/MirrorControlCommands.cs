@@ -42,8 +42,10 @@ internal static class MirrorControlCommands
             var failed = mirror.Topics.Where(topic => topic.Settings.State == MirrorState.Failed).Select(topic => topic.Name).ToList();
             await mirrors.SetStateAsync(failed, MirrorState.Mirroring, _ => [], token).ConfigureAwait(false);
             await mirrors.SetAsync(mirror.Name, MirrorKeys.Paused, null, token).ConfigureAwait(false);
-            Console.Error.WriteLine($"resumed mirror {mirror.Name}"
-                + (failed.Count == 0 ? "" : $"; it retries {Wording.List(failed)}, which fails again if the cause persists"));
+            Console.Error.WriteLine(
+                $"resumed mirror {mirror.Name}"
+                    + (failed.Count == 0 ? "" : $"; it retries {Wording.List(failed)}, which fails again if the cause persists")
+            );
             if (mirror.Topics.Any(topic => topic.State == MirrorState.Promoted))
             {
                 Console.Error.WriteLine($"Note: promoted topics do not follow the source; {GetDemotionAdvice(mirror)}");
@@ -78,33 +80,42 @@ internal static class MirrorControlCommands
         var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
         var detach = new Option<bool>("--detach")
         {
-            Description = "Also remove the mirror keys of the topics, which ends a migration and excludes a failback. It also works after "
+            Description =
+                "Also remove the mirror keys of the topics, which ends a migration and excludes a failback. It also works after "
                 + "the mirror was deleted",
         };
         const string Description = "Delete a mirror whose topics are all promoted or deleted. The topics are kept";
         return AdminCommand.Create("delete", Description, [name, detach, execute], async (admin, parsed, token) =>
         {
             var (mirrors, mirror, detaches) = (new MirrorAdmin(admin), parsed.GetValue(name)!, parsed.GetValue(detach));
-            var topics = (await mirrors.FindTopicsAsync(await admin.Topics.ListAsync(token).ConfigureAwait(false), token)
-                .ConfigureAwait(false)).FindAll(topic => topic.Settings.Mirror == mirror);
-            var definition = detaches && topics.Count > 0
-                ? (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(each => each.Name == mirror)
-                : await mirrors.FindAsync(mirror, token).ConfigureAwait(false);
+            var topics = (
+                await mirrors.FindTopicsAsync(await admin.Topics.ListAsync(token).ConfigureAwait(false), token).ConfigureAwait(false)
+            ).FindAll(topic => topic.Settings.Mirror == mirror);
+            var definition =
+                detaches && topics.Count > 0
+                    ? (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(each => each.Name == mirror)
+                    : await mirrors.FindAsync(mirror, token).ConfigureAwait(false);
             PlanOutput.Reject(topics.Select(FindFailbackProblem));
             var active = topics.Where(topic => topic.State != MirrorState.Promoted).Select(topic => topic.Name).ToList();
-            PlanOutput.Reject(active.Count == 0 ? null
-                : $"mirror {mirror} still has {Wording.List(active)}; promote them, or pause the mirror and delete them");
+            PlanOutput.Reject(
+                active.Count == 0
+                    ? null
+                    : $"mirror {mirror} still has {Wording.List(active)}; promote them, or pause the mirror and delete them"
+            );
             var plan = new Table("mirror", "source", detaches ? "promoted topics to detach" : "promoted topics to keep");
             plan.Add(mirror, definition?.Source, topics.Count);
             if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
             {
                 await DeleteAsync(admin, definition, detaches ? topics : [], token).ConfigureAwait(false);
                 Console.Error.WriteLine(
-                    $"deleted mirror {mirror}" + (detaches ? $", and detached {Wording.Count(topics.Count, "topic")}" : ""));
+                    $"deleted mirror {mirror}" + (detaches ? $", and detached {Wording.Count(topics.Count, "topic")}" : "")
+                );
                 if (!detaches && topics.Count > 0)
                 {
-                    Console.Error.WriteLine("Note: the topics keep their mirror keys for a failback. To end a migration, repeat this "
-                        + "command with --detach.");
+                    Console.Error.WriteLine(
+                        "Note: the topics keep their mirror keys for a failback. To end a migration, repeat this "
+                            + "command with --detach."
+                    );
                 }
             }
         });
@@ -114,7 +125,8 @@ internal static class MirrorControlCommands
     {
         if (mirror is not null)
         {
-            await new MirrorAdmin(admin).SetAsync(mirror.Name, mirror.Keys.ToDictionary(pair => pair.Key, string? (_) => null), token)
+            await new MirrorAdmin(admin)
+                .SetAsync(mirror.Name, mirror.Keys.ToDictionary(pair => pair.Key, string? (_) => null), token)
                 .ConfigureAwait(false);
         }
 
@@ -128,15 +140,19 @@ internal static class MirrorControlCommands
 
     private static MirrorTopic FindTopic(MirrorStatus mirror, string name) =>
         mirror.Topics.FirstOrDefault(topic => topic.Name == name)
-            ?? throw new ArgumentException($"mirror {mirror.Name} has no topic '{name}'"
-            + (NearestName.Find(name, mirror.Topics.Select(topic => topic.Name)) is { } nearest ? $"; did you mean '{nearest}'?" : ""));
+        ?? throw new ArgumentException(
+            $"mirror {mirror.Name} has no topic '{name}'"
+                + (NearestName.Find(name, mirror.Topics.Select(topic => topic.Name)) is { } nearest ? $"; did you mean '{nearest}'?" : "")
+        );
 
     private static string GetDemotionAdvice(MirrorStatus mirror) =>
         $"to undo a promotion, run 'barnabas mirror demote {mirror.Name} --from {mirror.Definition.Source} --save FILE'";
 
     // Such a topic may have records that are not saved yet.
-    private static string? FindFailbackProblem(MirrorTopic topic) => topic.Settings.State != MirrorState.Paused ? null
-        : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' or 'barnabas mirror demote' again";
+    private static string? FindFailbackProblem(MirrorTopic topic) =>
+        topic.Settings.State != MirrorState.Paused
+            ? null
+            : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' or 'barnabas mirror demote' again";
 
     // The local topic is the only copy unless the source has one too.
     private static string? FindResyncProblem(MirrorStatus mirror, MirrorTopic topic) =>
@@ -162,26 +178,39 @@ internal static class MirrorControlCommands
         // The source may have lost the topic since the last synchronization.
         var start = Stopwatch.GetTimestamp();
         using var display = new WaitDisplay();
-        await mirrors.WaitAsync(mirror.Name, status =>
-        {
-            var isCurrent = status.IsSynchronizedWithin(status.GetMsSince(start));
-            if (isCurrent || status.Error is not null || status.Definition.IsPaused)
-            {
-                PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
-            }
+        await mirrors
+            .WaitAsync(
+                mirror.Name,
+                status =>
+                {
+                    var isCurrent = status.IsSynchronizedWithin(status.GetMsSince(start));
+                    if (isCurrent || status.Error is not null || status.Definition.IsPaused)
+                    {
+                        PlanOutput.Reject(FindResyncProblem(status, FindTopic(status, copy.Name)));
+                    }
 
-            return isCurrent ? null : status.Error ?? "the source must confirm that it has the topic";
-        }, display.Show, token).ConfigureAwait(false);
+                    return isCurrent ? null : status.Error ?? "the source must confirm that it has the topic";
+                },
+                display.Show,
+                token
+            )
+            .ConfigureAwait(false);
 
         var keptKey = KeptSettings.GetKey(copy.Name);
         var kept = await KeptSettings.ReadAsync(admin, copy.Info, token).ConfigureAwait(false);
         await mirrors.SetAsync(mirror.Name, keptKey, kept, token).ConfigureAwait(false);
         await admin.Topics.DeleteAsync(copy.Name, token).ConfigureAwait(false);
-        await mirrors.WaitAsync(
-            mirror.Name,
-            status => status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported) ? null
-                : status.Error ?? status.FindNote(copy.Name) ?? MirrorAdmin.BrokersAreWorking,
-            display.Show, token).ConfigureAwait(false);
+        await mirrors
+            .WaitAsync(
+                mirror.Name,
+                status =>
+                    status.Topics.Any(topic => topic.Name == copy.Name && topic.Info.Id != copy.Info.Id && topic.IsReported)
+                        ? null
+                        : status.Error ?? status.FindNote(copy.Name) ?? MirrorAdmin.BrokersAreWorking,
+                display.Show,
+                token
+            )
+            .ConfigureAwait(false);
         await KeptSettings.RestoreAsync(admin, copy.Name, kept, token).ConfigureAwait(false);
         await mirrors.SetAsync(mirror.Name, keptKey, null, token).ConfigureAwait(false);
     }

@@ -25,7 +25,9 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
 
     private readonly Option<string> _save = new("--save")
     {
-        Description = "The new file for the records that only this cluster has, as JSON lines", HelpName = "FILE", Required = true,
+        Description = "The new file for the records that only this cluster has, as JSON lines",
+        HelpName = "FILE",
+        Required = true,
     };
 
     private readonly Option<bool> _discardOlder = new("--discard-older")
@@ -40,9 +42,12 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
     public static Command CreateCommand()
     {
         var command = new MirrorFailbackCommand(
-            "The bootstrap servers of the cluster whose topics were promoted", "failback",
-            "to move the clients back, promote it in this cluster");
-        const string Description = "In the old source, save and remove the records that were never mirrored, and mirror the promoted "
+            "The bootstrap servers of the cluster whose topics were promoted",
+            "failback",
+            "to move the clients back, promote it in this cluster"
+        );
+        const string Description =
+            "In the old source, save and remove the records that were never mirrored, and mirror the promoted "
             + "topics back. Omitted options are those of the promoted mirror. Run it again to resume";
         return AdminCommand.Create("failback", Description, command.GetSymbols(command._options.All), (admin, parsed, token) =>
         {
@@ -54,18 +59,23 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
     public static Command CreateDemoteCommand()
     {
         var command = new MirrorFailbackCommand(
-            "The bootstrap servers of the mirror's source", "demotion",
-            "this cluster is the standby again, so keep the clients in the source");
+            "The bootstrap servers of the mirror's source",
+            "demotion",
+            "this cluster is the standby again, so keep the clients in the source"
+        );
         var topics = new Option<string?>("--topics")
         {
-            Description = "The topics to demote. Default: all", HelpName = MirrorPatterns.HelpName,
+            Description = "The topics to demote. Default: all",
+            HelpName = MirrorPatterns.HelpName,
         };
-        const string Description = "Undo a promotion: save and remove the records that were written here since, and mirror the source "
+        const string Description =
+            "Undo a promotion: save and remove the records that were written here since, and mirror the source "
             + "again. Run it again to resume";
         return AdminCommand.Create("demote", Description, command.GetSymbols([topics, command._options.Acls]), (admin, parsed, token) =>
         {
             var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
-            Dictionary<string, string?> options = !parsed.Has(command._options.Acls) ? []
+            Dictionary<string, string?> options = !parsed.Has(command._options.Acls)
+                ? []
                 : new() { [MirrorKeys.Acls] = parsed.GetValue(command._options.Acls) ? "true" : null };
             return command.RunAsync(admin, parsed, planner => planner.PlanDemotionAsync(selects, options), token);
         });
@@ -76,7 +86,8 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         var table = new Table("topic", "unmirrored offsets", "older offsets to delete", "action");
         foreach (var topic in topics)
         {
-            var action = topic.CopyReason is { } reason ? $"save, delete and copy again, because {reason}"
+            var action = topic.CopyReason is { } reason
+                ? $"save, delete and copy again, because {reason}"
                 : $"save, truncate and mirror{(topic.HasDiverged ? "; the logs differ before the point of the promotion" : "")}";
             table.Add(topic.Name, topic.TailLength, topic.DeletedLength, string.Join("; ", topic.Changes.Prepend(action)));
         }
@@ -98,17 +109,27 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         [_name, _source.From, _source.Config, _save, .. own, _discardOlder, _idle, _format, _execute];
 
     private async Task<IReadOnlyList<FailbackTopic>> ExecuteAsync(
-        Failback failback, TailReader reader, TailFile file, CancellationToken token)
+        Failback failback,
+        TailReader reader,
+        TailFile file,
+        CancellationToken token
+    )
     {
         using var display = new WaitDisplay();
         try
         {
-            return await failback.RunAsync(async topics =>
-            {
-                await file.SaveAsync(output => reader.WriteAsync(topics, output)).ConfigureAwait(false);
-                display.Dispose();
-                Console.Error.WriteLine(Terminal.Escape($"saved {Wording.Count(reader.RecordCount, "record")} in {file.Path}"));
-            }, display.Show, token).ConfigureAwait(false);
+            return await failback
+                .RunAsync(
+                    async topics =>
+                    {
+                        await file.SaveAsync(output => reader.WriteAsync(topics, output)).ConfigureAwait(false);
+                        display.Dispose();
+                        Console.Error.WriteLine(Terminal.Escape($"saved {Wording.Count(reader.RecordCount, "record")} in {file.Path}"));
+                    },
+                    display.Show,
+                    token
+                )
+                .ConfigureAwait(false);
         }
         catch (Exception error) when (error is BarnabasException or IOException or UnauthorizedAccessException)
         {
@@ -119,21 +140,32 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
     }
 
     private async Task RunAsync(
-        Admin admin, ParseResult parsed, Func<FailbackPlanner, Task<FailbackPlan>> planAsync, CancellationToken token)
+        Admin admin,
+        ParseResult parsed,
+        Func<FailbackPlanner, Task<FailbackPlan>> planAsync,
+        CancellationToken token
+    )
     {
         var (mirror, file) = (parsed.GetValue(_name)!, new TailFile(parsed.GetValue(_save)!));
         PlanOutput.Reject(await new MirrorAdmin(admin).FindUnsupportedAsync(token).ConfigureAwait(false));
         var remote = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
         await using var _ = remote.ConfigureAwait(false);
-        var plan = await planAsync(new FailbackPlanner(admin, remote.Admin, remote.Source, mirror, MirrorConfig.CompilePatterns, token)
-        {
-            Connection = remote.Keys, IdleTime = MirrorCommands.GetIdleTime(parsed, _idle),
-        }).ConfigureAwait(false);
+        var plan = await planAsync(
+                new FailbackPlanner(admin, remote.Admin, remote.Source, mirror, MirrorConfig.CompilePatterns, token)
+                {
+                    Connection = remote.Keys,
+                    IdleTime = MirrorCommands.GetIdleTime(parsed, _idle),
+                }
+            )
+            .ConfigureAwait(false);
         var failback = new Failback(admin, remote.Admin, mirror, plan) { DiscardsOlder = parsed.GetValue(_discardOlder) };
         var losses = failback.DiscardsOlder ? [] : plan.Pending.Select(topic => topic.HistoryProblem).OfType<string>().ToList();
         PlanOutput.Reject(plan.Problems.Concat(parsed.GetValue(_execute) ? losses : []));
-        PlanOutput.Reject((await failback.FindActiveGroupsAsync(token).ConfigureAwait(false))
-            .Append(plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null));
+        PlanOutput.Reject(
+            (await failback.FindActiveGroupsAsync(token).ConfigureAwait(false)).Append(
+                plan.Pending.Count > 0 ? file.FindProblem(mayExist: plan.HasBegun) : null
+            )
+        );
         await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
         Console.Error.WriteLine(Terminal.Escape($"Options: {_options.Format(new MirrorDefinition(mirror, plan.Keys))}"));
         losses.ForEach(loss => Console.Error.WriteLine(Terminal.Escape($"Warning: {loss}")));
@@ -147,7 +179,8 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
             Console.Error.WriteLine(Terminal.Escape($"ACL to add, because a resource without ACLs is open: {Grants.Format(acl)}"));
         }
 
-        var topics = !parsed.GetValue(_execute) ? plan.Pending
+        var topics = !parsed.GetValue(_execute)
+            ? plan.Pending
             : await ExecuteAsync(failback, new TailReader(admin, remote.Admin, token), file, token).ConfigureAwait(false);
         CreateTable(topics, plan).Print(parsed.GetValue(_format), parsed.InvocationConfiguration.Output);
         if (PlanOutput.Confirm(parsed, _execute))

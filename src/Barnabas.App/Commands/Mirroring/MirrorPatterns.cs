@@ -18,7 +18,8 @@ internal static class MirrorPatterns
             if (TopicPattern.Validate(pattern) is { } error)
             {
                 throw new ArgumentException(
-                    $"{option} {pattern}: {error}. A pattern is a regular expression, in which .* matches any text");
+                    $"{option} {pattern}: {error}. A pattern is a regular expression, in which .* matches any text"
+                );
             }
         }
 

@@ -14,11 +14,15 @@ internal static class MirrorPromoteCommand
 {
     public static Command CreateCommand()
     {
-        var (name, format, execute) =
-            (MirrorCommands.CreateNameArgument(), AdminCommand.CreateFormatOption(), AdminCommand.CreateExecuteOption());
+        var (name, format, execute) = (
+            MirrorCommands.CreateNameArgument(),
+            AdminCommand.CreateFormatOption(),
+            AdminCommand.CreateExecuteOption()
+        );
         var topics = new Option<string?>("--topics")
         {
-            Description = "The topics to promote. Default: all", HelpName = MirrorPatterns.HelpName,
+            Description = "The topics to promote. Default: all",
+            HelpName = MirrorPatterns.HelpName,
         };
         var force = new Option<bool>("--force") { Description = "Do not wait for the source. Records that are not mirrored yet are lost" };
         var idle = MirrorCommands.CreateIdleOption("the source");
@@ -30,11 +34,15 @@ internal static class MirrorPromoteCommand
             var selects = MirrorPatterns.Parse(topics.Name, parsed.GetValue(topics) ?? ".*");
             var promotion = new MirrorPromotion(mirrors, parsed.GetValue(name)!, selects)
             {
-                IsForced = parsed.GetValue(force), IdleTime = MirrorCommands.GetIdleTime(parsed, idle),
+                IsForced = parsed.GetValue(force),
+                IdleTime = MirrorCommands.GetIdleTime(parsed, idle),
             };
             var status = await mirrors.DescribeAsync(parsed.GetValue(name)!, token).ConfigureAwait(false);
-            PlanOutput.Reject(promotion.Select(status).Count > 0 ? promotion.FindProblems(status)
-                : [$"mirror {status.Name} has no {(parsed.Has(topics) ? $"topic that matches '{parsed.GetValue(topics)}'" : "topics")}"]);
+            PlanOutput.Reject(
+                promotion.Select(status).Count > 0
+                    ? promotion.FindProblems(status)
+                    : [$"mirror {status.Name} has no {(parsed.Has(topics) ? $"topic that matches '{parsed.GetValue(topics)}'" : "topics")}"]
+            );
             await PlanOutput.PrintClusterAsync(admin, parsed, token).ConfigureAwait(false);
             var earlier = promotion.Select(status).FindAll(topic => topic.State == MirrorState.Promoted);
             var before = status;
@@ -52,8 +60,11 @@ internal static class MirrorPromoteCommand
             if (PlanOutput.Confirm(parsed, execute))
             {
                 var count = promotion.Select(status).Count(topic => topic.State == MirrorState.Promoted) - earlier.Count;
-                Console.Error.WriteLine(count == 0 ? "promoted 0 topics, because all were already promoted"
-                    : $"promoted {Wording.Count(count, "topic")}; restart the clients with this cluster's address");
+                Console.Error.WriteLine(
+                    count == 0
+                        ? "promoted 0 topics, because all were already promoted"
+                        : $"promoted {Wording.Count(count, "topic")}; restart the clients with this cluster's address"
+                );
             }
         });
     }
@@ -68,7 +79,10 @@ internal static class MirrorPromoteCommand
             var (lag, contactMs) = MirrorPromotion.GetLoss(topic);
             object?[] row =
             [
-                topic.Name, status.GetState(topic), lag, isTable ? MirrorStatusCommands.FormatDuration(contactMs) : contactMs,
+                topic.Name,
+                status.GetState(topic),
+                lag,
+                isTable ? MirrorStatusCommands.FormatDuration(contactMs) : contactMs,
                 topic.UnfinishedTransactions,
             ];
             table.Add(isTable ? row : [.. row, topic.Settings.PromotedMs > 0 ? topic.Settings.PromotedMs : null]);
@@ -81,9 +95,11 @@ internal static class MirrorPromoteCommand
     {
         if (topics.MinBy(topic => topic.Settings.PromotedMs) is { } first)
         {
-            Console.Error.WriteLine($"Warning: {Wording.List(topics.Select(topic => topic.Name))} {(topics.Count == 1 ? "was" : "were")} "
-                + $"already promoted at {first.PromotionTime}. The figures are from that time, and this cluster lacks all records that the "
-                + "source has accepted since.");
+            Console.Error.WriteLine(
+                $"Warning: {Wording.List(topics.Select(topic => topic.Name))} {(topics.Count == 1 ? "was" : "were")} "
+                    + $"already promoted at {first.PromotionTime}. The figures are from that time, and this cluster lacks all records that "
+                    + "the source has accepted since."
+            );
         }
     }
 
@@ -107,8 +123,10 @@ internal static class MirrorPromoteCommand
 
         if (topics.FindAll(topic => !acls.Any(acl => Grants.Allows(acl, AclOperation.Write, topic.Name))) is [_, ..] closed)
         {
-            Console.Error.WriteLine($"Note: no ACL allows producers to write to {Wording.List(closed.Select(topic => topic.Name))} in this "
-                + "cluster. The mirror also copies the removal of an ACL, so add the missing ones with 'barnabas acl add'.");
+            Console.Error.WriteLine(
+                $"Note: no ACL allows producers to write to {Wording.List(closed.Select(topic => topic.Name))} in this "
+                    + "cluster. The mirror also copies the removal of an ACL, so add the missing ones with 'barnabas acl add'."
+            );
         }
     }
 
@@ -116,8 +134,14 @@ internal static class MirrorPromoteCommand
     private static void PrintNotes(MirrorPromotion promotion, MirrorStatus before, MirrorStatus after)
     {
         var last = after.GetLines().FindAll(line => line.State == MirrorStatusLine.Remark);
-        var earlier = before.GetLines().Where(line => line.State == MirrorStatusLine.Skipped
-            || (line.State == MirrorStatusLine.Remark && !last.Exists(each => each.Note!.EndsWith(line.Note!, StringComparison.Ordinal))));
+        var earlier = before
+            .GetLines()
+            .Where(line =>
+                line.State == MirrorStatusLine.Skipped
+                || (
+                    line.State == MirrorStatusLine.Remark && !last.Exists(each => each.Note!.EndsWith(line.Note!, StringComparison.Ordinal))
+                )
+            );
         foreach (var line in earlier.Concat(last))
         {
             Console.Error.WriteLine(Terminal.Escape($"Note: {(line.Topic is null ? "" : $"topic {line.Topic}: ")}{line.Note}"));
@@ -126,12 +150,15 @@ internal static class MirrorPromoteCommand
         if (promotion.IsForced)
         {
             Console.Error.WriteLine(
-                "This cluster lacks the last known lag, and all records that the source accepted after the last contact.");
+                "This cluster lacks the last known lag, and all records that the source accepted after the last contact."
+            );
             Console.Error.WriteLine("Groups may read records again, and a transaction may be aborted in only some of its partitions.");
             if (promotion.IsSourceAlive(before))
             {
-                Console.Error.WriteLine("Note: the source still responds, and accepts records that this cluster will not receive. "
-                    + "Stop its producers. A promotion without --force waits for their last records.");
+                Console.Error.WriteLine(
+                    "Note: the source still responds, and accepts records that this cluster will not receive. "
+                        + "Stop its producers. A promotion without --force waits for their last records."
+                );
             }
         }
     }

@@ -25,11 +25,17 @@ internal static class MirrorStatusCommands
             foreach (var mirror in mirrors)
             {
                 table.Add(
-                    mirror.Name, mirror.Definition.Source, mirror.State, mirror.Topics.Count, mirror.Definition.Find(MirrorKeys.Topics));
+                    mirror.Name,
+                    mirror.Definition.Source,
+                    mirror.State,
+                    mirror.Topics.Count,
+                    mirror.Definition.Find(MirrorKeys.Topics)
+                );
             }
 
-            copies.ForEach(copy => table.Add(
-                copy.Name, copy.Status.Source, copy.GetState(WallClock.NowMs), copy.Status.Topics.Count, copy.Status.Patterns));
+            copies.ForEach(copy =>
+                table.Add(copy.Name, copy.Status.Source, copy.GetState(WallClock.NowMs), copy.Status.Topics.Count, copy.Status.Patterns)
+            );
             table.Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
         });
     }
@@ -56,8 +62,10 @@ internal static class MirrorStatusCommands
 
             if (parsed.GetValue(partitions) || parsed.GetValue(format) is not (null or "table"))
             {
-                (parsed.GetValue(partitions) ? CreatePartitionTable(mirrors) : CreateDetails(lines))
-                    .Print(parsed.GetValue(format), parsed.InvocationConfiguration.Output);
+                (parsed.GetValue(partitions) ? CreatePartitionTable(mirrors) : CreateDetails(lines)).Print(
+                    parsed.GetValue(format),
+                    parsed.InvocationConfiguration.Output
+                );
             }
             else
             {
@@ -86,24 +94,30 @@ internal static class MirrorStatusCommands
     }
 
     /// <summary>Formats a duration, such as <c>0.2 s</c> or <c>4 min</c>. Null stays null.</summary>
-    public static string? FormatDuration(long? ms) => ms switch
-    {
-        null => null,
-        < 100_000 => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0} s"),
-        < 6_000_000 => $"{ms / 60_000} min",
-        _ => string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000.0:0.0} h"),
-    };
+    public static string? FormatDuration(long? ms) =>
+        ms switch
+        {
+            null => null,
+            < 100_000 => string.Create(CultureInfo.InvariantCulture, $"{ms / 1000.0:0.0} s"),
+            < 6_000_000 => $"{ms / 60_000} min",
+            _ => string.Create(CultureInfo.InvariantCulture, $"{ms / 3_600_000.0:0.0} h"),
+        };
 
     /// <summary>Returns the mirrors with a name, or all mirrors if the name is null.</summary>
     private static async Task<(List<MirrorStatus> Exact, List<MirrorReport> Copies)> DescribeBothModesAsync(
-        Admin admin, ParseResult parsed, string? name, CancellationToken token)
+        Admin admin,
+        ParseResult parsed,
+        string? name,
+        CancellationToken token
+    )
     {
         var (copies, mirrors) = (await CopyStatus.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false), new MirrorAdmin(admin));
         try
         {
-            var found = name is not null && copies.Count == 0
-                ? [await mirrors.FindAsync(name, token).ConfigureAwait(false)]
-                : (await mirrors.ListAsync(token).ConfigureAwait(false)).FindAll(mirror => name is null || mirror.Name == name);
+            var found =
+                name is not null && copies.Count == 0
+                    ? [await mirrors.FindAsync(name, token).ConfigureAwait(false)]
+                    : (await mirrors.ListAsync(token).ConfigureAwait(false)).FindAll(mirror => name is null || mirror.Name == name);
             return (await mirrors.DescribeAsync(found, null, token).ConfigureAwait(false), copies);
         }
         catch (BarnabasException denied) when (denied.Error == ErrorCode.ClusterAuthorizationFailed && name is not null && copies.Count > 0)
@@ -140,8 +154,15 @@ internal static class MirrorStatusCommands
                 var report = topic.State == MirrorState.Promoted ? null : reports.GetValueOrDefault(partition);
                 long? promotedAt = partition < topic.Settings.Ends.Count ? topic.Settings.Ends[partition] : null;
                 table.Add(
-                    topic.Name, partition, mirror.GetState(topic), report?.HighWatermark ?? promotedAt, IfKnown(report?.SourceEndOffset),
-                    IfKnown(report?.Lag), report?.OpenTransactions.Count, report?.Error is [_, ..] error ? error : null);
+                    topic.Name,
+                    partition,
+                    mirror.GetState(topic),
+                    report?.HighWatermark ?? promotedAt,
+                    IfKnown(report?.SourceEndOffset),
+                    IfKnown(report?.Lag),
+                    report?.OpenTransactions.Count,
+                    report?.Error is [_, ..] error ? error : null
+                );
             }
         }
 

@@ -19,13 +19,19 @@ namespace Barnabas.App.Commands.Mirroring;
 /// <param name="defaultDelayMs">The delay of records without a time header.</param>
 /// <param name="releases">Receives the partition's releases.</param>
 internal sealed class ScheduleTail(
-    TopicPartition partition, long unmirroredOffset, long logStartOffset, long defaultDelayMs, ScheduleTail.Releases releases)
+    TopicPartition partition,
+    long unmirroredOffset,
+    long logStartOffset,
+    long defaultDelayMs,
+    ScheduleTail.Releases releases
+)
 {
     // The original offsets of the records whose copies are saved.
     private readonly HashSet<long> _carried = [];
 
     /// <summary>Returns whether a record of a schedule topic is part of its journal.</summary>
-    public static bool IsJournal(in RecordBatchHeader header, in PlainRecord record) => !header.HasProducerId
+    public static bool IsJournal(in RecordBatchHeader header, in PlainRecord record) =>
+        !header.HasProducerId
         && ScheduleJournal.ReadType(record.Headers.FirstOrDefault(each => each.Key == ScheduleHeaders.Journal).Value)
             != JournalType.Unknown;
 
@@ -38,7 +44,7 @@ internal sealed class ScheduleTail(
         }
 
         var before = _carried.Count;
-        for (var reader = new RecordReader(batch, header); reader.TryRead(out var record);)
+        for (var reader = new RecordReader(batch, header); reader.TryRead(out var record); )
         {
             var offset = header.BaseOffset + reader.Index - 1;
             var journal = offset < logStartOffset ? [] : ScheduleRecord.Parse(record).Journal.Span;
@@ -65,17 +71,28 @@ internal sealed class ScheduleTail(
     {
         var parsed = ScheduleRecord.Parse(record);
         var dueMs = Math.Max(parsed.Error is null ? parsed.GetDueMs(carried.AppendMs, defaultDelayMs) : 0, carried.NotBeforeMs);
-        var state = carried.Traits.HasFlag(ScheduleTraits.Parked) ? ScheduledRecordState.Parked
-            : carried.Traits.HasFlag(ScheduleTraits.Held) ? ScheduledRecordState.Held : ScheduledRecordState.Waiting;
+        var state =
+            carried.Traits.HasFlag(ScheduleTraits.Parked) ? ScheduledRecordState.Parked
+            : carried.Traits.HasFlag(ScheduleTraits.Held) ? ScheduledRecordState.Held
+            : ScheduledRecordState.Waiting;
         var content = new RecordView
         {
-            Partition = partition.Partition, Offset = carried.OriginalOffset, TimestampMs = carried.AppendMs, Key = record.Key,
-            Value = record.Value, Headers = record.Headers,
-        }.Copy(partition.Topic, int.MaxValue).Record;
+            Partition = partition.Partition,
+            Offset = carried.OriginalOffset,
+            TimestampMs = carried.AppendMs,
+            Key = record.Key,
+            Value = record.Value,
+            Headers = record.Headers,
+        }
+            .Copy(partition.Topic, int.MaxValue)
+            .Record;
         var dueTime = DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(dueMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
         var listed = new ScheduledRecord(partition, carried.OriginalOffset, state, dueTime)
         {
-            Name = parsed.Name.ToArray(), Checks = carried.Attempts, Key = content.Key, Value = content.Value,
+            Name = parsed.Name.ToArray(),
+            Checks = carried.Attempts,
+            Key = content.Key,
+            Value = content.Value,
             Headers = [.. content.Headers.Where(header => header.Key != ScheduleHeaders.Journal)],
         };
         ScheduledRecordJson.Write(listed, state.ToString().ToLowerInvariant(), output);
@@ -94,7 +111,10 @@ internal sealed class ScheduleTail(
         public bool IsDuplicate(in RecordBatchHeader header, in PlainRecord record) =>
             _unsaved.TryGetValue((header.ProducerId, header.BaseSequence), out var unsaved)
             && Utf8Parser.TryParse(
-                record.Headers.LastOrDefault(each => each.Key == ScheduleHeaders.ScheduledOffset).Value, out long offset, out _)
+                record.Headers.LastOrDefault(each => each.Key == ScheduleHeaders.ScheduledOffset).Value,
+                out long offset,
+                out _
+            )
             && !unsaved.Contains(offset);
     }
 }

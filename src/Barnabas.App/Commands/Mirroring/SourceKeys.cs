@@ -17,7 +17,8 @@ namespace Barnabas.App.Commands.Mirroring;
 /// </summary>
 internal static class SourceKeys
 {
-    private const string Modules = "org.apache.kafka.common.security.", TokenKey = "sasl.oauthbearer.token.endpoint.url";
+    private const string Modules = "org.apache.kafka.common.security.",
+        TokenKey = "sasl.oauthbearer.token.endpoint.url";
 
     /// <summary>The length limit of a configuration value.</summary>
     private const int MaxValueLength = short.MaxValue;
@@ -32,8 +33,10 @@ internal static class SourceKeys
         keys[MirrorKeys.BootstrapServers] = settings.Brokers;
         if (security is { UseTls: true, VerifyCertificate: false })
         {
-            throw new ArgumentException("a mirror always verifies the source's certificate; remove enable.ssl.certificate.verification, "
-                + "and set ssl.truststore.location");
+            throw new ArgumentException(
+                "a mirror always verifies the source's certificate; remove enable.ssl.certificate.verification, "
+                    + "and set ssl.truststore.location"
+            );
         }
 
         if (settings.UnresolvedEntries is { } entries)
@@ -54,18 +57,25 @@ internal static class SourceKeys
 
     private static void AddAsWritten(Dictionary<string, string?> keys, IEnumerable<PropertyEntry> entries)
     {
-        foreach (var entry in entries.Where(entry => entry.Key.Contains("ssl.", StringComparison.Ordinal)
-            || entry.Key.StartsWith("sasl.", StringComparison.Ordinal)))
+        foreach (
+            var entry in entries.Where(entry =>
+                entry.Key.Contains("ssl.", StringComparison.Ordinal) || entry.Key.StartsWith("sasl.", StringComparison.Ordinal)
+            )
+        )
         {
-            keys[entry.Key] = keys.ContainsKey(entry.Key) ? entry.Value : throw new ArgumentException(
-                $"line {entry.Line}: a mirror has no key {entry.Key}. With config.providers, use the Java client's keys, such as "
-                    + "sasl.jaas.config and ssl.truststore.location");
+            keys[entry.Key] = keys.ContainsKey(entry.Key)
+                ? entry.Value
+                : throw new ArgumentException(
+                    $"line {entry.Line}: a mirror has no key {entry.Key}. With config.providers, use the Java client's keys, such as "
+                        + "sasl.jaas.config and ssl.truststore.location"
+                );
         }
     }
 
     private static void AddSasl(Dictionary<string, string?> keys, ClientSecurity security, ClientSettings settings)
     {
-        var credentials = $"required username={Quote(security.Username)} password={Quote(security.Password)}"
+        var credentials =
+            $"required username={Quote(security.Username)} password={Quote(security.Password)}"
             + (security.IsDelegationToken ? " tokenauth=\"true\";" : ";");
         (keys["sasl.mechanism"], keys["sasl.jaas.config"], keys[TokenKey]) = security.Sasl switch
         {
@@ -90,15 +100,18 @@ internal static class SourceKeys
         if (Read(security.CaFile, security.Tls.CaPem) is [_, ..] trusted)
         {
             keys["ssl.truststore.type"] = "PEM";
-            keys["ssl.truststore.certificates"] =
-                Export(CertificateStore.Read(trusted, security.TruststorePassword, includeKey: false).Certificates);
+            keys["ssl.truststore.certificates"] = Export(
+                CertificateStore.Read(trusted, security.TruststorePassword, includeKey: false).Certificates
+            );
         }
 
         if (Read(security.CertificateFile, security.Tls.CertificatePem) is [_, ..] certificate)
         {
             var store = CertificateStore.Read(
                 Read(security.KeyFile, security.Tls.KeyPem) is [_, ..] key ? [.. certificate, (byte)'\n', .. key] : certificate,
-                security.KeystorePassword ?? security.KeyPassword, security.KeyPassword);
+                security.KeystorePassword ?? security.KeyPassword,
+                security.KeyPassword
+            );
             (keys["ssl.keystore.type"], keys["ssl.keystore.certificate.chain"]) = ("PEM", Export(store.Chain));
             keys["ssl.keystore.key"] = PemEncoding.WriteString("PRIVATE KEY", store.Key);
         }

@@ -15,14 +15,23 @@ internal sealed record SourceConnection(Admin Admin, MirrorSource Source, Dictio
 /// <summary>The options that select the source of a mirror. Immutable.</summary>
 internal sealed class SourceOptions(string description)
 {
-    private const int CallTimeoutMs = 30_000, MaxDisconnects = 3;
+    private const int CallTimeoutMs = 30_000,
+        MaxDisconnects = 3;
 
-    public Option<string> From { get; } = new("--from") { Description = description, HelpName = "HOST:PORT", Required = true };
+    public Option<string> From { get; } =
+        new("--from")
+        {
+            Description = description,
+            HelpName = "HOST:PORT",
+            Required = true,
+        };
 
-    public Option<string?> Config { get; } = new("--from-config")
-    {
-        Description = "The TLS and SASL settings for that cluster, in the format of Kafka's tools", HelpName = "client.properties",
-    };
+    public Option<string?> Config { get; } =
+        new("--from-config")
+        {
+            Description = "The TLS and SASL settings for that cluster, in the format of Kafka's tools",
+            HelpName = "client.properties",
+        };
 
     /// <summary>Connects to the source as the mirror will. The caller disposes the result.</summary>
     /// <exception cref="ArgumentException">A setting is invalid, or the brokers do not support it.</exception>
@@ -32,8 +41,11 @@ internal sealed class SourceOptions(string description)
         var (address, file) = (parsed.GetValue(From)!, parsed.GetValue(Config));
         if (file is "" || !BrokerAddress.TryParseList(address, out var brokers, out _))
         {
-            throw new ArgumentException(file is "" ? $"the value of {Config.Name} is empty; name a properties file"
-                : $"{From.Name}: '{address}' is not a list of brokers; expected HOST:PORT");
+            throw new ArgumentException(
+                file is ""
+                    ? $"the value of {Config.Name} is empty; name a properties file"
+                    : $"{From.Name}: '{address}' is not a list of brokers; expected HOST:PORT"
+            );
         }
 
         // The brokers accept neither a prefix such as SSL:// nor a missing port.
@@ -52,7 +64,9 @@ internal sealed class SourceOptions(string description)
             if (error is BarnabasException)
             {
                 throw new IOException(
-                    $"cannot read the source {address}: {error.Message.TrimEnd('.')}. Check {From.Name} and {Config.Name}", error);
+                    $"cannot read the source {address}: {error.Message.TrimEnd('.')}. Check {From.Name} and {Config.Name}",
+                    error
+                );
             }
 
             throw;

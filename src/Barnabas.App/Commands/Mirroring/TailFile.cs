@@ -51,10 +51,11 @@ internal sealed class TailFile(string path)
             {
                 var position = 0L;
                 await writeAsync(bytes =>
-                {
-                    file.Write(bytes, position);
-                    position += bytes.Length;
-                }).ConfigureAwait(false);
+                    {
+                        file.Write(bytes, position);
+                        position += bytes.Length;
+                    })
+                    .ConfigureAwait(false);
                 file.Sync();
             }
 
@@ -82,10 +83,14 @@ internal sealed class TailFile(string path)
         {
             foreach (var line in File.ReadLines(PartialPath))
             {
-                while ((existing.ReadLine() ?? throw new IOException(
-                    $"{path} exists, and lacks records that the failback would remove; keep it, and name a new file with --save")) != line)
-                {
-                }
+                while (
+                    (
+                        existing.ReadLine()
+                        ?? throw new IOException(
+                            $"{path} exists, and lacks records that the failback would remove; keep it, and name a new file with --save"
+                        )
+                    ) != line
+                ) { }
             }
         }
 

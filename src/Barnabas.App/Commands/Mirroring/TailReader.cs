@@ -45,9 +45,12 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     }
 
     // Returns null unless the topic is a schedule topic.
-    private async Task<long?> FindDefaultDelayAsync(FailbackTopic topic) => topic.Promoted.ScheduleTarget is null ? null
-        : (await local.Configs.GetTopicValuesAsync([topic.Name], [ScheduleSettings.DelayKey], cancellationToken).ConfigureAwait(false))
-            .Values.Sum(value => long.TryParse(value, CultureInfo.InvariantCulture, out var delayMs) ? delayMs : 0);
+    private async Task<long?> FindDefaultDelayAsync(FailbackTopic topic) =>
+        topic.Promoted.ScheduleTarget is null
+            ? null
+            : (
+                await local.Configs.GetTopicValuesAsync([topic.Name], [ScheduleSettings.DelayKey], cancellationToken).ConfigureAwait(false)
+            ).Values.Sum(value => long.TryParse(value, CultureInfo.InvariantCulture, out var delayMs) ? delayMs : 0);
 
     private async Task WriteAsync(FailbackTopic topic, int partition, long? defaultDelayMs, Action<ReadOnlySpan<byte>> output)
     {
@@ -60,44 +63,50 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             (interrupted, first) = (await FindOpenAsync(topic, new OffsetRange(partition, start, common)).ConfigureAwait(false), 0);
         }
 
-        var schedule =
-            defaultDelayMs is { } delayMs ? new ScheduleTail(new(topic.Name, partition), first, start, delayMs, _releases) : null;
+        var schedule = defaultDelayMs is { } delayMs
+            ? new ScheduleTail(new(topic.Name, partition), first, start, delayMs, _releases)
+            : null;
         var range = new OffsetRange(partition, Math.Max(interrupted.Values.Append(common).Min(), start), topic.Ends[partition]);
         List<(long, long, bool)> markers = [];
         await ReadAsync(topic, range, (header, batch) =>
-        {
-            if (header.IsControl && new RecordReader(batch, header).TryRead(out var record)
-                && ControlRecords.TryReadType(record.Key, out var type))
             {
-                markers.Add((header.ProducerId, header.BaseOffset, type == ControlRecordType.Commit));
-            }
-        }).ConfigureAwait(false);
+                if (
+                    header.IsControl
+                    && new RecordReader(batch, header).TryRead(out var record)
+                    && ControlRecords.TryReadType(record.Key, out var type)
+                )
+                {
+                    markers.Add((header.ProducerId, header.BaseOffset, type == ControlRecordType.Commit));
+                }
+            })
+            .ConfigureAwait(false);
 
         var outcomes = new TransactionOutcomes(markers);
         using var decoder = new BatchDecoder((_, _, _) => { });
         await ReadAsync(topic, range, (header, batch) =>
-        {
-            if (!header.IsControl && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
             {
-                var outcome = header.IsTransactional ? outcomes.Find(header) : null;
-                decoder.ReadBatch(header, batch, range, (in record) =>
+                if (!header.IsControl && header.LastOffset >= Math.Min(interrupted.GetValueOrDefault(header.ProducerId, common), common))
                 {
-                    var copy = record.Copy(topic.Name, int.MaxValue).Record;
-                    if (!(schedule is null ? _releases.IsDuplicate(header, copy) : ScheduleTail.IsJournal(header, copy)))
+                    var outcome = header.IsTransactional ? outcomes.Find(header) : null;
+                    decoder.ReadBatch(header, batch, range, (in record) =>
                     {
-                        RecordJson.Write(copy, outcome, _line);
-                        RecordCount++;
-                    }
+                        var copy = record.Copy(topic.Name, int.MaxValue).Record;
+                        if (!(schedule is null ? _releases.IsDuplicate(header, copy) : ScheduleTail.IsJournal(header, copy)))
+                        {
+                            RecordJson.Write(copy, outcome, _line);
+                            RecordCount++;
+                        }
 
-                    return true;
-                });
-                RecordCount += schedule?.ReadJournal(header, batch, _line) ?? 0;
-                if (_line.WrittenCount >= FetchBytes)
-                {
-                    Flush(output);
+                        return true;
+                    });
+                    RecordCount += schedule?.ReadJournal(header, batch, _line) ?? 0;
+                    if (_line.WrittenCount >= FetchBytes)
+                    {
+                        Flush(output);
+                    }
                 }
-            }
-        }).ConfigureAwait(false);
+            })
+            .ConfigureAwait(false);
         Flush(output);
     }
 
@@ -116,9 +125,13 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             return [];
         }
 
-        using var fetched = await FailbackTopic.CreateReader(remote, promoted.Info, readsCommitted: true)
-            .FetchAsync(partition, end, 1, cancellationToken).ConfigureAwait(false);
-        return (fetched.Result.Aborted ?? []).Where(each => each.FirstOffset < end).DistinctBy(each => each.ProducerId)
+        using var fetched = await FailbackTopic
+            .CreateReader(remote, promoted.Info, readsCommitted: true)
+            .FetchAsync(partition, end, 1, cancellationToken)
+            .ConfigureAwait(false);
+        return (fetched.Result.Aborted ?? [])
+            .Where(each => each.FirstOffset < end)
+            .DistinctBy(each => each.ProducerId)
             .ToDictionary(each => each.ProducerId, each => each.FirstOffset);
     }
 
@@ -127,23 +140,24 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
     {
         var open = new Dictionary<long, long>();
         await ReadAsync(topic, range, (header, _) =>
-        {
-            if (header.BaseOffset < range.End && header.IsControl)
             {
-                open.Remove(header.ProducerId);
-            }
-            else if (header.BaseOffset < range.End && header.IsTransactional)
-            {
-                open.TryAdd(header.ProducerId, header.BaseOffset);
-            }
-        }).ConfigureAwait(false);
+                if (header.BaseOffset < range.End && header.IsControl)
+                {
+                    open.Remove(header.ProducerId);
+                }
+                else if (header.BaseOffset < range.End && header.IsTransactional)
+                {
+                    open.TryAdd(header.ProducerId, header.BaseOffset);
+                }
+            })
+            .ConfigureAwait(false);
         return open;
     }
 
     private async Task ReadAsync(FailbackTopic topic, OffsetRange range, BatchVisitor visit)
     {
         var reader = FailbackTopic.CreateReader(local, topic.Local);
-        for (var offset = range.Start; offset < range.End;)
+        for (var offset = range.Start; offset < range.End; )
         {
             using var fetched = await reader.FetchAsync(range.Partition, offset, FetchBytes, cancellationToken).ConfigureAwait(false);
             try

@@ -9,7 +9,8 @@ namespace Barnabas.App.Commands.Mirroring;
 /// </summary>
 internal sealed class WaitDisplay : IDisposable
 {
-    private const int LastingMs = 6_000, MaxReasons = 100;
+    private const int LastingMs = 6_000,
+        MaxReasons = 100;
 
     private readonly ProgressLine _line = new();
     private readonly HashSet<string> _printed = [];
@@ -17,8 +18,12 @@ internal sealed class WaitDisplay : IDisposable
 
     public void Show(string reason)
     {
-        if (Environment.TickCount64 - _startMs > LastingMs && reason != MirrorAdmin.BrokersAreWorking && _printed.Count < MaxReasons
-            && _printed.Add(reason))
+        if (
+            Environment.TickCount64 - _startMs > LastingMs
+            && reason != MirrorAdmin.BrokersAreWorking
+            && _printed.Count < MaxReasons
+            && _printed.Add(reason)
+        )
         {
             _line.Clear();
             Console.Error.WriteLine(Terminal.Escape($"Waiting: {reason}"));

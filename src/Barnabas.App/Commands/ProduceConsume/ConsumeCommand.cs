@@ -19,12 +19,21 @@ internal sealed class ConsumeCommand
     /// <summary>The consumer settings that apply only to members of a group.</summary>
     public static readonly string[] GroupKeys =
     [
-        "group.instance.id", "group.protocol", "group.remote.assignor", "partition.assignment.strategy", "session.timeout.ms",
-        "heartbeat.interval.ms", "max.poll.interval.ms", "auto.commit.interval.ms",
+        "group.instance.id",
+        "group.protocol",
+        "group.remote.assignor",
+        "partition.assignment.strategy",
+        "session.timeout.ms",
+        "heartbeat.interval.ms",
+        "max.poll.interval.ms",
+        "auto.commit.interval.ms",
     ];
 
-    private readonly Argument<string[]> _topics =
-        new Argument<string[]>("topic") { Description = "One or more topics", Arity = ArgumentArity.OneOrMore }.CompleteTopics();
+    private readonly Argument<string[]> _topics = new Argument<string[]>("topic")
+    {
+        Description = "One or more topics",
+        Arity = ArgumentArity.OneOrMore,
+    }.CompleteTopics();
 
     private readonly Option<bool> _regex = new("--regex", "-r")
     {
@@ -32,12 +41,17 @@ internal sealed class ConsumeCommand
     };
 
     private readonly Option<string?> _from = AdminCommand.CreatePositionOption(
-        "--from", "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is short for --from start");
+        "--from",
+        "Where to start; by default at the group's committed offsets, or at the end. --from-beginning is short for --from start"
+    );
 
     private readonly Option<bool> _fromBeginning = new("--from-beginning") { Description = "The same as --from start", Hidden = true };
 
-    private readonly Option<string?> _until =
-        AdminCommand.CreatePositionOption("--until", "Stop before this position or at the current end, whichever is first", isShort: true);
+    private readonly Option<string?> _until = AdminCommand.CreatePositionOption(
+        "--until",
+        "Stop before this position or at the current end, whichever is first",
+        isShort: true
+    );
 
     private readonly Option<int?> _count = new Option<int?>("--count", "-n") { Description = "Exit after this many records" }.AtLeast(0);
 
@@ -51,24 +65,27 @@ internal sealed class ConsumeCommand
 
     private readonly Option<string?> _delimiter = new("--delimiter", "-D")
     {
-        Description = @"The text to print after each record. Default: \n", HelpName = "TEXT",
+        Description = @"The text to print after each record. Default: \n",
+        HelpName = "TEXT",
     };
 
     private readonly Option<bool> _noNewline = new("--no-newline") { Description = "Print nothing after a record" };
 
-    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }
-        .AtLeast(0);
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "Read only this partition" }.AtLeast(
+        0
+    );
 
     private readonly Option<string?> _where = new("--where")
     {
-        Description = "Print only the records that contain this text, "
-            + "or that match an expression such as 'key == \"42\" && value.amount > 10'",
+        Description =
+            "Print only the records that contain this text, " + "or that match an expression such as 'key == \"42\" && value.amount > 10'",
         HelpName = "FILTER",
     };
 
     private readonly Option<string?> _group = new Option<string?>("--group", "-g")
     {
-        Description = "Join this consumer group, and commit the records that were printed", HelpName = "GROUP",
+        Description = "Join this consumer group, and commit the records that were printed",
+        HelpName = "GROUP",
     }.CompleteGroups();
 
     private readonly ShareConsumption _share = new();
@@ -79,8 +96,21 @@ internal sealed class ConsumeCommand
         self._format.CompletionSources.Add("jsonl", "hex", "base64");
         var command = new Command("consume", "Print the records of topics")
         {
-            self._topics, self._regex, self._from, self._fromBeginning, self._until, self._count, self._exit, self._format, self._delimiter,
-            self._noNewline, self._partition, self._where, self._group, self._share.Share, self._share.Acknowledge,
+            self._topics,
+            self._regex,
+            self._from,
+            self._fromBeginning,
+            self._until,
+            self._count,
+            self._exit,
+            self._format,
+            self._delimiter,
+            self._noNewline,
+            self._partition,
+            self._where,
+            self._group,
+            self._share.Share,
+            self._share.Acknowledge,
         };
         ConnectionOptions.Shared.AddTo(command, ClientKinds.Consumer);
         command.SetCheckedAction(self.RunAsync);
@@ -93,7 +123,8 @@ internal sealed class ConsumeCommand
         parsed.RejectTogether(_delimiter, _noNewline);
         var write = CreateFormatter(parsed.GetValue(_format), parsed.GetValue(_noNewline) ? "" : parsed.GetValue(_delimiter));
         var from = (parsed.GetValue(_fromBeginning) ? "start" : parsed.GetValue(_from)) is { } start
-            ? RecordPosition.Parse(_from.Name, start) : null;
+            ? RecordPosition.Parse(_from.Name, start)
+            : null;
         if (parsed.GetValue(_share.Share))
         {
             return await ShareAsync(parsed, from, write, cancellationToken).ConfigureAwait(false);
@@ -117,15 +148,21 @@ internal sealed class ConsumeCommand
         var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         var names = parsed.GetValue(_topics)!;
-        var topics = await (parsed.GetValue(_regex) ? TopicLookup.MatchAsync(admin, names, cancellationToken)
-            : TopicLookup.FindAllAsync(admin, names, cancellationToken)).ConfigureAwait(false);
+        var topics = await (
+            parsed.GetValue(_regex)
+                ? TopicLookup.MatchAsync(admin, names, cancellationToken)
+                : TopicLookup.FindAllAsync(admin, names, cancellationToken)
+        ).ConfigureAwait(false);
         var partitions = TopicLookup.SelectPartitions(topics, parsed.GetValue(_partition));
-        var offsets = from is null or { IsStart: true } or { IsEnd: true } ? null
+        var offsets = from is null or { IsStart: true } or { IsEnd: true }
+            ? null
             : await from.FindAsync(admin, partitions, options, cancellationToken).ConfigureAwait(false);
         var consumer = new Consumer<byte[]?, byte[]?>(options);
         await using var __ = consumer.ConfigureAwait(false);
-        var ends = until is null && !parsed.GetValue(_exit) ? null
-            : await GetEndOffsetsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
+        var ends =
+            until is null && !parsed.GetValue(_exit)
+                ? null
+                : await GetEndOffsetsAsync(admin, consumer, options, partitions, until, cancellationToken).ConfigureAwait(false);
         if (startsAtEnd && !Console.IsOutputRedirected)
         {
             Console.Error.WriteLine("Printing new records only. Use --from start to print existing records.");
@@ -148,9 +185,13 @@ internal sealed class ConsumeCommand
         using var output = new RecordOutput();
         await new RecordPrinter(consumer, write, output)
         {
-            MaxCount = parsed.GetValue(_count) ?? long.MaxValue, Commits = options.GroupId is not null && options.EnableAutoCommit,
-            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId), Filter = filter,
-        }.RunAsync(cancellationToken).ConfigureAwait(false);
+            MaxCount = parsed.GetValue(_count) ?? long.MaxValue,
+            Commits = options.GroupId is not null && options.EnableAutoCommit,
+            Ends = ends is null ? null : new BoundedReader(consumer, admin, ends, options.GroupId),
+            Filter = filter,
+        }
+            .RunAsync(cancellationToken)
+            .ConfigureAwait(false);
         return 0;
     }
 
@@ -160,8 +201,14 @@ internal sealed class ConsumeCommand
         parsed.RejectTogether(_share.Share, _partition);
         parsed.RejectTogether(_share.Share, _where);
         var request = new ShareRequest(
-            parsed.GetValue(_topics)!, parsed.GetValue(_regex), parsed.GetValue(_group), from, parsed.GetValue(_count) ?? long.MaxValue,
-            parsed.GetValue(_exit), write);
+            parsed.GetValue(_topics)!,
+            parsed.GetValue(_regex),
+            parsed.GetValue(_group),
+            from,
+            parsed.GetValue(_count) ?? long.MaxValue,
+            parsed.GetValue(_exit),
+            write
+        );
         return _share.RunAsync(parsed, request, cancellationToken);
     }
 
@@ -176,27 +223,39 @@ internal sealed class ConsumeCommand
         var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
         if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
         {
-            throw new ArgumentException((flag ?? argument) is "" ? "the group ID is empty; name a group, or remove the option"
-                : $"--group {flag} conflicts with -X group.id={argument}; name one group");
+            throw new ArgumentException(
+                (flag ?? argument) is ""
+                    ? "the group ID is empty; name a group, or remove the option"
+                    : $"--group {flag} conflicts with -X group.id={argument}; name one group"
+            );
         }
 
         var isManual = parsed.GetValue(_partition) is not null || from is { IsStart: false, IsEnd: false };
         if (isManual && (flag ?? argument) is not null)
         {
-            throw new ArgumentException("a group assigns the partitions and resumes at its offsets, so it cannot be combined with "
-                + "--partition, or with --from other than start and end; use 'barnabas group seek' to move the group");
+            throw new ArgumentException(
+                "a group assigns the partitions and resumes at its offsets, so it cannot be combined with "
+                    + "--partition, or with --from other than start and end; use 'barnabas group seek' to move the group"
+            );
         }
 
         if ((flag ?? argument) is null && options.GroupId is { Length: > 0 } configured)
         {
             ErrorOutput.Report(
-                isManual ? $"not joining group {configured} of {ConnectionOptions.FileOption}: --partition and --from override it"
-                : $"joining group {configured}, from group.id in {ConnectionOptions.FileOption}");
+                isManual
+                    ? $"not joining group {configured} of {ConnectionOptions.FileOption}: --partition and --from override it"
+                    : $"joining group {configured}, from group.id in {ConnectionOptions.FileOption}"
+            );
         }
 
         options.GroupId = flag ?? (isManual || options.GroupId is "" ? null : options.GroupId);
-        if (options.GroupId is null && settings.ArgumentKeys.FirstOrDefault(key => GroupKeys.Contains(key)
-            || (key == "enable.auto.commit" && options.EnableAutoCommit)) is { } unused)
+        if (
+            options.GroupId is null
+            && settings.ArgumentKeys.FirstOrDefault(key =>
+                GroupKeys.Contains(key) || (key == "enable.auto.commit" && options.EnableAutoCommit)
+            )
+                is { } unused
+        )
         {
             throw new ArgumentException($"-X {unused} has no effect without a group; add --group");
         }
@@ -205,24 +264,34 @@ internal sealed class ConsumeCommand
         {
             // If retention deletes the requested offset, the consumer continues at the earliest offset, which is the closest.
             var reset = from.IsEnd ? OffsetReset.Latest : OffsetReset.Earliest;
-            options.OffsetReset = settings.FindArgument("auto.offset.reset") is not { } given ? reset
+            options.OffsetReset =
+                settings.FindArgument("auto.offset.reset") is not { } given ? reset
                 : options.OffsetReset == reset || from is { IsStart: false, IsEnd: false } ? options.OffsetReset
                 : throw new ArgumentException($"--from conflicts with -X auto.offset.reset={given}; use one of them");
         }
     }
 
     private static async Task<Dictionary<TopicPartition, long>> GetEndOffsetsAsync(
-        Admin admin, Consumer<byte[]?, byte[]?> consumer, ConsumerOptions options, TopicPartition[] partitions, RecordPosition? until,
-        CancellationToken cancellationToken)
+        Admin admin,
+        Consumer<byte[]?, byte[]?> consumer,
+        ConsumerOptions options,
+        TopicPartition[] partitions,
+        RecordPosition? until,
+        CancellationToken cancellationToken
+    )
     {
-        var wanted = await (until is null ? admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken)
-            : until.FindAsync(admin, partitions, options, cancellationToken)).ConfigureAwait(false);
+        var wanted = await (
+            until is null
+                ? admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken)
+                : until.FindAsync(admin, partitions, options, cancellationToken)
+        ).ConfigureAwait(false);
         var readable = await LastRecords.GetEndOffsetsAsync(consumer, partitions, cancellationToken).ConfigureAwait(false);
         foreach (var partition in partitions.Where(partition => readable[partition] < wanted[partition]))
         {
             ErrorOutput.Report(
                 $"{partition}: stopping at offset {readable[partition]}, where an open transaction begins; see 'barnabas txn "
-                + "list', or read past it with -X isolation.level=read_uncommitted");
+                    + "list', or read past it with -X isolation.level=read_uncommitted"
+            );
         }
 
         return partitions.ToDictionary(partition => partition, partition => Math.Min(readable[partition], wanted[partition]));
@@ -241,7 +310,8 @@ internal sealed class ConsumeCommand
             if (described.Members.Count is > 0 and var members)
             {
                 ErrorOutput.Report(
-                    $"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them");
+                    $"{group} already has {members} member{(members == 1 ? "" : "s")}; this command shares the partitions with them"
+                );
             }
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
@@ -254,7 +324,8 @@ internal sealed class ConsumeCommand
     {
         if (format == "jsonl")
         {
-            return delimiter is null ? RecordJson.Write
+            return delimiter is null
+                ? RecordJson.Write
                 : throw new ArgumentException("-o jsonl always prints one line per record; remove --delimiter and --no-newline");
         }
 
@@ -263,10 +334,13 @@ internal sealed class ConsumeCommand
             null => "%v",
             "hex" or "base64" => $"%v{{{format}}}",
             _ when format.Contains('%', StringComparison.Ordinal) => format,
-            _ => throw new ArgumentException($"-o {format} is not an output format (--from sets the position); use jsonl, hex, base64, or "
-                + $"a template with {RecordTemplate.Fields}"),
+            _ => throw new ArgumentException(
+                $"-o {format} is not an output format (--from sets the position); use jsonl, hex, base64, or "
+                    + $"a template with {RecordTemplate.Fields}"
+            ),
         };
         return !RecordTemplate.TryParse(text, out var template, out var problem) ? throw new ArgumentException($"-o {problem}")
-            : delimiter is null ? template.Write : template.WithDelimiter(RecordTemplate.ParseLiteral("--delimiter", delimiter)).Write;
+            : delimiter is null ? template.Write
+            : template.WithDelimiter(RecordTemplate.ParseLiteral("--delimiter", delimiter)).Write;
     }
 }

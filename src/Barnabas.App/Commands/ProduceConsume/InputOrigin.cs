@@ -37,12 +37,15 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             _isTopic = await IsStoredAsync(record, cancellationToken).ConfigureAwait(false);
             if (_isTopic is false)
             {
-                ErrorOutput.Report($"the keys select the partitions, because the input's first record cannot be read from {topic.Name} at "
-                    + "its partition and offset; to keep the input's partitions, add --keep-partitions");
+                ErrorOutput.Report(
+                    $"the keys select the partitions, because the input's first record cannot be read from {topic.Name} at "
+                        + "its partition and offset; to keep the input's partitions, add --keep-partitions"
+                );
             }
         }
 
-        return _isTopic.Value && record.Partition < topic.Partitions.Count
+        return _isTopic.Value
+            && record.Partition < topic.Partitions.Count
             && !await HasNewKeyAsync(record, cancellationToken).ConfigureAwait(false);
     }
 
@@ -55,12 +58,16 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             _fetched[record.Partition] = fetched;
         }
 
-        return fetched.Keys.TryGetValue(record.Offset, out var key) && key.Hash != XxHash64.HashToUInt64(record.Key)
+        return fetched.Keys.TryGetValue(record.Offset, out var key)
+            && key.Hash != XxHash64.HashToUInt64(record.Key)
             && (record.TimestampMs < 0 || record.TimestampMs == key.TimestampMs);
     }
 
     private async Task<(long Start, long End, Dictionary<long, StoredKey> Keys)> FetchKeysAsync(
-        int partition, long offset, CancellationToken cancellationToken)
+        int partition,
+        long offset,
+        CancellationToken cancellationToken
+    )
     {
         var log = (await _reader.GetRangesAsync([partition], cancellationToken).ConfigureAwait(false))[0];
         var keys = new Dictionary<long, StoredKey>();
@@ -93,11 +100,14 @@ internal sealed class InputOrigin(Admin admin, TopicInfo topic)
             using var scan = new RecordScan(
                 _reader,
                 logs.Select(log => log with { Start = Math.Max(log.Start, record.Offset), End = Math.Min(log.End, record.Offset + 1) }),
-                new() { MaxFieldBytes = int.MaxValue });
+                new() { MaxFieldBytes = int.MaxValue }
+            );
             return await scan.ReadToEndAsync(cancellationToken).ConfigureAwait(false) is [{ Record: var stored }]
                 && (record.TimestampMs < 0 || record.TimestampMs == stored.TimestampMs)
-                && (stored.Key.AsSpan().SequenceEqual(record.Key)
-                    || (record.TimestampMs >= 0 && stored.Value.AsSpan().SequenceEqual(record.Value)));
+                && (
+                    stored.Key.AsSpan().SequenceEqual(record.Key)
+                    || (record.TimestampMs >= 0 && stored.Value.AsSpan().SequenceEqual(record.Value))
+                );
         }
         catch (BarnabasException)
         {

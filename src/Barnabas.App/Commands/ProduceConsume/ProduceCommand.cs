@@ -23,7 +23,8 @@ internal sealed class ProduceCommand
 
     private readonly Argument<string[]> _files = new("file")
     {
-        Description = "The files to read, or - for standard input. Default: standard input", Arity = ArgumentArity.ZeroOrMore,
+        Description = "The files to read, or - for standard input. Default: standard input",
+        Arity = ArgumentArity.ZeroOrMore,
     };
 
     private readonly Option<string?> _format = new("--format", "-f")
@@ -42,11 +43,14 @@ internal sealed class ProduceCommand
 
     private readonly Option<string[]> _headers = new("--header", "-H")
     {
-        Description = "A header to add to every record; repeatable", HelpName = "NAME=VALUE",
+        Description = "A header to add to every record; repeatable",
+        HelpName = "NAME=VALUE",
     };
 
-    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p") { Description = "The partition of every record" }
-        .AtLeast(0);
+    private readonly Option<int?> _partition = new Option<int?>("--partition", "-p")
+    {
+        Description = "The partition of every record",
+    }.AtLeast(0);
 
     private readonly Option<bool> _keepPartitions = new("--keep-partitions")
     {
@@ -65,14 +69,16 @@ internal sealed class ProduceCommand
 
     private readonly Option<string?> _delimiter = new("--delimiter", "-D")
     {
-        Description = @"The record delimiter, such as ';' or '\0'. Default: a line break", HelpName = "TEXT",
+        Description = @"The record delimiter, such as ';' or '\0'. Default: a line break",
+        HelpName = "TEXT",
     };
 
     private readonly Option<bool> _wholeFile = new("--whole-file") { Description = "Write each file as one record" };
 
     private readonly Option<string?> _encoding = new Option<string?>("--encoding")
     {
-        Description = "Read the input as text in this encoding, such as windows-1252 or utf-16le, and write UTF-8. By default, -f and -i "
+        Description =
+            "Read the input as text in this encoding, such as windows-1252 or utf-16le, and write UTF-8. By default, -f and -i "
             + $"read UTF-8 or follow a byte order mark, and other input is {Binary}: no byte is changed",
         HelpName = "NAME",
     }.OneOf([.. InputEncoding.All.Select(encoding => encoding.Name), Binary]);
@@ -89,8 +95,20 @@ internal sealed class ProduceCommand
         var self = new ProduceCommand();
         var command = new Command("produce", "Write each line of the input to a topic as a record")
         {
-            self._topic, self._files, self._format, self._input, self._key, self._headers, self._partition, self._keepPartitions,
-            self._repartition, self._emptyIsNull, self._delimiter, self._wholeFile, self._encoding, self._compression,
+            self._topic,
+            self._files,
+            self._format,
+            self._input,
+            self._key,
+            self._headers,
+            self._partition,
+            self._keepPartitions,
+            self._repartition,
+            self._emptyIsNull,
+            self._delimiter,
+            self._wholeFile,
+            self._encoding,
+            self._compression,
         };
         ConnectionOptions.Shared.AddTo(command, ClientKinds.Producer);
         command.SetCheckedAction(self.RunAsync);
@@ -129,7 +147,8 @@ internal sealed class ProduceCommand
         var complete = CreateCompleter(parsed, headers);
         input = WithLineLimit(input, options);
         var json = new JsonRecordReader(input.MaxLineBytes);
-        ParseRecord parse = parsed.Has(_input) ? json.ReadAsync
+        ParseRecord parse = parsed.Has(_input)
+            ? json.ReadAsync
             : new LineRecordReader(template, warns: !parsed.Has(_encoding) && input.Delimiter is null).ReadAsync;
         if (paths.Contains("-") && !Console.IsInputRedirected)
         {
@@ -139,25 +158,32 @@ internal sealed class ProduceCommand
 
         var producer = new Producer<byte[]?, byte[]?>(options);
         await using var _ = producer.ConfigureAwait(false);
-        var sender = new RecordSender(
-            producer, async (file, token) => await parse(file, token).ConfigureAwait(false) is { } record
+        var sender = new RecordSender(producer, async (file, token) =>
+            await parse(file, token).ConfigureAwait(false) is { } record
                 ? complete(record, file, origin is not null && await origin.IsOwnAsync(record, token).ConfigureAwait(false))
-                : null)
+                : null
+        )
         {
             IsTransactional = options.TransactionalId is not null,
-            OnFirstWritten = !isNew ? null : () =>
-                ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
+            OnFirstWritten = !isNew
+                ? null
+                : () => ErrorOutput.Report($"topic '{topic}' did not exist; the broker created it with its defaults"),
         };
         await sender.SendAsync(paths.Select(path => InputFile.Open(path, input)), cancellationToken).ConfigureAwait(false);
-        Console.Error.WriteLine($"{RecordSender.FormatCount(sender.Written)} written to {topic}"
-            + (json.Aborted > 0 ? $"; skipped {RecordSender.FormatCount(json.Aborted)} of aborted transactions" : "")
-            + (json.Unresolved > 0
-                ? $"; skipped {RecordSender.FormatCount(json.Unresolved)} of transactions without a commit marker"
-                : ""));
+        Console.Error.WriteLine(
+            $"{RecordSender.FormatCount(sender.Written)} written to {topic}"
+                + (json.Aborted > 0 ? $"; skipped {RecordSender.FormatCount(json.Aborted)} of aborted transactions" : "")
+                + (
+                    json.Unresolved > 0
+                        ? $"; skipped {RecordSender.FormatCount(json.Unresolved)} of transactions without a commit marker"
+                        : ""
+                )
+        );
         return 0;
     }
 
-    private RecordTemplate? ReadTemplate(ParseResult parsed) => parsed.GetValue(_format) is not { } format ? null
+    private RecordTemplate? ReadTemplate(ParseResult parsed) =>
+        parsed.GetValue(_format) is not { } format ? null
         : !RecordTemplate.TryParse(format, out var template, out var problem) ? throw new ArgumentException($"-f {problem}")
         : template.FindInputProblem() is { } unreadable ? throw new ArgumentException($"-f '{format}': {unreadable}")
         : parsed.Has(_delimiter) || parsed.Has(_wholeFile) ? template
@@ -191,20 +217,26 @@ internal sealed class ProduceCommand
         }
     }
 
-    private InputOptions ReadInputOptions(ParseResult parsed) => new()
-    {
-        Encoding = parsed.GetValue(_encoding) is { } name ? InputEncoding.All.FirstOrDefault(encoding => encoding.Name == name)
-            : parsed.Has(_format) || parsed.Has(_input) ? InputEncoding.Utf8 : null,
-        Delimiter = parsed.GetValue(_wholeFile) ? [] : parsed.GetValue(_delimiter) switch
+    private InputOptions ReadInputOptions(ParseResult parsed) =>
+        new()
         {
-            null => null,
-            "" => throw new ArgumentException("--delimiter is empty; to write a file as one record, use --whole-file"),
-            var text => RecordTemplate.ParseLiteral(_delimiter.Name, text),
-        },
-        SplitsAtCarriageReturn = parsed.Has(_input),
-        EncodingAdvice = "name its encoding, such as --encoding windows-1252 or utf-16le"
-            + (parsed.Has(_input) ? "" : $", or keep every byte with --encoding {Binary}"),
-    };
+            Encoding =
+                parsed.GetValue(_encoding) is { } name ? InputEncoding.All.FirstOrDefault(encoding => encoding.Name == name)
+                : parsed.Has(_format) || parsed.Has(_input) ? InputEncoding.Utf8
+                : null,
+            Delimiter = parsed.GetValue(_wholeFile)
+                ? []
+                : parsed.GetValue(_delimiter) switch
+                {
+                    null => null,
+                    "" => throw new ArgumentException("--delimiter is empty; to write a file as one record, use --whole-file"),
+                    var text => RecordTemplate.ParseLiteral(_delimiter.Name, text),
+                },
+            SplitsAtCarriageReturn = parsed.Has(_input),
+            EncodingAdvice =
+                "name its encoding, such as --encoding windows-1252 or utf-16le"
+                + (parsed.Has(_input) ? "" : $", or keep every byte with --encoding {Binary}"),
+        };
 
     private async Task<ProducerOptions> ReadProducerOptionsAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
@@ -214,15 +246,22 @@ internal sealed class ProduceCommand
         if (parsed.GetValue(_compression) is { } codec)
         {
             var configured = settings.FindArgument("compression.type") ?? settings.FindArgument("compression.codec") ?? codec;
-            options.Set("compression.type", configured == codec ? codec
-                : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={configured}; use one of them"));
+            options.Set(
+                "compression.type",
+                configured == codec
+                    ? codec
+                    : throw new ArgumentException($"--compression {codec} conflicts with -X compression.type={configured}; use one of them")
+            );
         }
 
         return options;
     }
 
     private static async Task<(TopicInfo? Topic, bool IsMissing)> FindTopicAsync(
-        Admin admin, string topic, CancellationToken cancellationToken)
+        Admin admin,
+        string topic,
+        CancellationToken cancellationToken
+    )
     {
         try
         {
@@ -236,23 +275,31 @@ internal sealed class ProduceCommand
 
     /// <summary>Returns a function that applies the key, partition and header options to a record.</summary>
     private Func<PlainRecord, InputFile, bool, ProduceRecord<byte[]?, byte[]?>> CreateCompleter(
-        ParseResult parsed, KeyValuePair<string, byte[]?>[] headers)
+        ParseResult parsed,
+        KeyValuePair<string, byte[]?>[] headers
+    )
     {
         var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
-        var (key, needsPartition) =
-            (parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null, parsed.GetValue(_keepPartitions));
+        var (key, needsPartition) = (
+            parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null,
+            parsed.GetValue(_keepPartitions)
+        );
         var keepsPartition = needsPartition || !parsed.Has(_input);
-        return (record, file, isOwn) => new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
-        {
-            Partition = (keepsPartition || (isOwn && (record.Key is not null || key is null))) && record.Partition >= 0 ? record.Partition
-                : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs") : partition,
-            Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
-            Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],
-        };
+        return (record, file, isOwn) =>
+            new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)
+            {
+                Partition =
+                    (keepsPartition || (isOwn && (record.Key is not null || key is null))) && record.Partition >= 0 ? record.Partition
+                    : needsPartition ? throw file.Fail("the record has no partition number, which --keep-partitions needs")
+                    : partition,
+                Timestamp = record.TimestampMs >= 0 ? DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs) : null,
+                Headers = record.Headers.Count == 0 ? headers : [.. record.Headers, .. headers],
+            };
     }
 
     // kcat separates name and value with =, and rpk with a colon.
     private static KeyValuePair<string, byte[]?> ParseHeader(string text) =>
         (text.Contains('=', StringComparison.Ordinal) ? text.Split('=', 2) : text.Split(':', 2)) is [{ Length: > 0 } name, var value]
-            ? new(name, Encoding.UTF8.GetBytes(value)) : throw new ArgumentException($"--header {text}: expected NAME=VALUE");
+            ? new(name, Encoding.UTF8.GetBytes(value))
+            : throw new ArgumentException($"--header {text}: expected NAME=VALUE");
 }

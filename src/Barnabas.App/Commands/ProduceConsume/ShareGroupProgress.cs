@@ -9,8 +9,11 @@ namespace Barnabas.App.Commands.ProduceConsume;
 /// <summary>Sets where a share group starts in the partitions of a command, and finds out when it has finished them. Immutable.</summary>
 internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartition[] partitions)
 {
-    private const string ResetKey = "share.auto.offset.reset", Earliest = "earliest", Latest = "latest";
-    private const int PollMs = 20, MaxPolls = 500;
+    private const string ResetKey = "share.auto.offset.reset",
+        Earliest = "earliest",
+        Latest = "latest";
+    private const int PollMs = 20,
+        MaxPolls = 500;
 
     private readonly ConfigResource _config = ConfigResource.Group(group);
 
@@ -33,13 +36,17 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
             await SetResetAsync(wanted, cancellationToken).ConfigureAwait(false);
             ErrorOutput.Report($"set {ResetKey}={wanted} for share group {group}");
         }
-        else if (from is null && reset == Latest && await FindNonEmptyAsync(unstarted, cancellationToken).ConfigureAwait(false)
-            is [var first, ..])
+        else if (
+            from is null
+            && reset == Latest
+            && await FindNonEmptyAsync(unstarted, cancellationToken).ConfigureAwait(false) is [var first, ..]
+        )
         {
             var seek = new ShellCommand("group seek", group).With("--topic", first.Topic).With("--to", "start").WithFlag("--execute");
             ErrorOutput.Report(
                 $"share group {group} skips the existing records of {first.Topic}, because its {ResetKey} is {Latest}. To read them, stop "
-                + $"its members and run '{seek.Format(connection)}'. For a new group, add --from start");
+                    + $"its members and run '{seek.Format(connection)}'. For a new group, add --from start"
+            );
         }
     }
 
@@ -55,20 +62,22 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
         // A partition has no start offset until its first acknowledgement, so its records wait only if the group does not skip them.
         TopicPartition[] unstarted = [.. partitions.Where(partition => lags[partition].Lag is null)];
         var waiting = await FindNonEmptyAsync(unstarted, cancellationToken).ConfigureAwait(false);
-        return waiting.Length == 0 || await FindResetAsync(cancellationToken).ConfigureAwait(false) switch
-        {
-            Latest => true,
-            Earliest or null => false,
-            var byDuration => await HaveNoRecentRecordsAsync(waiting, byDuration, cancellationToken).ConfigureAwait(false),
-        };
+        return waiting.Length == 0
+            || await FindResetAsync(cancellationToken).ConfigureAwait(false) switch
+            {
+                Latest => true,
+                Earliest or null => false,
+                var byDuration => await HaveNoRecentRecordsAsync(waiting, byDuration, cancellationToken).ConfigureAwait(false),
+            };
     }
 
     private async Task<bool> HaveNoRecentRecordsAsync(TopicPartition[] waiting, string byDuration, CancellationToken cancellationToken)
     {
         var reset = ConsumerOptions.FromProperties([new("auto.offset.reset", byDuration)]).ResetDuration;
         var sinceMs = Math.Max(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (long)reset.TotalMilliseconds, 0);
-        var found = await admin.Calls.FindOffsetsAsync(
-            waiting.ToDictionary(partition => partition, _ => sinceMs), admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        var found = await admin
+            .Calls.FindOffsetsAsync(waiting.ToDictionary(partition => partition, _ => sinceMs), admin.Calls.Begin(cancellationToken))
+            .ConfigureAwait(false);
         return found.Values.All(each => each.Offset < 0);
     }
 
@@ -93,7 +102,8 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
             return kind == GroupKind.Share
                 ? [.. partitions.Except((await admin.Groups.GetOffsetsAsync(group, cancellationToken).ConfigureAwait(false)).Keys)]
                 : throw new ArgumentException(
-                    $"{group} is a {$"{kind}".ToLowerInvariant()} group, not a share group; name another group, or remove --share");
+                    $"{group} is a {$"{kind}".ToLowerInvariant()} group, not a share group; name another group, or remove --share"
+                );
         }
         catch (BarnabasException exception) when (exception.Error == ErrorCode.GroupIdNotFound)
         {
@@ -131,7 +141,8 @@ internal sealed class ShareGroupProgress(Admin admin, string group, TopicPartiti
     /// <summary>Each partition's leader applies the policy, so the group must not fetch before every broker knows it.</summary>
     private async Task SetResetAsync(string reset, CancellationToken cancellationToken)
     {
-        await admin.Configs.SetAsync(_config, new Dictionary<string, string?> { [ResetKey] = reset }, cancellationToken)
+        await admin
+            .Configs.SetAsync(_config, new Dictionary<string, string?> { [ResetKey] = reset }, cancellationToken)
             .ConfigureAwait(false);
         foreach (var broker in await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false))
         {

@@ -14,13 +14,21 @@ internal static class TopicLookup
     public static TopicPartition[] SelectPartitions(List<TopicInfo> topics, int? only) =>
         topics.Find(topic => only >= topic.Partitions.Count) is { } smaller
             ? throw new ArgumentException($"--partition {only}: {smaller.Name} has only partitions 0 to {smaller.Partitions.Count - 1}")
-            : [.. topics.SelectMany(topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
-                .Where(partition => only is null || partition.Partition == only)];
+            :
+            [
+                .. topics
+                    .SelectMany(topic => topic.Partitions, (topic, partition) => new TopicPartition(topic.Name, partition.Partition))
+                    .Where(partition => only is null || partition.Partition == only),
+            ];
 
     /// <summary>Describes the named topics, ignoring duplicate names.</summary>
     /// <exception cref="ArgumentException">A topic does not exist, and <paramref name="skipsMissing"/> is false.</exception>
     public static async Task<List<TopicInfo>> FindAllAsync(
-        Admin admin, IEnumerable<string> names, CancellationToken cancellationToken, bool skipsMissing = false)
+        Admin admin,
+        IEnumerable<string> names,
+        CancellationToken cancellationToken,
+        bool skipsMissing = false
+    )
     {
         string[] distinct = [.. names.Distinct()];
         var found = distinct.Length == 0 ? [] : await admin.Topics.TryDescribeAsync(distinct, cancellationToken).ConfigureAwait(false);
@@ -48,11 +56,17 @@ internal static class TopicLookup
         var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            var expressions = Array.ConvertAll(
-                patterns, pattern => new Regex($@"\A(?:{new Regex(pattern)})\z", RegexOptions.None, TimeSpan.FromSeconds(1)));
+            var expressions = Array.ConvertAll(patterns, pattern => new Regex(
+                $@"\A(?:{new Regex(pattern)})\z",
+                RegexOptions.None,
+                TimeSpan.FromSeconds(1)
+            ));
             var matching = topics.Where(topic => !topic.IsInternal && expressions.Any(regex => regex.IsMatch(topic.Name))).ToList();
-            return matching.Count > 0 ? matching : throw new ArgumentException(
-                $"no topic matches '{string.Join("' or '", patterns)}'; an expression must match the whole name, as 'orders.*' does");
+            return matching.Count > 0
+                ? matching
+                : throw new ArgumentException(
+                    $"no topic matches '{string.Join("' or '", patterns)}'; an expression must match the whole name, as 'orders.*' does"
+                );
         }
         catch (RegexMatchTimeoutException exception)
         {
@@ -63,7 +77,11 @@ internal static class TopicLookup
     /// <summary>Describes a topic. The error for a missing topic suggests <paramref name="createCommand"/>, if it is given.</summary>
     /// <exception cref="ArgumentException">The topic does not exist.</exception>
     public static async Task<TopicInfo> FindAsync(
-        Admin admin, string name, CancellationToken cancellationToken, string? createCommand = null)
+        Admin admin,
+        string name,
+        CancellationToken cancellationToken,
+        string? createCommand = null
+    )
     {
         try
         {
@@ -78,8 +96,13 @@ internal static class TopicLookup
 
             var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
             throw new ArgumentException(
-                $"there is no topic '{name}'; " + (NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
-                ? $"did you mean '{nearest}'?" : $"create it with '{createCommand ?? new ShellCommand("topic create", name).Format([])}'"));
+                $"there is no topic '{name}'; "
+                    + (
+                        NearestName.Find(name, topics.Select(topic => topic.Name)) is { } nearest
+                            ? $"did you mean '{nearest}'?"
+                            : $"create it with '{createCommand ?? new ShellCommand("topic create", name).Format([])}'"
+                    )
+            );
         }
     }
 }

@@ -11,19 +11,32 @@ namespace Barnabas.App.Commands.Schedules;
 /// <param name="UndecidedCount">The number of parked half messages without an outcome, whether or not they are included.</param>
 /// <param name="SkippedCount">The number of other parked records that share their name with a held or an omitted record.</param>
 internal sealed record ParkedRecordPlan(
-    Table Table, IReadOnlyList<(int Partition, byte[] Name)> Names, long Count, long UndecidedCount, long SkippedCount)
+    Table Table,
+    IReadOnlyList<(int Partition, byte[] Name)> Names,
+    long Count,
+    long UndecidedCount,
+    long SkippedCount
+)
 {
     /// <summary>Lists the parked and the held records.</summary>
     public static async Task<ParkedRecordPlan> CreateAsync(
-        Admin admin, string topic, bool includesUndecided, int maxRows, CancellationToken cancellationToken)
+        Admin admin,
+        string topic,
+        bool includesUndecided,
+        int maxRows,
+        CancellationToken cancellationToken
+    )
     {
         // An action reaches every held and parked record of its name.
-        var kept = includesUndecided ? List(ScheduledRecordState.Held)
+        var kept = includesUndecided
+            ? List(ScheduledRecordState.Held)
             : List(ScheduledRecordState.Held).Concat(List(ScheduledRecordState.Parked).Where(record => record.IsUndecided));
         var keptNames = await kept.Select(GetKey).ToHashSetAsync(null, cancellationToken).ConfigureAwait(false);
         var table = ScheduledRecordPrinter.CreateTable();
         var names = new Dictionary<(int, string), (int, byte[])>();
-        long count = 0, undecided = 0, skipped = 0;
+        long count = 0,
+            undecided = 0,
+            skipped = 0;
         await foreach (var record in List(ScheduledRecordState.Parked).ConfigureAwait(false))
         {
             undecided += record.IsUndecided ? 1 : 0;

@@ -38,67 +38,92 @@ internal static class ScheduleActionCommand
         };
         var execute = AdminCommand.CreateExecuteOption();
         Symbol[] symbols = isVerdict ? [topic, id, parked, undecided, execute] : [topic, id, execute];
-        return AdminCommand.Create(action, description, symbols, async (admin, parsed, token) =>
-        {
-            if (isVerdict && parsed.GetValue(parked) == (parsed.GetValue(id) is not null))
+        return AdminCommand.Create(
+            action,
+            description,
+            symbols,
+            async (admin, parsed, token) =>
             {
-                throw new ArgumentException("specify either the ID of a record, or --parked for all parked records");
-            }
+                if (isVerdict && parsed.GetValue(parked) == (parsed.GetValue(id) is not null))
+                {
+                    throw new ArgumentException("specify either the ID of a record, or --parked for all parked records");
+                }
 
-            if (parsed.GetValue(id) is null)
-            {
-                await ResolveParkedAsync(admin, parsed, parsed.GetValue(topic)!, action, parsed.GetValue(undecided), execute, token)
-                    .ConfigureAwait(false);
-                return;
-            }
+                if (parsed.GetValue(id) is null)
+                {
+                    await ResolveParkedAsync(admin, parsed, parsed.GetValue(topic)!, action, parsed.GetValue(undecided), execute, token)
+                        .ConfigureAwait(false);
+                    return;
+                }
 
-            if (isVerdict && parsed.GetValue(undecided))
-            {
-                throw new ArgumentException("--include-undecided needs --parked");
-            }
+                if (isVerdict && parsed.GetValue(undecided))
+                {
+                    throw new ArgumentException("--include-undecided needs --parked");
+                }
 
-            var name = parsed.GetValue(id) is { Length: > 0 } text ? text
-                : throw new ArgumentException($"the ID is empty; specify the {ScheduleHeaders.Id} header or the key of a record");
-            var schedule = await ScheduleLookup.FindAsync(admin, parsed.GetValue(topic)!, token).ConfigureAwait(false);
-            var (plan, matches, waiting) = await PlanAsync(admin, schedule.Name, action, name, token).ConfigureAwait(false);
-            var isConfirmed = await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false);
-            if (isConfirmed)
-            {
-                await WriteAsync(
-                    parsed, action, producer => ScheduleActions.WriteToAllPartitionsAsync(producer, schedule, action, name, token), token)
-                    .ConfigureAwait(false);
-                Console.Error.WriteLine($"{action} written to {schedule.Name}; it matched {RecordSender.FormatCount(matches)}");
-            }
-            else if (matches > MaxPlanRows)
-            {
-                Console.Error.WriteLine($"The plan shows {MaxPlanRows} of {matches} records.");
-            }
+                var name = parsed.GetValue(id) is { Length: > 0 } text
+                    ? text
+                    : throw new ArgumentException($"the ID is empty; specify the {ScheduleHeaders.Id} header or the key of a record");
+                var schedule = await ScheduleLookup.FindAsync(admin, parsed.GetValue(topic)!, token).ConfigureAwait(false);
+                var (plan, matches, waiting) = await PlanAsync(admin, schedule.Name, action, name, token).ConfigureAwait(false);
+                var isConfirmed = await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false);
+                if (isConfirmed)
+                {
+                    await WriteAsync(
+                            parsed,
+                            action,
+                            producer => ScheduleActions.WriteToAllPartitionsAsync(producer, schedule, action, name, token),
+                            token
+                        )
+                        .ConfigureAwait(false);
+                    Console.Error.WriteLine($"{action} written to {schedule.Name}; it matched {RecordSender.FormatCount(matches)}");
+                }
+                else if (matches > MaxPlanRows)
+                {
+                    Console.Error.WriteLine($"The plan shows {MaxPlanRows} of {matches} records.");
+                }
 
-            if (matches == 0)
-            {
-                ErrorOutput.Report(waiting > 0
-                    ? $"'{name}' is waiting, not held, so {action} has no effect on it; to drop it, use 'barnabas schedule cancel'"
-                    : $"{schedule.Name} has no record named '{name}'; it may have been released or dropped already");
-            }
-        }, ClientKinds.Producer);
+                if (matches == 0)
+                {
+                    ErrorOutput.Report(
+                        waiting > 0
+                            ? $"'{name}' is waiting, not held, so {action} has no effect on it; to drop it, use 'barnabas schedule cancel'"
+                            : $"{schedule.Name} has no record named '{name}'; it may have been released or dropped already"
+                    );
+                }
+            },
+            ClientKinds.Producer
+        );
     }
 
     private static async Task ResolveParkedAsync(
-        Admin admin, ParseResult parsed, string topic, string action, bool includesUndecided, Option<bool> execute, CancellationToken token)
+        Admin admin,
+        ParseResult parsed,
+        string topic,
+        string action,
+        bool includesUndecided,
+        Option<bool> execute,
+        CancellationToken token
+    )
     {
         await ScheduleLookup.FindAsync(admin, topic, token).ConfigureAwait(false);
         var plan = await ParkedRecordPlan.CreateAsync(admin, topic, includesUndecided, MaxPlanRows, token).ConfigureAwait(false);
         if (plan.UndecidedCount > 0)
         {
             var records = $"{Plural.Format(plan.UndecidedCount, "half message")} without an outcome";
-            ErrorOutput.Report(includesUndecided ? $"the {action} includes {records}"
-                : $"the {action} omits {records}; commit or roll back each by its name, or add --include-undecided");
+            ErrorOutput.Report(
+                includesUndecided
+                    ? $"the {action} includes {records}"
+                    : $"the {action} omits {records}; commit or roll back each by its name, or add --include-undecided"
+            );
         }
 
         if (plan.SkippedCount > 0)
         {
-            ErrorOutput.Report($"the {action} omits {RecordSender.FormatCount(plan.SkippedCount)} with the name of a half message, "
-                + "which it would reach too; repeat the command when the half messages have an outcome");
+            ErrorOutput.Report(
+                $"the {action} omits {RecordSender.FormatCount(plan.SkippedCount)} with the name of a half message, "
+                    + "which it would reach too; repeat the command when the half messages have an outcome"
+            );
         }
 
         if (await AdminCommand.ConfirmAsync(admin, parsed, plan.Table, execute, token).ConfigureAwait(false))
@@ -114,7 +139,12 @@ internal static class ScheduleActionCommand
     }
 
     private static async Task<(Table Plan, long Matches, long Waiting)> PlanAsync(
-        Admin admin, string topic, string action, string name, CancellationToken cancellationToken)
+        Admin admin,
+        string topic,
+        string action,
+        string name,
+        CancellationToken cancellationToken
+    )
     {
         var (plan, matches, waiting) = (ScheduledRecordPrinter.CreateTable(), 0L, 0L);
         var records = admin.Schedules.ListRecordsAsync(topic, new() { Name = name }, cancellationToken);
@@ -134,7 +164,11 @@ internal static class ScheduleActionCommand
     }
 
     private static async Task WriteAsync(
-        ParseResult parsed, string action, Func<Producer<byte[]?, byte[]?>, Task> write, CancellationToken cancellationToken)
+        ParseResult parsed,
+        string action,
+        Func<Producer<byte[]?, byte[]?>, Task> write,
+        CancellationToken cancellationToken
+    )
     {
         var defaults = new ProducerOptions { MaxBlockMs = ConnectionOptions.Shared.GetSettings(parsed).DefaultConnectTimeoutMs };
         var options = await ConnectionOptions.Shared.ReadAsync(parsed, defaults, cancellationToken).ConfigureAwait(false);
@@ -151,7 +185,10 @@ internal static class ScheduleActionCommand
         catch (BarnabasException exception) when (exception.IsRetriable)
         {
             throw new BarnabasException(
-                exception.Error, $"{exception.Message}. The {action} may have reached only some partitions; repeat the command", exception);
+                exception.Error,
+                $"{exception.Message}. The {action} may have reached only some partitions; repeat the command",
+                exception
+            );
         }
     }
 }

@@ -13,21 +13,31 @@ internal static class ScheduleLookup
     /// <exception cref="ArgumentException">The topic does not exist, or is an ordinary topic.</exception>
     public static async Task<TopicInfo> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
     {
-        var topic = await TopicLookup.FindAsync(admin, name, cancellationToken, $"barnabas schedule create {name} --target TOPIC")
+        var topic = await TopicLookup
+            .FindAsync(admin, name, cancellationToken, $"barnabas schedule create {name} --target TOPIC")
             .ConfigureAwait(false);
         var config = await admin.Schedules.FindConfigAsync(name, cancellationToken).ConfigureAwait(false);
         if (config.IsOrdinary)
         {
             var schedules = await admin.Schedules.ListAsync(cancellationToken).ConfigureAwait(false);
-            throw new ArgumentException($"'{name}' is an ordinary topic, not a schedule topic; "
-                + (schedules.FirstOrDefault(schedule => schedule.Target == name || schedule.CheckTopic == name) is { } related
-                    ? $"did you mean '{related.Name}'?" : "'barnabas schedule list' shows the schedule topics"));
+            throw new ArgumentException(
+                $"'{name}' is an ordinary topic, not a schedule topic; "
+                    + (
+                        schedules.FirstOrDefault(schedule => schedule.Target == name || schedule.CheckTopic == name) is { } related
+                            ? $"did you mean '{related.Name}'?"
+                            : "'barnabas schedule list' shows the schedule topics"
+                    )
+            );
         }
 
         if (config.Settings is null)
         {
-            ErrorOutput.Report(config.Error == ErrorCode.None ? config.CreateNotScheduleError().Message
-                : $"due times that depend on the topic's default delay are not shown, because that needs DescribeConfigs on topic:{name}");
+            ErrorOutput.Report(
+                config.Error == ErrorCode.None
+                    ? config.CreateNotScheduleError().Message
+                    : "due times that depend on the topic's default delay are not shown, "
+                        + $"because that needs DescribeConfigs on topic:{name}"
+            );
         }
 
         return topic;

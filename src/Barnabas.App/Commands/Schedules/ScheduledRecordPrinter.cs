@@ -17,20 +17,28 @@ internal static class ScheduledRecordPrinter
     private const int MaxValueBytes = 40;
 
     /// <summary>Returns the name of a state in options and in the output.</summary>
-    public static string FormatState(ScheduledRecordState state) => state switch
-    {
-        ScheduledRecordState.Held => "held",
-        ScheduledRecordState.Parked => "parked",
-        _ => "waiting",
-    };
+    public static string FormatState(ScheduledRecordState state) =>
+        state switch
+        {
+            ScheduledRecordState.Held => "held",
+            ScheduledRecordState.Parked => "parked",
+            _ => "waiting",
+        };
 
     /// <summary>Creates the table that <see cref="AddRow"/> fills.</summary>
     public static Table CreateTable() => new("due", "state", "name", "partition", "offset", "checks", "value");
 
     /// <summary>Adds a record to a table, with the beginning of its value.</summary>
-    public static void AddRow(Table table, ScheduledRecord record) => table.Add(
-        RecordTime.Format(record.DueTime), FormatState(record.State), record.Name is { } name ? Terminal.Escape(name) : null,
-        record.Partition.Partition, record.Offset, record.Checks, record.Value is { } value ? Shorten(value) : null);
+    public static void AddRow(Table table, ScheduledRecord record) =>
+        table.Add(
+            RecordTime.Format(record.DueTime),
+            FormatState(record.State),
+            record.Name is { } name ? Terminal.Escape(name) : null,
+            record.Partition.Partition,
+            record.Offset,
+            record.Checks,
+            record.Value is { } value ? Shorten(value) : null
+        );
 
     /// <summary>Prints records to standard output, in a format of <see cref="AdminCommand.CreateFormatOption"/>.</summary>
     public static Task PrintAsync(IAsyncEnumerable<ScheduledRecord> records, string? format) =>
@@ -59,7 +67,11 @@ internal static class ScheduledRecordPrinter
         var isFirst = true;
         await foreach (var record in records.ConfigureAwait(false))
         {
-            output.Lines.Write(!isArray ? [] : isFirst ? "["u8 : ","u8);
+            output.Lines.Write(
+                !isArray ? []
+                : isFirst ? "["u8
+                : ","u8
+            );
             ScheduledRecordJson.Write(record, FormatState(record.State), output.Lines);
             isFirst = false;
             if (output.IsFull)
@@ -68,7 +80,11 @@ internal static class ScheduledRecordPrinter
             }
         }
 
-        output.Lines.Write(!isArray ? [] : isFirst ? "[]\n"u8 : "]\n"u8);
+        output.Lines.Write(
+            !isArray ? []
+            : isFirst ? "[]\n"u8
+            : "]\n"u8
+        );
         output.Flush();
     }
 

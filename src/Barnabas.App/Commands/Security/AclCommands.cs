@@ -17,7 +17,13 @@ internal static class AclCommands
 
     /// <summary>Returns the output of <c>acl explain</c>.</summary>
     public static async Task<string> ExplainAsync(
-        Admin admin, string principal, string operation, string resource, string host, CancellationToken cancellationToken)
+        Admin admin,
+        string principal,
+        string operation,
+        string resource,
+        string host,
+        CancellationToken cancellationToken
+    )
     {
         var (kind, name, isPrefix) = AclSyntax.ParseResource(resource);
         if (isPrefix || name == Wildcard)
@@ -25,8 +31,7 @@ internal static class AclCommands
             throw new ArgumentException($"{resource}: explain needs a specific resource, not a pattern");
         }
 
-        var address = AddressText.ParseOrNull(host)
-            ?? throw new ArgumentException($"--host {host}: expected an IP address");
+        var address = AddressText.ParseOrNull(host) ?? throw new ArgumentException($"--host {host}: expected an IP address");
         var principalParts = AclSyntax.ParsePrincipal(principal).Split(':', 2);
         var caller = new Caller(new Principal(principalParts[0], principalParts[1]), address);
 
@@ -35,9 +40,9 @@ internal static class AclCommands
         var rules = AclAuthorizer.Create(
             ReadAuthorizerSettings(settings),
             (await admin.Acls.ListAsync(cancellationToken).ConfigureAwait(false)).Select(AclText.ToAuthorizerAcl),
-            hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false));
-        var reason =
-            rules.Explain(caller, (AclOperationCode)AclSyntax.ParseOperation(operation), (ResourceKind)kind, name);
+            hasNetworks: await SupportsCidrHostsAsync(admin, cancellationToken).ConfigureAwait(false)
+        );
+        var reason = rules.Explain(caller, (AclOperationCode)AclSyntax.ParseOperation(operation), (ResourceKind)kind, name);
         var denied = IsTrue(settings, "barnabas.authorizer.shadow") ? "would be denied (shadow mode does not enforce ACLs)" : "denied";
         return $"{(reason.IsAllowed ? "allowed" : denied)}: {reason.Text}";
     }
@@ -79,25 +84,47 @@ internal static class AclCommands
 
             if (removed.Count < acls.Count)
             {
-                throw new ArgumentException(removed.Count == 0 ? "there is no such ACL; see 'barnabas acl list'"
-                    : $"{acls.Count - removed.Count} of these ACLs did not exist");
+                throw new ArgumentException(
+                    removed.Count == 0
+                        ? "there is no such ACL; see 'barnabas acl list'"
+                        : $"{acls.Count - removed.Count} of these ACLs did not exist"
+                );
             }
         });
     }
 
     private static Command Explain()
     {
-        var (principal, operation, resource) =
-            (Principal(), new Argument<string>("operation") { Description = "One operation, such as read" }, Resource());
-        var host = new Option<string>(
-            "--host") { Description = "The client's IP address", DefaultValueFactory = _ => "127.0.0.1", HelpName = "ADDRESS" };
-        return AdminCommand.Create("explain", "Show whether a principal is authorized for an operation, and which ACL decides",
-            [principal, operation, resource, host], async (admin, parsed, cancellationToken) =>
+        var (principal, operation, resource) = (
+            Principal(),
+            new Argument<string>("operation") { Description = "One operation, such as read" },
+            Resource()
+        );
+        var host = new Option<string>("--host")
         {
-            Console.Out.WriteLine(await ExplainAsync(
-                admin, parsed.GetValue(principal)!, parsed.GetValue(operation)!, parsed.GetValue(resource)!, parsed.GetValue(host)!,
-                cancellationToken).ConfigureAwait(false));
-        });
+            Description = "The client's IP address",
+            DefaultValueFactory = _ => "127.0.0.1",
+            HelpName = "ADDRESS",
+        };
+        return AdminCommand.Create(
+            "explain",
+            "Show whether a principal is authorized for an operation, and which ACL decides",
+            [principal, operation, resource, host],
+            async (admin, parsed, cancellationToken) =>
+            {
+                Console.Out.WriteLine(
+                    await ExplainAsync(
+                            admin,
+                            parsed.GetValue(principal)!,
+                            parsed.GetValue(operation)!,
+                            parsed.GetValue(resource)!,
+                            parsed.GetValue(host)!,
+                            cancellationToken
+                        )
+                        .ConfigureAwait(false)
+                );
+            }
+        );
     }
 
     private static Argument<string> Principal() =>
@@ -105,17 +132,22 @@ internal static class AclCommands
 
     private static Argument<string> Resource() => new("resource") { Description = $"{AclSyntax.Resources}. A trailing * matches a prefix" };
 
-    private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) => new(
-        broker.GetValueOrDefault("super.users", "").Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .ToHashSet(StringComparer.Ordinal),
-        IsTrue(broker, "allow.everyone.if.no.acl.found"));
+    private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) =>
+        new(
+            broker
+                .GetValueOrDefault("super.users", "")
+                .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+                .ToHashSet(StringComparer.Ordinal),
+            IsTrue(broker, "allow.everyone.if.no.acl.found")
+        );
 
     private static bool IsTrue(IReadOnlyDictionary<string, string> broker, string key) =>
         broker.GetValueOrDefault(key, "").Equals("true", StringComparison.OrdinalIgnoreCase);
 
     private static async Task<bool> SupportsCidrHostsAsync(Admin admin, CancellationToken cancellationToken) =>
-        (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(
-            feature => feature is { Name: "metadata.version", Level: >= 32 });
+        (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(feature =>
+            feature is { Name: "metadata.version", Level: >= 32 }
+        );
 
     /// <summary>Returns the output of <c>acl list</c>.</summary>
     public static Table CreateTable(IReadOnlyList<Acl> acls)
@@ -143,14 +175,19 @@ internal static class AclCommands
     /// <summary>The arguments that <c>acl add</c> and <c>acl remove</c> share. Immutable.</summary>
     private sealed class AclArguments
     {
-        private readonly Argument<string> _principal = Principal(), _resource = Resource();
-        private readonly Argument<string> _operations =
-            new("operations") { Description = "Operations separated by commas, such as read,describe; or all" };
+        private readonly Argument<string> _principal = Principal(),
+            _resource = Resource();
+        private readonly Argument<string> _operations = new("operations")
+        {
+            Description = "Operations separated by commas, such as read,describe; or all",
+        };
         private readonly Option<bool> _deny = new("--deny") { Description = "Deny the operations. A deny ACL overrides every allow ACL" };
 
         private readonly Option<string> _host = new("--host")
         {
-            Description = "The client IP address to which the ACL applies", DefaultValueFactory = _ => Wildcard, HelpName = "ADDRESS",
+            Description = "The client IP address to which the ACL applies",
+            DefaultValueFactory = _ => Wildcard,
+            HelpName = "ADDRESS",
         };
 
         public Symbol[] Symbols => [_principal, _operations, _resource, _deny, _host];
@@ -158,11 +195,19 @@ internal static class AclCommands
         public IReadOnlyList<Acl> Read(ParseResult parsed)
         {
             var (kind, name, isPrefix) = AclSyntax.ParseResource(parsed.GetValue(_resource)!);
-            return [.. parsed.GetValue(_operations)!.Split(',').Select(AclSyntax.ParseOperation).Select(operation =>
-                new Acl(kind, name, AclSyntax.ParsePrincipal(parsed.GetValue(_principal)!), operation)
-                {
-                    IsPrefix = isPrefix, Host = AclText.NormalizeHost(parsed.GetValue(_host)!), IsDenial = parsed.GetValue(_deny),
-                })];
+            return
+            [
+                .. parsed
+                    .GetValue(_operations)!
+                    .Split(',')
+                    .Select(AclSyntax.ParseOperation)
+                    .Select(operation => new Acl(kind, name, AclSyntax.ParsePrincipal(parsed.GetValue(_principal)!), operation)
+                    {
+                        IsPrefix = isPrefix,
+                        Host = AclText.NormalizeHost(parsed.GetValue(_host)!),
+                        IsDenial = parsed.GetValue(_deny),
+                    }),
+            ];
         }
     }
 }

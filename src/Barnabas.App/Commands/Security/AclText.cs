@@ -12,17 +12,24 @@ internal static class AclText
     private const string All = "*";
 
     /// <summary>Whether an operation applies to a resource type.</summary>
-    public static bool AppliesTo(AclOperation operation, AclResource kind) => operation == AclOperation.All
+    public static bool AppliesTo(AclOperation operation, AclResource kind) =>
+        operation == AclOperation.All
         || (ResourceKinds.GetOperations((ResourceKind)kind) & ResourceKinds.Bit((AclOperationCode)operation)) != 0;
 
     /// <summary>Normalizes an IP address to the form that brokers compare. Returns other text unchanged.</summary>
     public static string NormalizeHost(string text) => AddressText.ParseOrNull(text) is { } address ? Caller.FormatAddress(address) : text;
 
     /// <summary>Converts an ACL to the authorizer's representation.</summary>
-    public static AclEntry ToAuthorizerAcl(Acl acl) => new(
-        (ResourceKind)acl.Resource, acl.Name, acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal, acl.Principal, acl.Host,
-        (AclOperationCode)acl.Operation,
-        acl.IsDenial);
+    public static AclEntry ToAuthorizerAcl(Acl acl) =>
+        new(
+            (ResourceKind)acl.Resource,
+            acl.Name,
+            acl.IsPrefix ? NamePattern.Prefixed : NamePattern.Literal,
+            acl.Principal,
+            acl.Host,
+            (AclOperationCode)acl.Operation,
+            acl.IsDenial
+        );
 
     /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>
     public static string? FindIneffectiveReason(Acl acl) =>

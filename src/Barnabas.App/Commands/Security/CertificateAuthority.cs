@@ -11,13 +11,16 @@ namespace Barnabas.App.Commands.Security;
 internal sealed class CertificateAuthority
 {
     /// <summary>The file names of the CA certificate, which clients and nodes trust, and of the CA's private key.</summary>
-    public const string CaFile = "authority.pem", CaKeyFile = "authority.key";
+    public const string CaFile = "authority.pem",
+        CaKeyFile = "authority.key";
 
     /// <summary>The maximum length of an X.509 common name.</summary>
     public const int MaxNameLength = 64;
 
-    private const int CaValidDays = 3650, SerialBytes = 16;
-    private const string ServerAuthOid = "1.3.6.1.5.5.7.3.1", ClientAuthOid = "1.3.6.1.5.5.7.3.2";
+    private const int CaValidDays = 3650,
+        SerialBytes = 16;
+    private const string ServerAuthOid = "1.3.6.1.5.5.7.3.1",
+        ClientAuthOid = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>How far certificates are backdated, because the clocks of other hosts may be behind.</summary>
     private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
@@ -39,11 +42,13 @@ internal sealed class CertificateAuthority
         var (certificate, key) = (Path.Join(path, CaFile), Path.Join(path, CaKeyFile));
         if (File.Exists(certificate) != File.Exists(key))
         {
-            throw new ArgumentException(File.Exists(certificate)
-                ? $"the CA certificate {certificate} exists, but its private key {key} does not; restore the key, "
-                    + $"or choose another directory with --folder"
-                : $"the CA key {key} exists, but its certificate {certificate} does not; restore the certificate, "
-                    + $"or choose another directory with --folder");
+            throw new ArgumentException(
+                File.Exists(certificate)
+                    ? $"the CA certificate {certificate} exists, but its private key {key} does not; restore the key, "
+                        + $"or choose another directory with --folder"
+                    : $"the CA key {key} exists, but its certificate {certificate} does not; restore the certificate, "
+                        + $"or choose another directory with --folder"
+            );
         }
 
         if (!File.Exists(key))
@@ -59,7 +64,9 @@ internal sealed class CertificateAuthority
         catch (Exception exception) when (exception is CryptographicException or ArgumentException)
         {
             throw new ArgumentException(
-                $"{certificate} and {key} are not a certificate and its private key: {exception.Message}", exception);
+                $"{certificate} and {key} are not a certificate and its private key: {exception.Message}",
+                exception
+            );
         }
     }
 
@@ -121,9 +128,12 @@ internal sealed class CertificateAuthority
 
         var now = DateTimeOffset.UtcNow;
         var end = now.AddDays(days);
-        using var issued = request.Create(_caCertificate, now - ClockSkew, end < _caCertificate.NotAfter
-            ? end
-            : _caCertificate.NotAfter, RandomNumberGenerator.GetBytes(SerialBytes));
+        using var issued = request.Create(
+            _caCertificate,
+            now - ClockSkew,
+            end < _caCertificate.NotAfter ? end : _caCertificate.NotAfter,
+            RandomNumberGenerator.GetBytes(SerialBytes)
+        );
         Write(file, $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n", replaces);
         return file;
     }
@@ -135,8 +145,11 @@ internal sealed class CertificateAuthority
         var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
 
         // A unique name lets clients that trust several CAs distinguish them.
-        var request =
-            new CertificateRequest(CreateSubject($"Authority {RandomNumberGenerator.GetHexString(8)}"), key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(
+            CreateSubject($"Authority {RandomNumberGenerator.GetHexString(8)}"),
+            key,
+            HashAlgorithmName.SHA256
+        );
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));

@@ -54,19 +54,22 @@ internal static class CredentialsFile
         var isJava = kind != Default;
         var text = new StringBuilder();
         text.Append("bootstrap.servers=").Append(template.BootstrapServers).Append('\n');
-        text.Append("security.protocol=").Append(template.Security.UseTls ? "SASL_SSL" : "SASL_PLAINTEXT")
+        text.Append("security.protocol=")
+            .Append(template.Security.UseTls ? "SASL_SSL" : "SASL_PLAINTEXT")
             .Append("\nsasl.mechanism=SCRAM-SHA-512\n");
-        text.Append(isJava
-            ? $"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" "
-                + $"password=\"{password}\";\n"
-            : $"sasl.username={user}\nsasl.password={password}\n");
+        text.Append(
+            isJava
+                ? $"sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=\"{user}\" "
+                    + $"password=\"{password}\";\n"
+                : $"sasl.username={user}\nsasl.password={password}\n"
+        );
         if (template.Security.CaFile is { } caFile)
         {
             // The path is absolute, because a client may run in another directory. A backslash would be an escape character.
             var path = Path.GetFullPath(caFile).Replace('\\', '/');
-            text.Append(isJava
-                ? $"ssl.truststore.type={GetTrustStoreType(caFile)}\nssl.truststore.location={path}\n"
-                : $"ssl.ca.location={path}\n");
+            text.Append(
+                isJava ? $"ssl.truststore.type={GetTrustStoreType(caFile)}\nssl.truststore.location={path}\n" : $"ssl.ca.location={path}\n"
+            );
         }
 
         PrivateFile.Write(file, $"{text}");
@@ -77,14 +80,26 @@ internal static class CredentialsFile
     public static void Validate(string file, string user)
     {
         // Names that need escaping are rejected, because the formats have different escaping rules.
-        if (File.Exists(file) || user.Length == 0 || user.Trim() != user
-            || user.Any(character => character is < ' ' or > '~' or '"' or '\\'))
+        if (
+            File.Exists(file)
+            || user.Length == 0
+            || user.Trim() != user
+            || user.Any(character => character is < ' ' or > '~' or '"' or '\\')
+        )
         {
-            throw new ArgumentException(File.Exists(file) ? $"{file} already exists; choose another name"
-                : $"'{user}' has characters that clients escape differently; omit {Option}, and write the file yourself");
+            throw new ArgumentException(
+                File.Exists(file)
+                    ? $"{file} already exists; choose another name"
+                    : $"'{user}' has characters that clients escape differently; omit {Option}, and write the file yourself"
+            );
         }
     }
 
     private static string GetTrustStoreType(string caFile) =>
-        Path.GetExtension(caFile).ToLowerInvariant() switch { ".jks" => "JKS", ".p12" or ".pfx" => "PKCS12", _ => "PEM" };
+        Path.GetExtension(caFile).ToLowerInvariant() switch
+        {
+            ".jks" => "JKS",
+            ".p12" or ".pfx" => "PKCS12",
+            _ => "PEM",
+        };
 }

@@ -19,7 +19,8 @@ internal static class PasswordInput
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static string Read(string user, string? file)
     {
-        var password = file is not null ? ReadFirstLine(file)
+        var password =
+            file is not null ? ReadFirstLine(file)
             : Console.IsInputRedirected ? ReadFirstLine("-")
             : Prompt($"Password for {user}: ");
         if (password.Length == 0)
@@ -28,7 +29,8 @@ internal static class PasswordInput
         }
 
         // Typed input is not echoed, so it needs a confirmation.
-        return file is not null || Console.IsInputRedirected || Prompt("Again: ") == password ? password
+        return file is not null || Console.IsInputRedirected || Prompt("Again: ") == password
+            ? password
             : throw new ArgumentException("the passwords do not match");
     }
 
@@ -38,7 +40,8 @@ internal static class PasswordInput
         try
         {
             return Encoding.UTF8.GetString(
-                file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span);
+                file.ReadAsync(CancellationToken.None).AsTask().GetAwaiter().GetResult().GetValueOrDefault().Span
+            );
         }
         catch (InvalidDataException exception)
         {

@@ -21,7 +21,12 @@ internal static class UserCommands
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="ArgumentException">The removal would lock out the caller, or every user.</exception>
     public static async Task RejectLockoutAsync(
-        Admin admin, ClientSettings settings, string user, string? mechanism, CancellationToken cancellationToken)
+        Admin admin,
+        ClientSettings settings,
+        string user,
+        string? mechanism,
+        CancellationToken cancellationToken
+    )
     {
         var caller = settings.Configure(new AdminOptions()).Security;
 
@@ -32,22 +37,26 @@ internal static class UserCommands
         }
 
         var users = await admin.Users.ListAsync(cancellationToken).ConfigureAwait(false);
-        if (users.FirstOrDefault(item => item.Name == user)?.Mechanisms.Select(Wording.ScramName).ToList() is not { } mechanisms
-            || (mechanism is not null && !mechanisms.Contains(mechanism)))
+        if (
+            users.FirstOrDefault(item => item.Name == user)?.Mechanisms.Select(Wording.ScramName).ToList() is not { } mechanisms
+            || (mechanism is not null && !mechanisms.Contains(mechanism))
+        )
         {
             return;
         }
 
         var removesAll = mechanism is null || mechanisms.Count == 1;
-        var isCaller = caller.Sasl != SaslMechanism.None && caller.Username == user
-            && (removesAll || Wording.ScramName(caller.Sasl) == mechanism);
+        var isCaller =
+            caller.Sasl != SaslMechanism.None && caller.Username == user && (removesAll || Wording.ScramName(caller.Sasl) == mechanism);
 
         // A caller that authenticated with PLAIN or OAUTHBEARER as another user keeps its access without any SCRAM user.
         var hasOtherAccess = caller.Sasl is SaslMechanism.Plain or SaslMechanism.OAuthBearer;
         if (isCaller || (removesAll && users.Count == 1 && !hasOtherAccess))
         {
-            throw new ArgumentException($"{user} is {(users.Count == 1 ? "the last user" : "the user that runs this command")}, and could "
-                + "no longer authenticate; run this as another administrator, or add --force");
+            throw new ArgumentException(
+                $"{user} is {(users.Count == 1 ? "the last user" : "the user that runs this command")}, and could "
+                    + "no longer authenticate; run this as another administrator, or add --force"
+            );
         }
     }
 
@@ -67,11 +76,15 @@ internal static class UserCommands
     {
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
-            "list", "List the users and their SCRAM mechanisms", [format], async (admin, parsed, cancellationToken) =>
-        {
-            var table = await ListAsync(admin, cancellationToken).ConfigureAwait(false);
-            AdminCommand.Print(table, parsed.GetValue(format));
-        });
+            "list",
+            "List the users and their SCRAM mechanisms",
+            [format],
+            async (admin, parsed, cancellationToken) =>
+            {
+                var table = await ListAsync(admin, cancellationToken).ConfigureAwait(false);
+                AdminCommand.Print(table, parsed.GetValue(format));
+            }
+        );
     }
 
     private static Command Add() =>
@@ -83,17 +96,26 @@ internal static class UserCommands
     private static Command CreateSetPasswordCommand(string verb, string description, bool isNew)
     {
         var name = new Argument<string>("user") { Description = "The user name" };
-        var file = new Option<string?>(
-            PasswordInput.FileOption) { Description = "Read the password from the first line of a file", HelpName = "FILE" };
-        var saves = CredentialsFile.Formats.ToDictionary(kind => kind, kind => new Option<string?>(kind.Option)
+        var file = new Option<string?>(PasswordInput.FileOption)
         {
-            Description = $"Generate the password, and write a properties file for {kind.Clients}", HelpName = "client.properties",
-        });
+            Description = "Read the password from the first line of a file",
+            HelpName = "FILE",
+        };
+        var saves = CredentialsFile.Formats.ToDictionary(
+            kind => kind,
+            kind => new Option<string?>(kind.Option)
+            {
+                Description = $"Generate the password, and write a properties file for {kind.Clients}",
+                HelpName = "client.properties",
+            }
+        );
         return AdminCommand.Create(verb, description, [name, file, .. saves.Values], async (admin, parsed, cancellationToken) =>
         {
             var user = parsed.GetValue(name)!;
-            var files = saves.Where(save => parsed.GetValue(save.Value) is not null)
-                .Select(save => (save.Key, Path: parsed.GetValue(save.Value)!)).ToList();
+            var files = saves
+                .Where(save => parsed.GetValue(save.Value) is not null)
+                .Select(save => (save.Key, Path: parsed.GetValue(save.Value)!))
+                .ToList();
             if (files.Count > 0 && parsed.GetValue(file) is not null)
             {
                 throw new ArgumentException(CredentialsFile.PasswordConflictMessage);
@@ -102,9 +124,11 @@ internal static class UserCommands
             files.ForEach(item => CredentialsFile.Validate(item.Path, user));
             if (await ExistsAsync(admin, user, cancellationToken).ConfigureAwait(false) == isNew)
             {
-                throw new ArgumentException(isNew
-                    ? $"user {user} already exists; change the password with {new ShellCommand("user password", user)}"
-                    : $"there is no user {user}; add the user with {new ShellCommand("user add", user)}");
+                throw new ArgumentException(
+                    isNew
+                        ? $"user {user} already exists; change the password with {new ShellCommand("user password", user)}"
+                        : $"there is no user {user}; add the user with {new ShellCommand("user add", user)}"
+                );
             }
 
             var password = files.Count > 0 ? CredentialsFile.GeneratePassword() : PasswordInput.Read(user, parsed.GetValue(file));
@@ -113,8 +137,13 @@ internal static class UserCommands
                 // The files are written first, so that a generated password is never lost.
                 foreach (var (kind, path) in files)
                 {
-                    CredentialsFile.Write(path, user, password,
-                        await ConnectionOptions.Shared.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false), kind);
+                    CredentialsFile.Write(
+                        path,
+                        user,
+                        password,
+                        await ConnectionOptions.Shared.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false),
+                        kind
+                    );
                 }
 
                 await admin.Users.SetPasswordAsync(user, password, cancellationToken).ConfigureAwait(false);
@@ -125,8 +154,10 @@ internal static class UserCommands
                 throw;
             }
 
-            Console.Error.WriteLine((isNew ? $"user {user} added" : $"password of {user} changed")
-                + (files.Count == 0 ? "" : $"; credentials saved in {string.Join(" and ", files.Select(item => item.Path))}"));
+            Console.Error.WriteLine(
+                (isNew ? $"user {user} added" : $"password of {user} changed")
+                    + (files.Count == 0 ? "" : $"; credentials saved in {string.Join(" and ", files.Select(item => item.Path))}")
+            );
         });
     }
 
@@ -135,26 +166,30 @@ internal static class UserCommands
         var name = new Argument<string>("user") { Description = "The user name" };
         var force = new Option<bool>("--force") { Description = "Remove even the last user, or the user that runs this command" };
         return AdminCommand.Create(
-            "remove", "Remove a user; open connections stay valid", [name, force], async (admin, parsed, cancellationToken) =>
-        {
-            var user = parsed.GetValue(name)!;
-            if (!parsed.GetValue(force))
+            "remove",
+            "Remove a user; open connections stay valid",
+            [name, force],
+            async (admin, parsed, cancellationToken) =>
             {
-                await RejectLockoutAsync(admin, ConnectionOptions.Shared.GetSettings(parsed), user, null, cancellationToken)
-                    .ConfigureAwait(false);
-            }
+                var user = parsed.GetValue(name)!;
+                if (!parsed.GetValue(force))
+                {
+                    await RejectLockoutAsync(admin, ConnectionOptions.Shared.GetSettings(parsed), user, null, cancellationToken)
+                        .ConfigureAwait(false);
+                }
 
-            try
-            {
-                await admin.Users.RemoveAsync(user, cancellationToken).ConfigureAwait(false);
-            }
-            catch (BarnabasException exception) when (exception.Error == ErrorCode.ResourceNotFound)
-            {
-                throw new ArgumentException($"there is no user {user}; see 'barnabas user list'", exception);
-            }
+                try
+                {
+                    await admin.Users.RemoveAsync(user, cancellationToken).ConfigureAwait(false);
+                }
+                catch (BarnabasException exception) when (exception.Error == ErrorCode.ResourceNotFound)
+                {
+                    throw new ArgumentException($"there is no user {user}; see 'barnabas user list'", exception);
+                }
 
-            Console.Error.WriteLine($"user {user} removed");
-        });
+                Console.Error.WriteLine($"user {user} removed");
+            }
+        );
     }
 
     private static async Task<bool> ExistsAsync(Admin admin, string name, CancellationToken cancellationToken) =>

@@ -12,8 +12,10 @@ public static class ConfigDescriber
     /// <summary>Groups of synonymous broker keys, in order of precedence.</summary>
     private static readonly string[][] Families =
     [
-        ["log.retention.ms", "log.retention.minutes", "log.retention.hours"], ["log.roll.ms", "log.roll.hours"],
-        ["log.roll.jitter.ms", "log.roll.jitter.hours"], ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
+        ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
+        ["log.roll.ms", "log.roll.hours"],
+        ["log.roll.jitter.ms", "log.roll.jitter.hours"],
+        ["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
     ];
 
     /// <summary>Describes the configuration of this broker.</summary>
@@ -24,10 +26,14 @@ public static class ConfigDescriber
         {
             if (IsListed(key, names, config.Find(key.Name) is not null))
             {
-                entries.Add(KeyAliases.FindCurrentName(key.Name) is { } current && config.Find(key.Name) is null
-                    && config.Find(current) is not null
-                    ? BrokerEntry(config, current, key) with { Name = key.Name }
-                    : BrokerEntry(config, key.Name, key));
+                entries.Add(
+                    KeyAliases.FindCurrentName(key.Name) is { } current && config.Find(key.Name) is null && config.Find(current) is not null
+                        ? BrokerEntry(config, current, key) with
+                        {
+                            Name = key.Name,
+                        }
+                        : BrokerEntry(config, key.Name, key)
+                );
             }
         }
 
@@ -80,8 +86,9 @@ public static class ConfigDescriber
         {
             if (MirrorTopicSettings.GetBaseKey(name) != name && (names is null || names.Contains(name)))
             {
-                entries.Add(Entry(
-                    ConfigTable.FindTopicKey(name)! with { Name = name }, value, [new(name, value, ConfigSource.DynamicTopic)]));
+                entries.Add(
+                    Entry(ConfigTable.FindTopicKey(name)! with { Name = name }, value, [new(name, value, ConfigSource.DynamicTopic)])
+                );
             }
         }
 
@@ -90,7 +97,10 @@ public static class ConfigDescriber
 
     /// <summary>Describes the configuration of a group with the given overrides.</summary>
     public static List<ConfigEntry> Group(
-        BrokerConfig config, IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
+        BrokerConfig config,
+        IReadOnlyDictionary<string, string> overrides,
+        IReadOnlyCollection<string>? names = null
+    )
     {
         var entries = new List<ConfigEntry>();
         foreach (var key in ConfigTable.Group.Keys)
@@ -114,8 +124,7 @@ public static class ConfigDescriber
     }
 
     /// <summary>Describes a client metrics subscription with the given values.</summary>
-    public static List<ConfigEntry> ClientMetrics(
-        IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
+    public static List<ConfigEntry> ClientMetrics(IReadOnlyDictionary<string, string> overrides, IReadOnlyCollection<string>? names = null)
     {
         var entries = new List<ConfigEntry>();
         foreach (var key in ConfigTable.ClientMetrics.Keys)
@@ -177,9 +186,14 @@ public static class ConfigDescriber
             (ConfigSource.StaticBroker, keyName => SingleNodeProfile.FindConfigured(config, keyName)),
             (ConfigSource.Default, keyName => SingleNodeProfile.FindDefault(config, keyName) ?? ConfigTable.Broker.Find(keyName)?.Default),
         ];
-        return [.. sources.SelectMany(source => family.Select(keyName => (Name: keyName, Value: source.Find(keyName), source.Source)))
-            .Where(found => found.Value is not null).SkipWhile(found => found.Name != name)
-            .Select(found => new ConfigSynonym(found.Name, GetDisplayValue(key, found.Value), found.Source))];
+        return
+        [
+            .. sources
+                .SelectMany(source => family.Select(keyName => (Name: keyName, Value: source.Find(keyName), source.Source)))
+                .Where(found => found.Value is not null)
+                .SkipWhile(found => found.Name != name)
+                .Select(found => new ConfigSynonym(found.Name, GetDisplayValue(key, found.Value), found.Source)),
+        ];
     }
 
     private static bool IsReadOnly(ConfigKey? key) => key is null || key.Update == ConfigUpdate.ReadOnly;

@@ -14,7 +14,10 @@ public static class ConfigEdits
 {
     /// <summary>Applies changes to a topic's configuration.</summary>
     public static ConfigOutcome Topic(
-        BrokerConfig broker, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
+        BrokerConfig broker,
+        IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits
+    )
     {
         var result = Apply(ConfigTable.Topic, current, edits, name => broker.TopicDefaults.Value(name));
         if (result.Error != ErrorCode.None)
@@ -32,7 +35,8 @@ public static class ConfigEdits
         foreach (var (name, value) in values)
         {
             var problem = ConfigTable.FindTopicKey(name) is { } key
-                ? ConfigRules.Validate(key, value) : $"Unknown topic config name: {name}";
+                ? ConfigRules.Validate(key, value)
+                : $"Unknown topic config name: {name}";
             if (problem is not null)
             {
                 return problem;
@@ -53,20 +57,29 @@ public static class ConfigEdits
 
     /// <summary>Applies changes to the dynamic settings of this broker or of all brokers. Unknown keys are accepted, as in Kafka.</summary>
     public static ConfigOutcome Broker(
-        BrokerConfig broker, bool isClusterWide, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
-        EditBroker(broker, isClusterWide, isLocal: true, current, edits);
+        BrokerConfig broker,
+        bool isClusterWide,
+        IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits
+    ) => EditBroker(broker, isClusterWide, isLocal: true, current, edits);
 
     /// <summary>
     /// Changes the dynamic settings of another broker. The controller does not know that broker's directories and thread counts, so the
     /// broker validates those before it forwards the request.
     /// </summary>
     public static ConfigOutcome RemoteBroker(
-        BrokerConfig controller, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits) =>
-        EditBroker(controller, isClusterWide: false, isLocal: false, current, edits);
+        BrokerConfig controller,
+        IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits
+    ) => EditBroker(controller, isClusterWide: false, isLocal: false, current, edits);
 
     private static ConfigOutcome EditBroker(
-        BrokerConfig broker, bool isClusterWide, bool isLocal, IEnumerable<KeyValuePair<string, string>> current,
-        IReadOnlyList<ConfigChange> edits)
+        BrokerConfig broker,
+        bool isClusterWide,
+        bool isLocal,
+        IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits
+    )
     {
         var result = Apply(ConfigTable.Broker, current, edits, name => broker.Text(name));
         if (result.Error != ErrorCode.None)
@@ -76,15 +89,22 @@ public static class ConfigEdits
 
         var changed = edits.Where(edit => edit.Kind != ConfigChangeKind.Delete).Select(edit => edit.Key);
         var problem = ValidateBroker(broker, isClusterWide, isLocal, changed, result.Values!)
-            ?? edits.Select(edit => MirrorKeys.ParseBrokerKey(edit.Key)?.Mirror).OfType<string>().Distinct()
-                .Select(mirror => MirrorConfigRules.ValidateMirror(mirror, result.Values!)).FirstOrDefault(found => found is not null)
+            ?? edits
+                .Select(edit => MirrorKeys.ParseBrokerKey(edit.Key)?.Mirror)
+                .OfType<string>()
+                .Distinct()
+                .Select(mirror => MirrorConfigRules.ValidateMirror(mirror, result.Values!))
+                .FirstOrDefault(found => found is not null)
             ?? FindNewConflict(broker, isClusterWide, result.Values!);
         return problem is null ? result : Failed(ErrorCode.InvalidRequest, problem);
     }
 
     /// <summary>Applies changes to a group's configuration.</summary>
     public static ConfigOutcome Group(
-        BrokerConfig broker, IEnumerable<KeyValuePair<string, string>> current, IReadOnlyList<ConfigChange> edits)
+        BrokerConfig broker,
+        IEnumerable<KeyValuePair<string, string>> current,
+        IReadOnlyList<ConfigChange> edits
+    )
     {
         var result = Apply(ConfigTable.Group, current, edits, name => ConfigTable.Group.Find(name)?.Default);
         if (result.Error != ErrorCode.None)
@@ -118,8 +138,7 @@ public static class ConfigEdits
 
             if (name == "interval.ms" && int.Parse(value.AsSpan().Trim()) is < 100 or > 3_600_000)
             {
-                return Failed(ErrorCode.InvalidRequest,
-                    $"interval.ms does not accept {value.Trim()}. Use 100 to 3600000 milliseconds.");
+                return Failed(ErrorCode.InvalidRequest, $"interval.ms does not accept {value.Trim()}. Use 100 to 3600000 milliseconds.");
             }
 
             if (name == "match" && ConfigRules.Items(value).FirstOrDefault(item => item.IndexOf('=') < 1) is { } selector)
@@ -135,7 +154,8 @@ public static class ConfigEdits
         ConfigTable table,
         IEnumerable<KeyValuePair<string, string>> current,
         IReadOnlyList<ConfigChange> edits,
-        Func<string, string?> getEffectiveValue)
+        Func<string, string?> getEffectiveValue
+    )
     {
         var values = new Dictionary<string, string>(current, StringComparer.Ordinal);
         var seen = new HashSet<string>(StringComparer.Ordinal);
@@ -171,8 +191,10 @@ public static class ConfigEdits
             if (table.Find(edit.Key) is not { Type: ConfigType.List })
             {
                 var verb = edit.Kind == ConfigChangeKind.Append ? "APPEND" : "SUBTRACT";
-                return Failed(ErrorCode.InvalidConfig,
-                    $"{edit.Key} holds a single value, so {verb} does not apply. Set the whole value instead.");
+                return Failed(
+                    ErrorCode.InvalidConfig,
+                    $"{edit.Key} holds a single value, so {verb} does not apply. Set the whole value instead."
+                );
             }
 
             values[edit.Key] = EditList(values.GetValueOrDefault(edit.Key) ?? getEffectiveValue(edit.Key) ?? "", edit);
@@ -202,16 +224,27 @@ public static class ConfigEdits
     }
 
     private static string? ValidateBroker(
-        BrokerConfig broker, bool isClusterWide, bool isLocal, IEnumerable<string> changed, IReadOnlyDictionary<string, string> values)
+        BrokerConfig broker,
+        bool isClusterWide,
+        bool isLocal,
+        IEnumerable<string> changed,
+        IReadOnlyDictionary<string, string> values
+    )
     {
         foreach (var name in changed)
         {
             var value = values[name];
             var problem = DynamicKeys.ValidateScope(name, isClusterWide)
-                ?? (name.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
-                    ? MirrorConfigRules.ValidateKey(name, value, isClusterWide) : null)
-                ?? (ConfigLoader.Find(name) is { } key
-                    ? ConfigRules.Validate(key, value) ?? ValidateDynamicChange(broker, isLocal, key, value) : null)
+                ?? (
+                    name.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
+                        ? MirrorConfigRules.ValidateKey(name, value, isClusterWide)
+                        : null
+                )
+                ?? (
+                    ConfigLoader.Find(name) is { } key
+                        ? ConfigRules.Validate(key, value) ?? ValidateDynamicChange(broker, isLocal, key, value)
+                        : null
+                )
                 ?? SafetyCriticalKeys.Validate(name, value);
             if (problem is not null)
             {
@@ -247,8 +280,8 @@ public static class ConfigEdits
                 return broker.ValidateCordonedDirs(ConfigRules.Items(value));
             case "max.connections" when long.Parse(value.AsSpan().Trim()) == 0:
                 return $"{key.Name} is 0, which would reject all connections; set it to 1 or more";
-            case "metric.reporters" or "principal.builder.class"
-                when value.AsSpan().Trim() is { Length: > 0 } name && !name.SequenceEqual(key.Default):
+            case "metric.reporters"
+            or "principal.builder.class" when value.AsSpan().Trim() is { Length: > 0 } name && !name.SequenceEqual(key.Default):
                 return $"{key.Name} names the unavailable class {name}. Remove that class.";
             case "log.local.retention.ms" or "log.local.retention.bytes" or "log.remote.copy.lag.ms" or "log.remote.copy.lag.bytes":
                 var part = long.Parse(value.AsSpan().Trim());
@@ -256,11 +289,18 @@ public static class ConfigEdits
                 var totalRetention = broker.TopicDefaults.Long($"retention.{unit}");
                 var isUnlimited = part == -1 && key.Name.StartsWith("log.local.", StringComparison.Ordinal);
                 return totalRetention >= 0 && (part > totalRetention || isUnlimited)
-                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the total retention of {totalRetention}" : null;
-            case "num.io.threads" or "num.network.threads" or "background.threads" or "num.replica.fetchers"
-                or "num.recovery.threads.per.data.dir" or "log.cleaner.threads" or "remote.log.reader.threads"
-                or "remote.log.manager.copier.thread.pool.size" or "remote.log.manager.expiration.thread.pool.size"
-                or "remote.log.manager.follower.thread.pool.size" when isLocal:
+                    ? $"Invalid value {part} for configuration {key.Name}: it cannot exceed the total retention of {totalRetention}"
+                    : null;
+            case "num.io.threads"
+            or "num.network.threads"
+            or "background.threads"
+            or "num.replica.fetchers"
+            or "num.recovery.threads.per.data.dir"
+            or "log.cleaner.threads"
+            or "remote.log.reader.threads"
+            or "remote.log.manager.copier.thread.pool.size"
+            or "remote.log.manager.expiration.thread.pool.size"
+            or "remote.log.manager.follower.thread.pool.size" when isLocal:
                 var (current, requested) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
                 if (requested > current * 2 || requested < current / 2)
                 {

@@ -11,7 +11,13 @@ public readonly record struct ConfigSynonym(string Name, string? Value, ConfigSo
 /// <param name="Synonyms">All sources that have a value, in order of precedence.</param>
 /// <param name="Key">The declaration, or null for an unknown key, whose value is hidden.</param>
 public sealed record ConfigEntry(
-    string Name, string? Value, bool IsReadOnly, ConfigSource Source, IReadOnlyList<ConfigSynonym> Synonyms, ConfigKey? Key)
+    string Name,
+    string? Value,
+    bool IsReadOnly,
+    ConfigSource Source,
+    IReadOnlyList<ConfigSynonym> Synonyms,
+    ConfigKey? Key
+)
 {
     /// <summary>Whether the value is hidden.</summary>
     public bool IsSensitive => Key is null || Key.IsSensitive;

@@ -9,9 +9,8 @@ namespace Barnabas.Broker.Config.Dynamic;
 public sealed class ConfigResourceDescriber(MetadataImage image, BrokerConfig config)
 {
     /// <summary>The error for a request with an unknown resource type.</summary>
-    public static ApiError Malformed { get; } = new(
-        ErrorCode.InvalidRequest,
-        "The broker cannot describe this request's resources. Check each resource's type and name.");
+    public static ApiError Malformed { get; } =
+        new(ErrorCode.InvalidRequest, "The broker cannot describe this request's resources. Check each resource's type and name.");
 
     /// <summary>Returns whether a number identifies a resource type.</summary>
     public static bool IsResourceType(sbyte number) => number != 0 && Enum.IsDefined((ConfigKind)number);
@@ -62,8 +61,13 @@ public sealed class ConfigResourceDescriber(MetadataImage image, BrokerConfig co
             return new ApiError(ErrorCode.InvalidRequest, $"'{name}' is not a broker ID. Use the broker's numeric node.id.");
         }
 
-        return id == config.NodeId ? ApiError.None : new ApiError(
-            ErrorCode.InvalidRequest, $"Unexpected broker id, expected {config.NodeId}"
-                + (resource.Kind == ConfigKind.Broker ? " or empty string, but" : " but") + $" received {name}");
+        return id == config.NodeId
+            ? ApiError.None
+            : new ApiError(
+                ErrorCode.InvalidRequest,
+                $"Unexpected broker id, expected {config.NodeId}"
+                    + (resource.Kind == ConfigKind.Broker ? " or empty string, but" : " but")
+                    + $" received {name}"
+            );
     }
 }

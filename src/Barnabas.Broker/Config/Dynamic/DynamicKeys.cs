@@ -11,9 +11,15 @@ internal static class DynamicKeys
     private static readonly string[] ClusterWideListenerKeys = ["max.connections", "max.connection.creation.rate", "num.network.threads"];
 
     /// <summary>Returns the declaration of a broker key, also of those that exist only dynamically; otherwise null.</summary>
-    public static ConfigKey? Find(string name) => MirrorKeys.ParseBrokerKey(name) is var (_, key)
-        ? MirrorConfigRules.FindKey(key) is { } found ? found with { Name = name } : null
-        : FindDecommissionKey(name) ?? ConfigLoader.Find(name);
+    public static ConfigKey? Find(string name) =>
+        MirrorKeys.ParseBrokerKey(name) is var (_, key)
+            ? MirrorConfigRules.FindKey(key) is { } found
+                ? found with
+                {
+                    Name = name,
+                }
+                : null
+            : FindDecommissionKey(name) ?? ConfigLoader.Find(name);
 
     /// <summary>Returns the error message if AlterConfigs may not set a key in a scope; otherwise null.</summary>
     /// <param name="name">The key, with any prefixes.</param>
@@ -27,26 +33,39 @@ internal static class DynamicKeys
             return $"{name} is read only at startup. Set it in the configuration file and restart the node.";
         }
 
-        if (key is not null && (name.StartsWith("ssl.keystore.", StringComparison.Ordinal)
-            || name.StartsWith("ssl.truststore.", StringComparison.Ordinal) || name == "ssl.key.password"))
+        if (
+            key is not null
+            && (
+                name.StartsWith("ssl.keystore.", StringComparison.Ordinal)
+                || name.StartsWith("ssl.truststore.", StringComparison.Ordinal)
+                || name == "ssl.key.password"
+            )
+        )
         {
             return $"A running broker changes {name} for one listener at a time. Set listener.name.LISTENER.{name} instead.";
         }
 
         var isPerBroker = hasListenerPrefix
-            ? !ClusterWideListenerKeys.Contains(name.Split('.', 4)[^1]) : key is { Update: ConfigUpdate.PerBroker };
-        return isClusterWide && isPerBroker
-            ? $"{name} has no cluster-wide value. Set it on each broker." : null;
+            ? !ClusterWideListenerKeys.Contains(name.Split('.', 4)[^1])
+            : key is { Update: ConfigUpdate.PerBroker };
+        return isClusterWide && isPerBroker ? $"{name} has no cluster-wide value. Set it on each broker." : null;
     }
 
     /// <summary>
     /// Returns true for a security setting that Kafka can take from the dynamic configuration, but that Barnabas reads only from the static
     /// configuration. Accepting it dynamically would leave the listener less protected than the operator believes.
     /// </summary>
-    public static bool IsStaticSecurityKey(string name) => name is "listeners" or "listener.security.protocol.map"
-        || (ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key && key.Name != name
-            && (key.Name.StartsWith("ssl.", StringComparison.Ordinal) || key.Name.StartsWith("sasl.", StringComparison.Ordinal)
-                || key.Name == "connections.max.reauth.ms"));
+    public static bool IsStaticSecurityKey(string name) =>
+        name is "listeners" or "listener.security.protocol.map"
+        || (
+            ConfigLoader.Find(name) is { Update: ConfigUpdate.ReadOnly } key
+            && key.Name != name
+            && (
+                key.Name.StartsWith("ssl.", StringComparison.Ordinal)
+                || key.Name.StartsWith("sasl.", StringComparison.Ordinal)
+                || key.Name == "connections.max.reauth.ms"
+            )
+        );
 
     private static ConfigKey? FindDecommissionKey(string name)
     {

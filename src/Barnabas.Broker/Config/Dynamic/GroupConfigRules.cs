@@ -6,7 +6,8 @@ namespace Barnabas.Broker.Config.Dynamic;
 /// <summary>Validates a group's configuration against the broker's bounds. Stateless.</summary>
 internal static class GroupConfigRules
 {
-    private const string Backoff = "share.release.backoff.ms", MaxBackoff = "share.release.backoff.max.ms";
+    private const string Backoff = "share.release.backoff.ms",
+        MaxBackoff = "share.release.backoff.max.ms";
 
     /// <summary>Returns the first problem in a group's complete set of overrides, or null.</summary>
     public static string? Validate(BrokerConfig broker, IReadOnlyDictionary<string, string> values)
@@ -36,16 +37,17 @@ internal static class GroupConfigRules
         long? Find(string name) => values.TryGetValue(name, out var value) ? Parse(value) : null;
     }
 
-    private static string? ValidateValue(BrokerConfig broker, ConfigKey key, string value) => key.Name switch
-    {
-        "errors.deadletterqueue.topic.name" when value.StartsWith("__", StringComparison.Ordinal) =>
-            $"{key.Name} must not name an internal topic, which starts with two underscores.",
-        "streams.assignor.name" when value != StreamsGroupConfig.AssignorName =>
-            $"{key.Name} is '{value}'. The only assignor is {StreamsGroupConfig.AssignorName}.",
-        "streams.rack.aware.assignment.tags" when ConfigRules.Items(value) is var tags && tags.Distinct().Count() < tags.Length =>
-            $"{key.Name} lists a tag twice.",
-        _ => key.Type == ConfigType.Int ? ValidateBounds(broker, key.Name, Parse(value)) : null,
-    };
+    private static string? ValidateValue(BrokerConfig broker, ConfigKey key, string value) =>
+        key.Name switch
+        {
+            "errors.deadletterqueue.topic.name" when value.StartsWith("__", StringComparison.Ordinal) =>
+                $"{key.Name} must not name an internal topic, which starts with two underscores.",
+            "streams.assignor.name" when value != StreamsGroupConfig.AssignorName =>
+                $"{key.Name} is '{value}'. The only assignor is {StreamsGroupConfig.AssignorName}.",
+            "streams.rack.aware.assignment.tags" when ConfigRules.Items(value) is var tags && tags.Distinct().Count() < tags.Length =>
+                $"{key.Name} lists a tag twice.",
+            _ => key.Type == ConfigType.Int ? ValidateBounds(broker, key.Name, Parse(value)) : null,
+        };
 
     private static string? ValidateBounds(BrokerConfig broker, string name, long number)
     {

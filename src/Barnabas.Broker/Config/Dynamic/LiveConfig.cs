@@ -40,9 +40,13 @@ internal sealed class LiveConfig : IMetadataSubscriber
         {
             var configs = delta.After.Configs;
             var name = _startupConfig.NodeId.ToString(System.Globalization.CultureInfo.InvariantCulture);
-            Volatile.Write(ref _broker, _startupConfig.WithDynamic(
-                configs.GetValues(ConfigResource.ClusterDefault).Entries,
-                configs.GetValues(new ConfigResource(ConfigKind.Broker, name)).Entries));
+            Volatile.Write(
+                ref _broker,
+                _startupConfig.WithDynamic(
+                    configs.GetValues(ConfigResource.ClusterDefault).Entries,
+                    configs.GetValues(new ConfigResource(ConfigKind.Broker, name)).Entries
+                )
+            );
             Changed?.Invoke(Broker);
         }
     }
@@ -52,7 +56,8 @@ internal sealed class LiveConfig : IMetadataSubscriber
     {
         const string Key = "unclean.leader.election.enable";
         return image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), Key) is { } value
-            ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : Broker.Boolean(Key);
+            ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase)
+            : Broker.Boolean(Key);
     }
 
     /// <summary>Returns the log configuration of a topic.</summary>

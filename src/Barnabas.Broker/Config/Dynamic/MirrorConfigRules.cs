@@ -37,7 +37,8 @@ internal static class MirrorConfigRules
             return $"The mirror '{mirror}' has no key '{key}'. The keys are {string.Join(", ", Table.Value.Keys.Select(k => k.Name))}.";
         }
 
-        return ConfigRules.Validate(declaration, value) ?? SafetyCriticalKeys.Validate(key, value)
+        return ConfigRules.Validate(declaration, value)
+            ?? SafetyCriticalKeys.Validate(key, value)
             ?? (ValidateValue(key, value.Trim()) is { } problem ? $"Invalid value '{value}' for {name}: {problem}." : null);
     }
 
@@ -46,7 +47,9 @@ internal static class MirrorConfigRules
     {
         // A Kafka controller stores any value, and the brokers ignore the invalid ones.
         var mirror = new MirrorConfig(
-            name, clusterWide.Where(entry => DynamicKeys.Find(entry.Key) is { } key && ConfigRules.Validate(key, entry.Value) is null));
+            name,
+            clusterWide.Where(entry => DynamicKeys.Find(entry.Key) is { } key && ConfigRules.Validate(key, entry.Value) is null)
+        );
         if (mirror.Values.Count == 0)
         {
             return null;
@@ -58,15 +61,19 @@ internal static class MirrorConfigRules
         return problem is null ? null : $"The mirror '{name}' is invalid: {problem}.";
     }
 
-    private static string? ValidateValue(string key, string value) => key switch
-    {
-        MirrorKeys.BootstrapServers when ConfigRules.Items(value) is var items
-            && (items.Length == 0 || Array.Exists(items, item => MirrorConfig.ParseAddress(item) is null)) =>
-            "expected a comma-separated list of HOST:PORT",
-        MirrorKeys.Topics when !MirrorKeys.SplitPatterns(value).Any() => "expected at least one topic name or pattern",
-        MirrorKeys.Topics or MirrorKeys.Exclude or MirrorKeys.Groups =>
-            MirrorKeys.SplitPatterns(value).Select(TopicPattern.Validate).FirstOrDefault(problem => problem is not null),
-        MirrorKeys.ClusterId when value.Length == 0 => "expected a cluster ID",
-        _ => null,
-    };
+    private static string? ValidateValue(string key, string value) =>
+        key switch
+        {
+            MirrorKeys.BootstrapServers
+                when ConfigRules.Items(value) is var items
+                    && (items.Length == 0 || Array.Exists(items, item => MirrorConfig.ParseAddress(item) is null)) =>
+                "expected a comma-separated list of HOST:PORT",
+            MirrorKeys.Topics when !MirrorKeys.SplitPatterns(value).Any() => "expected at least one topic name or pattern",
+            MirrorKeys.Topics or MirrorKeys.Exclude or MirrorKeys.Groups => MirrorKeys
+                .SplitPatterns(value)
+                .Select(TopicPattern.Validate)
+                .FirstOrDefault(problem => problem is not null),
+            MirrorKeys.ClusterId when value.Length == 0 => "expected a cluster ID",
+            _ => null,
+        };
 }

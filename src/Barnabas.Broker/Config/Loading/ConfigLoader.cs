@@ -78,10 +78,10 @@ public static class ConfigLoader
 
         // An unreadable secret is only a warning without TLS: such a node often has the same environment as other nodes, but not the volume
         // with the secrets.
-        var usesTls = unreadSecrets.Count > 0
+        var usesTls =
+            unreadSecrets.Count > 0
             && (config.Listeners.Any(listener => listener.UsesTls) || ListenerReader.GetControllerListener(config).UsesTls);
-        diagnostics.Errors.AddRange(
-            usesTls ? unreadSecrets.Select(problem => new StartupException(problem) { DependsOnHost = true }) : []);
+        diagnostics.Errors.AddRange(usesTls ? unreadSecrets.Select(problem => new StartupException(problem) { DependsOnHost = true }) : []);
         diagnostics.Warnings.AddRange(usesTls ? [] : unreadSecrets);
         diagnostics.ThrowIfErrors();
 
@@ -92,7 +92,9 @@ public static class ConfigLoader
     }
 
     /// <summary>Returns whether a name is a declared broker key, possibly with a listener prefix, or belongs to a plugin.</summary>
-    public static bool IsKnown(string name) => Find(name) is not null || SafetyCriticalKeys.Find(name) is not null
+    public static bool IsKnown(string name) =>
+        Find(name) is not null
+        || SafetyCriticalKeys.Find(name) is not null
         || PluginPrefixes.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal));
 
     /// <summary>Returns the prefix of a listener's keys.</summary>
@@ -110,8 +112,11 @@ public static class ConfigLoader
         foreach (var setting in settings)
         {
             var isText = Find(setting.Key) is { Type: ConfigType.String or ConfigType.List or ConfigType.Class };
-            if (setting is { UnresolvedValue: not null, Value.Length: > 3 } && isText
-                && message.StartsWith(setting.Origin, StringComparison.Ordinal))
+            if (
+                setting is { UnresolvedValue: not null, Value.Length: > 3 }
+                && isText
+                && message.StartsWith(setting.Origin, StringComparison.Ordinal)
+            )
             {
                 message = message.Replace(setting.Value, setting.UnresolvedValue, StringComparison.OrdinalIgnoreCase);
             }
@@ -151,9 +156,11 @@ public static class ConfigLoader
 
         if (!File.Exists(file))
         {
-            throw new StartupException(IsAddress(file)
-                ? $"file {file} does not exist; to listen on that address, use --listen {file}"
-                : $"{file} does not exist; specify a properties file, or omit it to use the single-node defaults");
+            throw new StartupException(
+                IsAddress(file)
+                    ? $"file {file} does not exist; to listen on that address, use --listen {file}"
+                    : $"{file} does not exist; specify a properties file, or omit it to use the single-node defaults"
+            );
         }
 
         var entries = PropertiesFile.Read(file);
@@ -162,12 +169,14 @@ public static class ConfigLoader
             settings[entry.Key] = new ConfigSetting(entry.Key, entry.Value, $"{file}, line {entry.Line}");
         }
 
-        if (entries.Count > 0
-            && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Diagnose(entry.Key, entry.Value).IsLikelyMistake))
+        if (
+            entries.Count > 0
+            && !entries.Exists(entry => IsKnown(entry.Key) || UnknownKey.Diagnose(entry.Key, entry.Value).IsLikelyMistake)
+        )
         {
             throw new StartupException(
-                $"{file} is not a broker properties file: it contains no known key; specify a text file with lines like "
-                + "log.dirs=/data");
+                $"{file} is not a broker properties file: it contains no known key; specify a text file with lines like " + "log.dirs=/data"
+            );
         }
     }
 
@@ -175,7 +184,10 @@ public static class ConfigLoader
         HostAndPort.TryParse(text, out _) || ushort.TryParse(text, CultureInfo.InvariantCulture, out _);
 
     private static void ReadEnvironment(
-        IEnumerable<KeyValuePair<string, string>> environment, Dictionary<string, ConfigSetting> settings, Diagnostics diagnostics)
+        IEnumerable<KeyValuePair<string, string>> environment,
+        Dictionary<string, ConfigSetting> settings,
+        Diagnostics diagnostics
+    )
     {
         var unrelatedVariables = new List<string>();
         var bitnami = new List<string>();
@@ -192,7 +204,8 @@ public static class ConfigLoader
             {
                 var isBitnami = KafkaEnvironment.IsBitnami(variable);
                 // A KAFKA_ variable takes precedence over Bitnami's KAFKA_CFG_ variable for the same key, regardless of their order.
-                var isAlreadySet = settings.TryGetValue(key, out var existing)
+                var isAlreadySet =
+                    settings.TryGetValue(key, out var existing)
                     && existing.Origin.StartsWith(EnvironmentOriginPrefix, StringComparison.Ordinal);
                 if (!isBitnami || !isAlreadySet)
                 {
@@ -218,7 +231,8 @@ public static class ConfigLoader
         {
             unrelatedVariables.Sort(StringComparer.Ordinal);
             diagnostics.Warnings.Add(
-                $"these environment variables match no configuration key and have no effect: {string.Join(", ", unrelatedVariables)}");
+                $"these environment variables match no configuration key and have no effect: {string.Join(", ", unrelatedVariables)}"
+            );
         }
 
         if (bitnami.Count > 0)
@@ -226,7 +240,8 @@ public static class ConfigLoader
             bitnami.Sort(StringComparer.Ordinal);
             diagnostics.Warnings.Add(
                 "these environment variables use Bitnami's KAFKA_CFG_ prefix, which is accepted; the standard prefix is KAFKA_: "
-                + string.Join(", ", bitnami));
+                    + string.Join(", ", bitnami)
+            );
         }
     }
 
@@ -243,14 +258,20 @@ public static class ConfigLoader
                     diagnostics.Review?.Discard(name, key);
                 }
             }
-            else if (!name.Contains('.') && setting.Origin.Contains(", line ", StringComparison.Ordinal)
-                && UnknownKey.Diagnose(name, setting.Value) is { IsLikelyMistake: false } stray)
+            else if (
+                !name.Contains('.')
+                && setting.Origin.Contains(", line ", StringComparison.Ordinal)
+                && UnknownKey.Diagnose(name, setting.Value) is { IsLikelyMistake: false } stray
+            )
             {
                 // The line may be a part of a password or a private key whose previous line lacks a backslash, so it is not quoted.
-                diagnostics.Add(setting.Origin, stray with
-                {
-                    Message = "an unknown key has no effect; if the line continues a value, end the previous line with a backslash",
-                });
+                diagnostics.Add(
+                    setting.Origin,
+                    stray with
+                    {
+                        Message = "an unknown key has no effect; if the line continues a value, end the previous line with a backslash",
+                    }
+                );
             }
             else if (!IsKnown(name))
             {
@@ -269,8 +290,12 @@ public static class ConfigLoader
     }
 
     private static void Validate(
-        ConfigKey key, ConfigSetting setting, Dictionary<string, ConfigSetting> settings, ConfigProviders providers,
-        Diagnostics diagnostics)
+        ConfigKey key,
+        ConfigSetting setting,
+        Dictionary<string, ConfigSetting> settings,
+        ConfigProviders providers,
+        Diagnostics diagnostics
+    )
     {
         try
         {
@@ -285,10 +310,13 @@ public static class ConfigLoader
         settings[setting.Key] = setting;
         if (!key.IsSensitive && Placeholders.FindUnresolved(setting.Value) is { } unresolved)
         {
-            diagnostics.AddError(setting.Origin, setting.UnresolvedValue is null
-                ? $"{setting.Key}: unresolved placeholder {unresolved}; write the value, or use ${{env:NAME}} with config.providers=env"
-                : $"{setting.Key}: the value of {setting.UnresolvedValue} contains another placeholder; "
-                    + $"nested placeholders are not resolved");
+            diagnostics.AddError(
+                setting.Origin,
+                setting.UnresolvedValue is null
+                    ? $"{setting.Key}: unresolved placeholder {unresolved}; write the value, or use ${{env:NAME}} with config.providers=env"
+                    : $"{setting.Key}: the value of {setting.UnresolvedValue} contains another placeholder; "
+                        + $"nested placeholders are not resolved"
+            );
         }
         else if (key.Type == ConfigType.List && ListValues.HasEmptyItem(setting.Value))
         {
@@ -296,9 +324,13 @@ public static class ConfigLoader
         }
         else if ((PathValues.Validate(setting.Key, setting.Value) ?? ConfigRules.Validate(key, setting.Value)) is { } problem)
         {
-            diagnostics.AddError(setting.Origin, setting.UnresolvedValue is null ? problem
-                : $"{setting.Key}: the value of {setting.UnresolvedValue} is not a valid {key.Type.ToString().ToLowerInvariant()}"
-                    + (key.ValidValues.Length > 0 ? $" in {key.ValidValues}" : ""));
+            diagnostics.AddError(
+                setting.Origin,
+                setting.UnresolvedValue is null
+                    ? problem
+                    : $"{setting.Key}: the value of {setting.UnresolvedValue} is not a valid {key.Type.ToString().ToLowerInvariant()}"
+                        + (key.ValidValues.Length > 0 ? $" in {key.ValidValues}" : "")
+            );
         }
     }
 

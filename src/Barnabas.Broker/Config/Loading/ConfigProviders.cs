@@ -11,7 +11,9 @@ namespace Barnabas.Broker.Config.Loading;
 /// <param name="settings">All startup settings, unresolved.</param>
 /// <param name="environment">The variables that the <c>env</c> provider reads.</param>
 public sealed class ConfigProviders(
-    IReadOnlyDictionary<string, ConfigSetting> settings, IEnumerable<KeyValuePair<string, string>> environment)
+    IReadOnlyDictionary<string, ConfigSetting> settings,
+    IEnumerable<KeyValuePair<string, string>> environment
+)
 {
     private const string Package = "org.apache.kafka.common.config.provider.";
     private const string EnvironmentClass = Package + "EnvVarConfigProvider";
@@ -45,13 +47,20 @@ public sealed class ConfigProviders(
         var type = Array.IndexOf(Items("config.providers"), name) < 0 ? null : Find(prefix + "class");
         var value = type switch
         {
-            null => throw Unresolved(setting, placeholder, $"there is no provider named '{name}'; add config.providers={name} and "
-                + $"{prefix}class={SuggestProviderClass(name)}"),
+            null => throw Unresolved(
+                setting,
+                placeholder,
+                $"there is no provider named '{name}'; add config.providers={name} and " + $"{prefix}class={SuggestProviderClass(name)}"
+            ),
             EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(setting, placeholder, prefix),
             FileClass => FromFile(setting, placeholder, prefix),
             DirectoryClass => FromDirectory(setting, placeholder, prefix),
-            _ => throw Unresolved(setting, placeholder, $"{prefix}class is {type}, a Java plugin that Barnabas cannot load; use "
-                + $"{EnvironmentClass}, FileConfigProvider or DirectoryConfigProvider"),
+            _ => throw Unresolved(
+                setting,
+                placeholder,
+                $"{prefix}class is {type}, a Java plugin that Barnabas cannot load; use "
+                    + $"{EnvironmentClass}, FileConfigProvider or DirectoryConfigProvider"
+            ),
         };
         return value;
     }
@@ -64,8 +73,7 @@ public sealed class ConfigProviders(
         }
 
         CheckHasAllowList(setting, placeholder, prefix + "param.allowlist.pattern");
-        if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*"
-            && !IsMatch(setting, placeholder, pattern, prefix))
+        if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*" && !IsMatch(setting, placeholder, pattern, prefix))
         {
             throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern does not allow it");
         }
@@ -108,8 +116,7 @@ public sealed class ConfigProviders(
             _files[path] = values;
         }
 
-        return values.GetValueOrDefault(placeholder.Key)
-            ?? throw NotFound(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
+        return values.GetValueOrDefault(placeholder.Key) ?? throw NotFound(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
     }
 
     private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
@@ -142,7 +149,8 @@ public sealed class ConfigProviders(
         CheckHasAllowList(setting, placeholder, prefix + "param.allowed.paths");
         var path = Path.GetFullPath(placeholder.Path);
         var allowed = Items(prefix + "param.allowed.paths");
-        return allowed.Length == 0 || allowed.Any(root => IsUnder(path, Path.GetFullPath(root))) ? path
+        return allowed.Length == 0 || allowed.Any(root => IsUnder(path, Path.GetFullPath(root)))
+            ? path
             : throw Unresolved(setting, placeholder, $"{prefix}param.allowed.paths does not allow it");
     }
 
@@ -163,7 +171,8 @@ public sealed class ConfigProviders(
 
     private static string SuggestProviderClass(string provider) =>
         provider.Contains("file", StringComparison.OrdinalIgnoreCase) ? FileClass
-        : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass : EnvironmentClass;
+        : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass
+        : EnvironmentClass;
 
     private static StartupException NotFound(ConfigSetting setting, Placeholder placeholder, string reason) =>
         new(Unresolved(setting, placeholder, reason).Message) { DependsOnHost = true };

@@ -9,7 +9,14 @@ internal sealed class ConfigReview(HostResolver resolver)
 {
     /// <summary>The keys without whose values the remaining validation would examine a different node.</summary>
     private static readonly string[] DefiningKeys =
-        ["node.id", "broker.id", "process.roles", "listeners", "controller.listener.names", "listener.security.protocol.map"];
+    [
+        "node.id",
+        "broker.id",
+        "process.roles",
+        "listeners",
+        "controller.listener.names",
+        "listener.security.protocol.map",
+    ];
 
     private readonly List<string> _discarded = [];
 

@@ -10,7 +10,9 @@ internal static class ContainerProfile
     public const string HostVariable = "BARNABAS_CONTAINER_HOST";
 
     private const string Origin = "the defaults of the container image";
-    private const string ListenersKey = "listeners", AdvertisedKey = "advertised.listeners", MapKey = "listener.security.protocol.map";
+    private const string ListenersKey = "listeners",
+        AdvertisedKey = "advertised.listeners",
+        MapKey = "listener.security.protocol.map";
 
     /// <summary>Adds the defaults that are missing, if the process runs in the image.</summary>
     public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings)
@@ -56,5 +58,6 @@ internal static class ContainerProfile
     // A malformed address stays unchanged, so that its validation reports it.
     private static string BindToAllAddresses(string listener) =>
         listener.Split("://", 2) is [var name, var address] && address.LastIndexOf(':') is >= 0 and var colon
-            ? $"{name}://0.0.0.0{address[colon..]}" : listener;
+            ? $"{name}://0.0.0.0{address[colon..]}"
+            : listener;
 }

@@ -9,8 +9,10 @@ internal static class ImageSecrets
 
     private static readonly (string Variable, string Key)[] Variables =
     [
-        ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"), ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
-        ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"), ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
+        ("KAFKA_SSL_KEYSTORE_FILENAME", "ssl.keystore.location"),
+        ("KAFKA_SSL_KEYSTORE_CREDENTIALS", "ssl.keystore.password"),
+        ("KAFKA_SSL_KEY_CREDENTIALS", "ssl.key.password"),
+        ("KAFKA_SSL_TRUSTSTORE_FILENAME", "ssl.truststore.location"),
         ("KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "ssl.truststore.password"),
     ];
 

@@ -24,16 +24,32 @@ internal static class KafkaEnvironment
     /// <summary>Variables of scripts, images and tools that have the prefix but are not keys.</summary>
     private static readonly string[] NotKeys =
     [
-        "KAFKA_HOME", "KAFKA_VERSION", "KAFKA_DEBUG", "KAFKA_CLASSPATH", "KAFKA_LOG4J_CONFIG", "KAFKA_JMX_PORT", "KAFKA_JMX_HOSTNAME",
-        "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_MODE", "KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_LOG4J_ROOT_LOGLEVEL",
-        "KAFKA_LOG4J_LOGGERS", "KAFKA_LIBS",
+        "KAFKA_HOME",
+        "KAFKA_VERSION",
+        "KAFKA_DEBUG",
+        "KAFKA_CLASSPATH",
+        "KAFKA_LOG4J_CONFIG",
+        "KAFKA_JMX_PORT",
+        "KAFKA_JMX_HOSTNAME",
+        "KAFKA_CLUSTER_ID",
+        "KAFKA_KRAFT_CLUSTER_ID",
+        "KAFKA_MODE",
+        "KAFKA_TOOLS_LOG4J_LOGLEVEL",
+        "KAFKA_LOG4J_ROOT_LOGLEVEL",
+        "KAFKA_LOG4J_LOGGERS",
+        "KAFKA_LIBS",
     ];
 
     /// <summary>Returns the key that a variable corresponds to, or null.</summary>
     public static string? GetKey(string variable, string value)
     {
-        if (!variable.StartsWith(Prefix, StringComparison.Ordinal) || variable.EndsWith("_OPTS", StringComparison.Ordinal)
-            || IsKubernetesServiceVariable(variable, value) || NotKeys.Contains(variable) || ImageSecrets.Contains(variable))
+        if (
+            !variable.StartsWith(Prefix, StringComparison.Ordinal)
+            || variable.EndsWith("_OPTS", StringComparison.Ordinal)
+            || IsKubernetesServiceVariable(variable, value)
+            || NotKeys.Contains(variable)
+            || ImageSecrets.Contains(variable)
+        )
         {
             return null;
         }
@@ -55,7 +71,14 @@ internal static class KafkaEnvironment
                 i++;
             }
 
-            key.Append(run switch { 1 => '.', 2 => '_', _ => '-' });
+            key.Append(
+                run switch
+                {
+                    1 => '.',
+                    2 => '_',
+                    _ => '-',
+                }
+            );
         }
 
         return key.Length == 0 ? null : key.ToString();
@@ -79,8 +102,10 @@ internal static class KafkaEnvironment
             const string Revocation = "-Dcom.sun.net.ssl.checkRevocation=true";
             if (options.Contains(Revocation, StringComparison.OrdinalIgnoreCase))
             {
-                throw new StartupException($"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
-                    + "be accepted. Remove the option, and deny revoked principals with ACLs");
+                throw new StartupException(
+                    $"environment variable KAFKA_OPTS: {Revocation} is not supported, so revoked certificates would "
+                        + "be accepted. Remove the option, and deny revoked principals with ACLs"
+                );
             }
         }
     }
@@ -101,10 +126,12 @@ internal static class KafkaEnvironment
             var id = value.Trim();
             if (id.Length > 0 && variable == "CLUSTER_ID")
             {
-                return IsId(id) ? id
+                return IsId(id)
+                    ? id
                     : throw new StartupException(
                         $"environment variable CLUSTER_ID: '{id}' is not a valid cluster ID; use letters, digits, hyphens and "
-                        + "underscores, or unset it to generate an ID");
+                            + "underscores, or unset it to generate an ID"
+                    );
             }
 
             if (variable is "KAFKA_KRAFT_CLUSTER_ID" or "KAFKA_CLUSTER_ID" && id.Length > 0 && IsId(id))
@@ -127,8 +154,11 @@ internal static class KafkaEnvironment
     /// </summary>
     private static bool IsKubernetesServiceVariable(string variable, string value)
     {
-        if (variable.EndsWith("_SERVICE_HOST", StringComparison.Ordinal) || variable.EndsWith("_SERVICE_PORT", StringComparison.Ordinal)
-            || variable.Contains("_SERVICE_PORT_", StringComparison.Ordinal))
+        if (
+            variable.EndsWith("_SERVICE_HOST", StringComparison.Ordinal)
+            || variable.EndsWith("_SERVICE_PORT", StringComparison.Ordinal)
+            || variable.Contains("_SERVICE_PORT_", StringComparison.Ordinal)
+        )
         {
             return true;
         }

@@ -16,11 +16,17 @@ internal static class KeyAliases
     {
         foreach (var (alias, key) in All)
         {
-            if (settings.TryGetValue(alias, out var old) && !settings.TryAdd(key, old with { Key = key })
-                && settings[key] is var current && current.Value != old.Value)
+            if (
+                settings.TryGetValue(alias, out var old)
+                && !settings.TryAdd(key, old with { Key = key })
+                && settings[key] is var current
+                && current.Value != old.Value
+            )
             {
-                throw new StartupException($"{old.Origin}: {alias}={old.Value} conflicts with {key}={current.Value} ({current.Origin}). "
-                    + $"Both names refer to the same setting; remove {alias}");
+                throw new StartupException(
+                    $"{old.Origin}: {alias}={old.Value} conflicts with {key}={current.Value} ({current.Origin}). "
+                        + $"Both names refer to the same setting; remove {alias}"
+                );
             }
         }
     }

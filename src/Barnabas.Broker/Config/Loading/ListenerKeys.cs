@@ -13,8 +13,11 @@ internal sealed class ListenerKeys(BrokerConfig config, string listener)
 
     /// <summary>Returns the value of an integer key.</summary>
     public long Long(string key, string? mechanism = null) =>
-        long.Parse(Text(key, mechanism)!.AsSpan().Trim(), System.Globalization.NumberStyles.AllowLeadingSign,
-            System.Globalization.CultureInfo.InvariantCulture);
+        long.Parse(
+            Text(key, mechanism)!.AsSpan().Trim(),
+            System.Globalization.NumberStyles.AllowLeadingSign,
+            System.Globalization.CultureInfo.InvariantCulture
+        );
 
     /// <summary>Returns the value of a double key.</summary>
     public double Double(string key, string? mechanism = null) =>

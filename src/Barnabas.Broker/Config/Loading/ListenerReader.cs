@@ -10,7 +10,8 @@ namespace Barnabas.Broker.Config.Loading;
 /// </summary>
 internal static class ListenerReader
 {
-    private const string StartFlag = "--listen", HttpKey = "barnabas.http.listen";
+    private const string StartFlag = "--listen",
+        HttpKey = "barnabas.http.listen";
 
     private const string ProtectionHint = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
         SignedTokenHint = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
@@ -39,8 +40,10 @@ internal static class ListenerReader
                     continue;
                 }
 
-                throw new StartupException($"{origin}: listeners includes the controller listener {name}, but "
-                    + "process.roles is broker; remove it from listeners");
+                throw new StartupException(
+                    $"{origin}: listeners includes the controller listener {name}, but "
+                        + "process.roles is broker; remove it from listeners"
+                );
             }
 
             if (!isController && !config.HasBroker)
@@ -50,8 +53,10 @@ internal static class ListenerReader
                     continue;
                 }
 
-                throw new StartupException($"{origin}: listener {name} is a client listener, but this node is a dedicated controller; set "
-                    + "only listeners=CONTROLLER://host:port, or set process.roles=broker,controller");
+                throw new StartupException(
+                    $"{origin}: listener {name} is a client listener, but this node is a dedicated controller; set "
+                        + "only listeners=CONTROLLER://host:port, or set process.roles=broker,controller"
+                );
             }
 
             if (isDerived && QuorumServers.GetPortFromFlag(config) is { } port)
@@ -68,11 +73,13 @@ internal static class ListenerReader
             var bind = config.Attempt(() => Bind(endpoint.Address, $"listener {name}", mayBePublic, hint, origin, resolver))
                 ?? new IPEndPoint(IPAddress.Loopback, 0);
             var advertisedEntry = GetAdvertisedAddress(endpoint, Find(advertised, name), isRestrictedToLoopback, resolver);
-            listeners.Add(new ListenerConfig(name, protocol, bind, advertisedEntry, isController, isRestrictedToLoopback)
-            {
-                // A dedicated controller must keep its port, because other nodes are configured with it.
-                CanUseAnyPort = (isDerived && config.HasBroker) || endpoint.Address.Port == 0,
-            });
+            listeners.Add(
+                new ListenerConfig(name, protocol, bind, advertisedEntry, isController, isRestrictedToLoopback)
+                {
+                    // A dedicated controller must keep its port, because other nodes are configured with it.
+                    CanUseAnyPort = (isDerived && config.HasBroker) || endpoint.Address.Port == 0,
+                }
+            );
         }
 
         CheckAll(listeners, advertised, config);
@@ -81,9 +88,10 @@ internal static class ListenerReader
 
     /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled. The rules for public listeners apply.</summary>
     /// <exception cref="StartupException">The address is malformed, cannot be resolved, or is public without permission.</exception>
-    public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver) => config.Text(HttpKey) is { Length: > 0 } text
-        ? ReadEndPoint(text, HttpKey, config.AllowPublic, "use a loopback address", config.GetOrigin(HttpKey), resolver)
-        : null;
+    public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver) =>
+        config.Text(HttpKey) is { Length: > 0 } text
+            ? ReadEndPoint(text, HttpKey, config.AllowPublic, "use a loopback address", config.GetOrigin(HttpKey), resolver)
+            : null;
 
     /// <summary>Parses <c>PORT</c> or <c>HOST:PORT</c>.</summary>
     /// <param name="text">The value.</param>
@@ -107,17 +115,26 @@ internal static class ListenerReader
     /// because that implies port forwarding.
     /// </summary>
     public static string WithPorts(
-        string text, bool isAdvertised, IReadOnlyList<ListenerConfig> configuredListeners, IReadOnlyList<ListenerConfig> open)
+        string text,
+        bool isAdvertised,
+        IReadOnlyList<ListenerConfig> configuredListeners,
+        IReadOnlyList<ListenerConfig> open
+    )
     {
         var items = ConfigRules.Items(text);
         for (var i = 0; i < items.Length; i++)
         {
             var at = items[i].IndexOf("://", StringComparison.Ordinal);
             var name = items[i][..at].ToUpperInvariant();
-            if (open.FirstOrDefault(listener => listener.Name == name) is { } bound
+            if (
+                open.FirstOrDefault(listener => listener.Name == name) is { } bound
                 && HostAndPort.TryParse(items[i][(at + 3)..], out var configured)
-                && (!isAdvertised || configured.Port == 0
-                    || configured.Port == configuredListeners.First(listener => listener.Name == name).Bind.Port))
+                && (
+                    !isAdvertised
+                    || configured.Port == 0
+                    || configured.Port == configuredListeners.First(listener => listener.Name == name).Bind.Port
+                )
+            )
             {
                 items[i] = $"{items[i][..at]}://{configured with { Port = bound.Bind.Port }}";
             }
@@ -142,22 +159,26 @@ internal static class ListenerReader
             string[] authenticationKeys = listener.UsesSasl
                 ? [prefix + "sasl.enabled.mechanisms", "sasl.enabled.mechanisms", prefix + "oauthbearer.sasl.jaas.config"]
                 : [prefix + "ssl.client.auth", "ssl.client.auth"];
-            var changed =
-                Array.FindAll(authenticationKeys, key => config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key));
+            var changed = Array.FindAll(authenticationKeys, key =>
+                config.Dynamic.ContainsKey(key) || config.DynamicDefault.ContainsKey(key)
+            );
             if (changed.Length > 0 && !AuthenticatesClients(config, listener.Name, listener.Protocol))
             {
                 yield return new ConfigConflict(
-                    changed, $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
-                    + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, "
-                    + $"or start with {AllowPublicHint}");
+                    changed,
+                    $"{changed[0]} would expose listener {listener.Name} to other hosts without authentication; "
+                        + $"{(listener.UsesSasl ? "do not enable unsigned tokens" : "keep it set to required")}, "
+                        + $"or start with {AllowPublicHint}"
+                );
             }
         }
     }
 
     /// <summary>Returns whether a listener authenticates every client.</summary>
     private static bool AuthenticatesClients(BrokerConfig config, string name, SecurityProtocol protocol) =>
-        UsesSasl(protocol) ? !SaslConfigReader.AcceptsUnsignedTokens(config, name)
-        : ClientCertificates.GetMode(config, name, protocol) == ClientAuthMode.Required;
+        UsesSasl(protocol)
+            ? !SaslConfigReader.AcceptsUnsignedTokens(config, name)
+            : ClientCertificates.GetMode(config, name, protocol) == ClientAuthMode.Required;
 
     private static bool UsesSasl(SecurityProtocol protocol) => protocol is SecurityProtocol.SaslPlaintext or SecurityProtocol.SaslSsl;
 
@@ -171,7 +192,9 @@ internal static class ListenerReader
         const string Key = "inter.broker.listener.name";
         var name = new ReplicationConfig(config).Listener;
         return new PeerListener(
-            name, config.HasBroker ? GetProtocol(name, config, isController: false, config.GetOrigin(Key)) : SecurityProtocol.Plaintext);
+            name,
+            config.HasBroker ? GetProtocol(name, config, isController: false, config.GetOrigin(Key)) : SecurityProtocol.Plaintext
+        );
     }
 
     /// <summary>Returns the listener for connections to controllers: the first of <c>controller.listener.names</c>.</summary>
@@ -195,7 +218,8 @@ internal static class ListenerReader
                 if (listeners[i].Bind.Port != 0 && listeners[i].Bind.Equals(listeners[j].Bind))
                 {
                     throw new StartupException(
-                        $"{origin}: listeners {listeners[j].Name} and {listeners[i].Name} have the same address {listeners[i].Bind}");
+                        $"{origin}: listeners {listeners[j].Name} and {listeners[i].Name} have the same address {listeners[i].Bind}"
+                    );
                 }
             }
         }
@@ -217,7 +241,8 @@ internal static class ListenerReader
             {
                 throw new StartupException(
                     $"{config.GetOrigin("advertised.listeners")}: advertised.listeners contains {advertisedEntry.Address.Host}, which "
-                    + "clients cannot connect to; specify a host name or a routable address");
+                        + "clients cannot connect to; specify a host name or a routable address"
+                );
             }
         }
 
@@ -289,7 +314,8 @@ internal static class ListenerReader
         return protocol switch
         {
             SecurityProtocol.Unknown => throw new StartupException(
-                $"{origin}: listener {name} has no security protocol; add {name}:PLAINTEXT to listener.security.protocol.map"),
+                $"{origin}: listener {name} has no security protocol; add {name}:PLAINTEXT to listener.security.protocol.map"
+            ),
             _ => protocol,
         };
     }
@@ -304,8 +330,10 @@ internal static class ListenerReader
             var protocol = colon < 1 ? SecurityProtocol.Unknown : ParseProtocol(item[(colon + 1)..].Trim().ToUpperInvariant());
             if (protocol == SecurityProtocol.Unknown)
             {
-                throw new StartupException($"{config.GetOrigin(Key)}: {Key}: '{item}' is not NAME:PROTOCOL with a protocol of "
-                    + "PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL");
+                throw new StartupException(
+                    $"{config.GetOrigin(Key)}: {Key}: '{item}' is not NAME:PROTOCOL with a protocol of "
+                        + "PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"
+                );
             }
 
             found = item[..colon].Trim().ToUpperInvariant() == name ? protocol : found;
@@ -314,17 +342,22 @@ internal static class ListenerReader
         return found;
     }
 
-    private static SecurityProtocol ParseProtocol(string name) => name switch
-    {
-        "PLAINTEXT" => SecurityProtocol.Plaintext,
-        "SSL" => SecurityProtocol.Ssl,
-        "SASL_PLAINTEXT" => SecurityProtocol.SaslPlaintext,
-        "SASL_SSL" => SecurityProtocol.SaslSsl,
-        _ => SecurityProtocol.Unknown,
-    };
+    private static SecurityProtocol ParseProtocol(string name) =>
+        name switch
+        {
+            "PLAINTEXT" => SecurityProtocol.Plaintext,
+            "SSL" => SecurityProtocol.Ssl,
+            "SASL_PLAINTEXT" => SecurityProtocol.SaslPlaintext,
+            "SASL_SSL" => SecurityProtocol.SaslSsl,
+            _ => SecurityProtocol.Unknown,
+        };
 
     private static HostAndPort GetAdvertisedAddress(
-        Endpoint endpoint, Endpoint? advertised, bool isRestrictedToLoopback, HostResolver resolver)
+        Endpoint endpoint,
+        Endpoint? advertised,
+        bool isRestrictedToLoopback,
+        HostResolver resolver
+    )
     {
         var advertisedEntry = (advertised ?? endpoint).Address;
         return advertisedEntry.Host switch
@@ -346,16 +379,18 @@ internal static class ListenerReader
         {
             "" => allowPublic ? IPAddress.Any : IPAddress.Loopback,
             "localhost" => IPAddress.Loopback,
-            _ => resolver.GetAddresses(at.Host) is [var first, ..] ? first : throw new StartupException(
-                $"{origin}: the host '{at.Host}' of {subject} cannot be resolved; use an address of this host")
-            {
-                DependsOnHost = true,
-            },
+            _ => resolver.GetAddresses(at.Host) is [var first, ..]
+                ? first
+                : throw new StartupException($"{origin}: the host '{at.Host}' of {subject} cannot be resolved; use an address of this host")
+                {
+                    DependsOnHost = true,
+                },
         };
         if (!allowPublic && !IPAddress.IsLoopback(address))
         {
             throw new StartupException(
-                $"{origin}: {subject} on {at} would be reachable from other hosts without authentication; {hint}, or {AllowPublicHint}");
+                $"{origin}: {subject} on {at} would be reachable from other hosts without authentication; {hint}, or {AllowPublicHint}"
+            );
         }
 
         return new IPEndPoint(address, at.Port);

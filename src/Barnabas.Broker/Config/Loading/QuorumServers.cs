@@ -21,9 +21,13 @@ internal static class QuorumServers
         var voters = new List<(int Id, HostAndPort At)>();
         foreach (var item in config.Items(VotersKey))
         {
-            if (item.Split('@') is not [var name, var at]
+            if (
+                item.Split('@') is not [var name, var at]
                 || !int.TryParse(name, NumberStyles.None, CultureInfo.InvariantCulture, out var id)
-                || !HostAndPort.TryParse(at, out var server) || server.Host.Length == 0 || voters.Exists(voter => voter.Id == id))
+                || !HostAndPort.TryParse(at, out var server)
+                || server.Host.Length == 0
+                || voters.Exists(voter => voter.Id == id)
+            )
             {
                 throw new StartupException($"{config.GetOrigin(VotersKey)}: {VotersKey}: '{item}' is not id@host:port with a unique ID");
             }
@@ -41,7 +45,8 @@ internal static class QuorumServers
         if (config.HasController)
         {
             var voters = GetVoters(config);
-            return voters.Count > 1 ? [.. voters.Where(voter => voter.Id != config.NodeId).Select(voter => voter.At)]
+            return voters.Count > 1
+                ? [.. voters.Where(voter => voter.Id != config.NodeId).Select(voter => voter.At)]
                 : GetOtherControllers(config.Items(Key), config, resolver);
         }
 
@@ -59,9 +64,12 @@ internal static class QuorumServers
             }
         }
 
-        return servers.Count > 0 ? [.. servers.Distinct()] : throw new StartupException(
-            $"{config.GetOrigin("process.roles")}: process.roles is 'broker', but no controller address is configured; "
-                + $"set {Key}=host:port");
+        return servers.Count > 0
+            ? [.. servers.Distinct()]
+            : throw new StartupException(
+                $"{config.GetOrigin("process.roles")}: process.roles is 'broker', but no controller address is configured; "
+                    + $"set {Key}=host:port"
+            );
     }
 
     /// <summary>
@@ -82,8 +90,12 @@ internal static class QuorumServers
     /// port if <c>listeners</c> is not set.
     /// </summary>
     public static int? GetPortFromFlag(BrokerConfig config) =>
-        config.GetOrigin(Key) == "--config" && config.Items(Key) is [var only]
-            && HostAndPort.TryParse(only, out var server) && server.Port != 0 ? server.Port : null;
+        config.GetOrigin(Key) == "--config"
+        && config.Items(Key) is [var only]
+        && HostAndPort.TryParse(only, out var server)
+        && server.Port != 0
+            ? server.Port
+            : null;
 
     /// <summary>Returns the bootstrap servers that belong to other nodes.</summary>
     /// <exception cref="StartupException">The list is malformed.</exception>
@@ -100,9 +112,10 @@ internal static class QuorumServers
             }
 
             // If the local port is not chosen yet, only the first listed port is considered local.
-            var isLocal = controller is null || controller.CanUseAnyPort
-                ? server.Port == (free ??= server.Port)
-                : server.Port == controller.Bind.Port || server.Port == controller.Advertised.Port;
+            var isLocal =
+                controller is null || controller.CanUseAnyPort
+                    ? server.Port == (free ??= server.Port)
+                    : server.Port == controller.Bind.Port || server.Port == controller.Advertised.Port;
             if (isLocal && server.Host != controller?.Advertised.Host)
             {
                 var addresses = resolver.GetAddresses(server.Host);

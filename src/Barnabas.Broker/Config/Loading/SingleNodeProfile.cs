@@ -22,15 +22,20 @@ internal static class SingleNodeProfile
     /// <summary>The keys for the replication factor and minimum ISR of internal topics, which default to 1 on a single node.</summary>
     private static readonly string[] ReplicaCounts =
     [
-        "offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
-        "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr",
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+        "transaction.state.log.min.isr",
+        "share.coordinator.state.topic.replication.factor",
+        "share.coordinator.state.topic.min.isr",
     ];
 
     private static readonly (string Key, string Value)[] WithoutFile =
     [
         ("listeners", "PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093"),
-        ("listener.security.protocol.map",
-            "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"),
+        (
+            "listener.security.protocol.map",
+            "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"
+        ),
         ("group.initial.rebalance.delay.ms", "0"),
     ];
 
@@ -80,7 +85,8 @@ internal static class SingleNodeProfile
     /// <summary>Returns the profile's default for a key on this node, or null if Kafka's default applies.</summary>
     public static string? FindDefault(BrokerConfig config, string name) =>
         config.Static.GetValueOrDefault(name) is { Origin: Origin } setting ? setting.Value
-        : !config.HasPeers && ReplicaCounts.Contains(name) ? "1" : null;
+        : !config.HasPeers && ReplicaCounts.Contains(name) ? "1"
+        : null;
 
     private static void Add(Dictionary<string, ConfigSetting> settings, (string Key, string Value)[] values)
     {

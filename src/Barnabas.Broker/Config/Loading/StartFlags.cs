@@ -7,7 +7,9 @@ namespace Barnabas.Broker.Config.Loading;
 /// <summary>Translates the flags of <c>barnabas start</c> into configuration keys. Stateless.</summary>
 internal static class StartFlags
 {
-    private const string Loopback = "127.0.0.1", UserFlag = "--user", TlsFlag = "--tls";
+    private const string Loopback = "127.0.0.1",
+        UserFlag = "--user",
+        TlsFlag = "--tls";
 
     /// <summary>Sets the keys that correspond to the flags, overriding other sources. <see cref="Listen"/> is applied later.</summary>
     public static void Apply(ConfigInputs inputs, Dictionary<string, ConfigSetting> settings)
@@ -40,8 +42,10 @@ internal static class StartFlags
             settings.TryAdd("listeners", new ConfigSetting("listeners", $"{name}://{Loopback}:9092{controller}", flag));
         }
 
-        if (flag is not null
-            && (!settings.TryGetValue("listeners", out var listeners) || listeners.Value.Contains($"{name}://", StringComparison.Ordinal)))
+        if (
+            flag is not null
+            && (!settings.TryGetValue("listeners", out var listeners) || listeners.Value.Contains($"{name}://", StringComparison.Ordinal))
+        )
         {
             settings.TryAdd("inter.broker.listener.name", new ConfigSetting("inter.broker.listener.name", name, flag));
         }
@@ -53,16 +57,22 @@ internal static class StartFlags
 
         if (inputs.User is not null)
         {
-            settings.TryAdd("sasl.enabled.mechanisms",
-                new ConfigSetting("sasl.enabled.mechanisms", string.Join(',', ScramHash.All.Select(hash => hash.Name)), UserFlag));
+            settings.TryAdd(
+                "sasl.enabled.mechanisms",
+                new ConfigSetting("sasl.enabled.mechanisms", string.Join(',', ScramHash.All.Select(hash => hash.Name)), UserFlag)
+            );
             if (inputs.File is null)
             {
-                settings.TryAdd(AuthorizationConfig.AuthorizerKey,
-                    new ConfigSetting(AuthorizationConfig.AuthorizerKey, AuthorizationConfig.StandardAuthorizer, UserFlag));
+                settings.TryAdd(
+                    AuthorizationConfig.AuthorizerKey,
+                    new ConfigSetting(AuthorizationConfig.AuthorizerKey, AuthorizationConfig.StandardAuthorizer, UserFlag)
+                );
                 if (settings[AuthorizationConfig.AuthorizerKey].Value.Length > 0)
                 {
-                    settings.TryAdd(AuthorizationConfig.SuperUsersKey,
-                        new ConfigSetting(AuthorizationConfig.SuperUsersKey, $"User:{inputs.User}", UserFlag));
+                    settings.TryAdd(
+                        AuthorizationConfig.SuperUsersKey,
+                        new ConfigSetting(AuthorizationConfig.SuperUsersKey, $"User:{inputs.User}", UserFlag)
+                    );
                 }
             }
         }
@@ -76,16 +86,19 @@ internal static class StartFlags
     {
         if (inputs.User is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesSasl) is { } open)
         {
-            throw new StartupException($"{config.GetOrigin("listeners")}: {UserFlag} requires authentication, "
-                + $"but listener {open.Name} does not use SASL; map it to "
-                + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or remove it");
+            throw new StartupException(
+                $"{config.GetOrigin("listeners")}: {UserFlag} requires authentication, "
+                    + $"but listener {open.Name} does not use SASL; map it to "
+                    + "SASL_PLAINTEXT or SASL_SSL in listener.security.protocol.map, or remove it"
+            );
         }
 
         if (inputs.Tls is not null && config.Listeners.FirstOrDefault(listener => !listener.UsesTls && !listener.IsController) is { } plain)
         {
             throw new StartupException(
                 $"{config.GetOrigin("listeners")}: {TlsFlag} requires TLS, but listener {plain.Name} does not use TLS; map it to "
-                + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or remove it");
+                    + $"{(plain.UsesSasl ? "SASL_SSL" : "SSL")} in listener.security.protocol.map, or remove it"
+            );
         }
     }
 
@@ -104,26 +117,37 @@ internal static class StartFlags
 
         var controller = Items(settings, "controller.listener.names") is [var first, ..] ? first : "CONTROLLER";
         var advertised = Items(settings, "advertised.listeners")
-            .Where(item => GetListenerName(item) is { Length: > 0 } name && name != controller.ToUpperInvariant()).ToList();
+            .Where(item => GetListenerName(item) is { Length: > 0 } name && name != controller.ToUpperInvariant())
+            .ToList();
         if (advertised.Count > 1)
         {
-            throw new StartupException($"--listen {text} opens one client listener, but advertised.listeners "
-                + $"({settings["advertised.listeners"].Origin}) has {advertised.Count}; set listeners instead of --listen");
+            throw new StartupException(
+                $"--listen {text} opens one client listener, but advertised.listeners "
+                    + $"({settings["advertised.listeners"].Origin}) has {advertised.Count}; set listeners instead of --listen"
+            );
         }
 
         var interBroker = Items(settings, "inter.broker.listener.name") is [var used] ? used : null;
         var name = advertised.Count == 1 ? GetListenerName(advertised[0]) : interBroker ?? "PLAINTEXT";
         var controllerPort = listen.Port is 0 or 65535 ? 0 : listen.Port + 1;
-        Set(settings, "listeners", hasUsers
-            ? $"{name}://{listen}"
-            : $"{name}://{listen},{controller}://{Loopback}:{controllerPort}", "--listen");
+        Set(
+            settings,
+            "listeners",
+            hasUsers ? $"{name}://{listen}" : $"{name}://{listen},{controller}://{Loopback}:{controllerPort}",
+            "--listen"
+        );
         Set(settings, "controller.listener.names", controller, "--listen");
-        if (advertised.Count == 1 && HostAndPort.TryParse(advertised[0][(name.Length + 3)..], out var advertisedAddress)
-            && advertisedAddress.Host is Loopback or "localhost" && advertisedAddress.Port != listen.Port)
+        if (
+            advertised.Count == 1
+            && HostAndPort.TryParse(advertised[0][(name.Length + 3)..], out var advertisedAddress)
+            && advertisedAddress.Host is Loopback or "localhost"
+            && advertisedAddress.Port != listen.Port
+        )
         {
             diagnostics.Warnings.Add(
                 $"--listen {text}, but advertised.listeners ({settings["advertised.listeners"].Origin}) tells clients to "
-                + $"connect to {advertisedAddress}; change it too, unless that port is forwarded to this listener");
+                    + $"connect to {advertisedAddress}; change it too, unless that port is forwarded to this listener"
+            );
         }
     }
 

@@ -55,14 +55,18 @@ internal readonly record struct UnknownKey(string Message, bool IsLikelyMistake,
     {
         var known = ConfigTable.Broker.Keys.Select(key => key.Name).Concat(SafetyCriticalKeys.Unsupported.Select(key => key.Name)).ToList();
         return NearestName.Find(name, known)
-            ?? (name.EndsWith(".class", StringComparison.Ordinal) ? NearestName.Find(name + ".name", known)
-                : name.EndsWith(".class.name", StringComparison.Ordinal) ? NearestName.Find(name[..^".name".Length], known) : null);
+            ?? (
+                name.EndsWith(".class", StringComparison.Ordinal) ? NearestName.Find(name + ".name", known)
+                : name.EndsWith(".class.name", StringComparison.Ordinal) ? NearestName.Find(name[..^".name".Length], known)
+                : null
+            );
     }
 
     private static (string Prefix, string Name) SplitAtListener(string name)
     {
         var dot = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal)
-            ? name.IndexOf('.', ConfigLoader.ListenerPrefix.Length) : -1;
+            ? name.IndexOf('.', ConfigLoader.ListenerPrefix.Length)
+            : -1;
         return (name[..(dot + 1)], name[(dot + 1)..]);
     }
 }

@@ -12,7 +12,9 @@ internal static class JavaCharacterSets
     /// <summary>The equivalent of Java's <c>\v</c>.</summary>
     public const string VerticalSpace = @"[\n-\r\u0085\u2028\u2029]";
 
-    private const string Cased = @"[\p{Lu}\p{Ll}\p{Lt}]", Alphabetic = @"[\p{L}\p{Nl}]", WhiteSpace = @"[\t-\r\u0085\p{Z}]";
+    private const string Cased = @"[\p{Lu}\p{Ll}\p{Lt}]",
+        Alphabetic = @"[\p{L}\p{Nl}]",
+        WhiteSpace = @"[\t-\r\u0085\p{Z}]";
 
     public static string Not(string set) => $"(?:(?!{set}){Any})";
 
@@ -44,17 +46,18 @@ internal static class JavaCharacterSets
     }
 
     /// <summary>Returns the class for an escape such as <c>\d</c>, given its lower-case letter.</summary>
-    public static string Predefined(char letter, JavaRegexFlags flags) => (letter, flags.HasFlag(JavaRegexFlags.UnicodeClasses)) switch
-    {
-        ('d', false) => "[0-9]",
-        ('d', true) => @"\p{Nd}",
-        ('s', false) => @"[ \t-\r]",
-        ('s', true) => WhiteSpace,
-        ('w', false) => "[0-9A-Za-z_]",
-        ('w', true) => @"[\p{L}\p{Nl}\p{M}\p{Nd}\p{Pc}\u200C\u200D]",
-        ('h', _) => @"[ \t\u00A0\u1680\u180E\u2000-\u200A\u202F\u205F\u3000]",
-        _ => VerticalSpace,
-    };
+    public static string Predefined(char letter, JavaRegexFlags flags) =>
+        (letter, flags.HasFlag(JavaRegexFlags.UnicodeClasses)) switch
+        {
+            ('d', false) => "[0-9]",
+            ('d', true) => @"\p{Nd}",
+            ('s', false) => @"[ \t-\r]",
+            ('s', true) => WhiteSpace,
+            ('w', false) => "[0-9A-Za-z_]",
+            ('w', true) => @"[\p{L}\p{Nl}\p{M}\p{Nd}\p{Pc}\u200C\u200D]",
+            ('h', _) => @"[ \t\u00A0\u1680\u180E\u2000-\u200A\u202F\u205F\u3000]",
+            _ => VerticalSpace,
+        };
 
     /// <summary>
     /// Returns the class for <c>\p{name}</c>, or null for scripts, blocks and other properties that .NET defines differently from Java.
@@ -78,34 +81,36 @@ internal static class JavaCharacterSets
         };
     }
 
-    private static string? Posix(string name) => name switch
-    {
-        "Lower" => "[a-z]",
-        "Upper" => "[A-Z]",
-        "Alpha" => "[A-Za-z]",
-        "Digit" => "[0-9]",
-        "Alnum" => "[0-9A-Za-z]",
-        "XDigit" => "[0-9A-Fa-f]",
-        "Punct" => @"[!-/:-@\[-`{-~]",
-        "Graph" => "[!-~]",
-        "Print" => "[ -~]",
-        "Blank" => @"[ \t]",
-        "Space" => @"[ \t-\r]",
-        "Cntrl" => @"[\x00-\x1F\x7F]",
-        "ASCII" => @"[\x00-\x7F]",
-        _ => null,
-    };
+    private static string? Posix(string name) =>
+        name switch
+        {
+            "Lower" => "[a-z]",
+            "Upper" => "[A-Z]",
+            "Alpha" => "[A-Za-z]",
+            "Digit" => "[0-9]",
+            "Alnum" => "[0-9A-Za-z]",
+            "XDigit" => "[0-9A-Fa-f]",
+            "Punct" => @"[!-/:-@\[-`{-~]",
+            "Graph" => "[!-~]",
+            "Print" => "[ -~]",
+            "Blank" => @"[ \t]",
+            "Space" => @"[ \t-\r]",
+            "Cntrl" => @"[\x00-\x1F\x7F]",
+            "ASCII" => @"[\x00-\x7F]",
+            _ => null,
+        };
 
-    private static string? Unicode(string name, bool ignoresCase) => name switch
-    {
-        "Alpha" or "Alphabetic" => Alphabetic,
-        "Letter" => @"\p{L}",
-        "Digit" => @"\p{Nd}",
-        "Alnum" => @"[\p{L}\p{Nl}\p{Nd}]",
-        "Lower" or "Lowercase" => ignoresCase ? Cased : @"\p{Ll}",
-        "Upper" or "Uppercase" => ignoresCase ? Cased : @"\p{Lu}",
-        "Punct" or "Punctuation" => @"\p{P}",
-        "Space" or "WhiteSpace" or "White_Space" => WhiteSpace,
-        _ => null,
-    };
+    private static string? Unicode(string name, bool ignoresCase) =>
+        name switch
+        {
+            "Alpha" or "Alphabetic" => Alphabetic,
+            "Letter" => @"\p{L}",
+            "Digit" => @"\p{Nd}",
+            "Alnum" => @"[\p{L}\p{Nl}\p{Nd}]",
+            "Lower" or "Lowercase" => ignoresCase ? Cased : @"\p{Ll}",
+            "Upper" or "Uppercase" => ignoresCase ? Cased : @"\p{Lu}",
+            "Punct" or "Punctuation" => @"\p{P}",
+            "Space" or "WhiteSpace" or "White_Space" => WhiteSpace,
+            _ => null,
+        };
 }

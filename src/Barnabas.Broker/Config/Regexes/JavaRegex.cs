@@ -10,7 +10,8 @@ namespace Barnabas.Broker.Config.Regexes;
 /// </summary>
 public sealed class JavaRegex
 {
-    private readonly Regex _whole, _part;
+    private readonly Regex _whole,
+        _part;
     private readonly IReadOnlyDictionary<string, int> _groupNumbers;
 
     /// <summary>Compiles a pattern.</summary>
@@ -41,7 +42,7 @@ public sealed class JavaRegex
     private string Expand(Match match, string replacement)
     {
         var text = new StringBuilder();
-        for (var i = 0; i < replacement.Length;)
+        for (var i = 0; i < replacement.Length; )
         {
             var next = replacement[i++];
             if (next is '\\' or '$' && i == replacement.Length)
@@ -65,8 +66,11 @@ public sealed class JavaRegex
     private int ReadGroup(string replacement, ref int i)
     {
         var start = i;
-        if (replacement[i] == '{' && replacement.IndexOf('}', i) is > 0 and var end
-            && _groupNumbers.TryGetValue(replacement[(i + 1)..end], out var named))
+        if (
+            replacement[i] == '{'
+            && replacement.IndexOf('}', i) is > 0 and var end
+            && _groupNumbers.TryGetValue(replacement[(i + 1)..end], out var named)
+        )
         {
             i = end + 1;
             return named;
@@ -79,7 +83,10 @@ public sealed class JavaRegex
             number = (number * 10) + replacement[i++] - '0';
         }
 
-        return i > start ? number : throw new FormatException(
-            string.Create(CultureInfo.InvariantCulture, $"the $ at position {start} of the replacement '{replacement}' names no group"));
+        return i > start
+            ? number
+            : throw new FormatException(
+                string.Create(CultureInfo.InvariantCulture, $"the $ at position {start} of the replacement '{replacement}' names no group")
+            );
     }
 }

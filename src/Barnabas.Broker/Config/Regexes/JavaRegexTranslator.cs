@@ -29,7 +29,8 @@ internal sealed class JavaRegexTranslator(string pattern)
     private readonly string _text = ExpandQuotes(pattern);
     private readonly Dictionary<string, int> _groupNumbers = [];
     private JavaRegexFlags _flags;
-    private int _position, _depth;
+    private int _position,
+        _depth;
 
     /// <summary>The number of capturing groups.</summary>
     public int GroupCount { get; private set; }
@@ -80,7 +81,11 @@ internal sealed class JavaRegexTranslator(string pattern)
         var text = new StringBuilder();
         while (Peek() is not (')' or null))
         {
-            text.Append(Take("|") ? "|" : ReadAtom() is { } atom ? ReadQuantifier(atom) : "");
+            text.Append(
+                Take("|") ? "|"
+                : ReadAtom() is { } atom ? ReadQuantifier(atom)
+                : ""
+            );
         }
 
         return text.ToString();
@@ -112,8 +117,14 @@ internal sealed class JavaRegexTranslator(string pattern)
         }
 
         var quantifier = Take("{") ? $"{{{ReadUntil('}')}}}" : _text[_position++].ToString();
-        if (quantifier is ['{', .. var bounds, _] && (bounds is not [>= '0' and <= '9', ..] || bounds.Count(c => !char.IsAsciiDigit(c)) > 1
-            || bounds.Any(c => c != ',' && !char.IsAsciiDigit(c))))
+        if (
+            quantifier is ['{', .. var bounds, _]
+            && (
+                bounds is not [>= '0' and <= '9', ..]
+                || bounds.Count(c => !char.IsAsciiDigit(c)) > 1
+                || bounds.Any(c => c != ',' && !char.IsAsciiDigit(c))
+            )
+        )
         {
             throw Invalid($"{quantifier} is not a repetition");
         }
@@ -133,8 +144,12 @@ internal sealed class JavaRegexTranslator(string pattern)
         if (opening is null && Take("?<"))
         {
             var name = ReadUntil('>');
-            if (name is not [var first, ..] || !char.IsAsciiLetter(first) || !name.All(char.IsAsciiLetterOrDigit)
-                || !_groupNumbers.TryAdd(name, ++GroupCount))
+            if (
+                name is not [var first, ..]
+                || !char.IsAsciiLetter(first)
+                || !name.All(char.IsAsciiLetterOrDigit)
+                || !_groupNumbers.TryAdd(name, ++GroupCount)
+            )
             {
                 throw Invalid($"the group name '{name}' is invalid or repeated");
             }
@@ -192,11 +207,13 @@ internal sealed class JavaRegexTranslator(string pattern)
                 return $@"(?:\r\n|{JavaCharacterSets.VerticalSpace})";
             case 'k':
                 return Take("<") && _groupNumbers.TryGetValue(ReadUntil('>'), out var named)
-                    ? Reference(named) : throw Invalid(@"\k names no earlier group");
+                    ? Reference(named)
+                    : throw Invalid(@"\k names no earlier group");
             case >= '1' and <= '9':
                 var number = _text[start] - '0';
-                while (_position < _text.Length && char.IsAsciiDigit(_text[_position])
-                    && (number * 10) + _text[_position] - '0' <= GroupCount)
+                while (
+                    _position < _text.Length && char.IsAsciiDigit(_text[_position]) && (number * 10) + _text[_position] - '0' <= GroupCount
+                )
                 {
                     number = (number * 10) + _text[_position++] - '0';
                 }
@@ -268,27 +285,32 @@ internal sealed class JavaRegexTranslator(string pattern)
         }
 
         var letter = _text[_position++];
-        var name = letter is not ('p' or 'P') ? null : Take("{") ? ReadUntil('}') : char.ConvertFromUtf32(ReadCodePoint());
-        var set = name is null ? JavaCharacterSets.Predefined(char.ToLowerInvariant(letter), _flags)
+        var name =
+            letter is not ('p' or 'P') ? null
+            : Take("{") ? ReadUntil('}')
+            : char.ConvertFromUtf32(ReadCodePoint());
+        var set = name is null
+            ? JavaCharacterSets.Predefined(char.ToLowerInvariant(letter), _flags)
             : JavaCharacterSets.Property(name, _flags) ?? throw Invalid($@"\p{{{name}}} is not supported; list its characters in a class");
         return char.IsUpper(letter) ? JavaCharacterSets.Not(set) : set;
     }
 
-    private int ReadEscapedCharacter() => ReadCodePoint() switch
-    {
-        't' => '\t',
-        'n' => '\n',
-        'r' => '\r',
-        'f' => '\f',
-        'a' => '\a',
-        'e' => '\e',
-        'c' => ReadCodePoint() ^ 64,
-        '0' => ReadOctal(),
-        'x' => ParseHex(Take("{") ? ReadUntil('}') : ReadCharacters(2)),
-        'u' => ReadUtf16Escape(),
-        < 128 and var letter when char.IsAsciiLetterOrDigit((char)letter) => throw Invalid($@"\{(char)letter} is not supported here"),
-        var quoted => quoted,
-    };
+    private int ReadEscapedCharacter() =>
+        ReadCodePoint() switch
+        {
+            't' => '\t',
+            'n' => '\n',
+            'r' => '\r',
+            'f' => '\f',
+            'a' => '\a',
+            'e' => '\e',
+            'c' => ReadCodePoint() ^ 64,
+            '0' => ReadOctal(),
+            'x' => ParseHex(Take("{") ? ReadUntil('}') : ReadCharacters(2)),
+            'u' => ReadUtf16Escape(),
+            < 128 and var letter when char.IsAsciiLetterOrDigit((char)letter) => throw Invalid($@"\{(char)letter} is not supported here"),
+            var quoted => quoted,
+        };
 
     private int ReadUtf16Escape()
     {
@@ -309,7 +331,8 @@ internal sealed class JavaRegexTranslator(string pattern)
 
     private static int ParseHex(string digits) =>
         int.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) && value is >= 0 and <= 0x10FFFF
-            ? value : throw Invalid($"{digits} is not a hexadecimal code point");
+            ? value
+            : throw Invalid($"{digits} is not a hexadecimal code point");
 
     private string Literal(int codePoint) => JavaCharacterSets.Range(codePoint, codePoint, _flags)!;
 
@@ -323,10 +346,14 @@ internal sealed class JavaRegexTranslator(string pattern)
     /// <summary>Returns the next character, or null at the end. Skips white space and comments if <c>(?x)</c> is enabled.</summary>
     private char? Peek()
     {
-        while (_flags.HasFlag(JavaRegexFlags.Comments) && _position < _text.Length
-            && _text[_position] is ' ' or (>= '\t' and <= '\r') or '#')
+        while (
+            _flags.HasFlag(JavaRegexFlags.Comments) && _position < _text.Length && _text[_position] is ' ' or (>= '\t' and <= '\r') or '#'
+        )
         {
-            _position = _text[_position] != '#' ? _position + 1 : _text.IndexOf('\n', _position) is >= 0 and var end ? end : _text.Length;
+            _position =
+                _text[_position] != '#' ? _position + 1
+                : _text.IndexOf('\n', _position) is >= 0 and var end ? end
+                : _text.Length;
         }
 
         return _position < _text.Length ? _text[_position] : null;
@@ -339,8 +366,10 @@ internal sealed class JavaRegexTranslator(string pattern)
         return isNext;
     }
 
-    private int ReadCodePoint() => _position < _text.Length && char.IsSurrogatePair(_text, _position)
-        ? char.ConvertToUtf32(ReadCharacters(2), 0) : ReadCharacters(1)[0];
+    private int ReadCodePoint() =>
+        _position < _text.Length && char.IsSurrogatePair(_text, _position)
+            ? char.ConvertToUtf32(ReadCharacters(2), 0)
+            : ReadCharacters(1)[0];
 
     private string ReadCharacters(int count) =>
         _position + count <= _text.Length

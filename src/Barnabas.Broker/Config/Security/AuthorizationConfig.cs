@@ -38,17 +38,24 @@ public sealed class AuthorizationConfig
         if (config.Text(AuthorizerKey) is { Length: > 0 } authorizer)
         {
             return authorizer != StandardAuthorizer
-                ? (AuthorizerKey, $"{AuthorizerKey} is {authorizer}, a Java plugin that Barnabas cannot load; use {StandardAuthorizer}")
+                    ? (AuthorizerKey, $"{AuthorizerKey} is {authorizer}, a Java plugin that Barnabas cannot load; use {StandardAuthorizer}")
                 : SuperUsers(config).Select(ValidateSuperUser).FirstOrDefault(problem => problem is not null) is { } problem
-                    ? (SuperUsersKey, problem) : null;
+                    ? (SuperUsersKey, problem)
+                : null;
         }
 
-        var unused = SuperUsers(config).Any() ? SuperUsersKey
+        var unused =
+            SuperUsers(config).Any() ? SuperUsersKey
             : config.Find(AllowIfNoAclKey) is not null && !config.Boolean(AllowIfNoAclKey) ? AllowIfNoAclKey
-            : config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow" : null;
-        return unused is null ? null
-            : (unused, $"{unused} has no effect without an authorizer, so every operation is allowed; "
-                + $"set {AuthorizerKey}={StandardAuthorizer}, or remove it");
+            : config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow"
+            : null;
+        return unused is null
+            ? null
+            : (
+                unused,
+                $"{unused} has no effect without an authorizer, so every operation is allowed; "
+                    + $"set {AuthorizerKey}={StandardAuthorizer}, or remove it"
+            );
     }
 
     private static string[] SuperUsers(BrokerConfig config) =>
@@ -58,10 +65,9 @@ public sealed class AuthorizationConfig
     {
         var type = user.IndexOf(':');
         return type <= 0 ? $"{SuperUsersKey} contains {user}, which is not a principal; write User:{user}"
-
             // A distinguished name may contain commas, so only a comma that is followed by a principal type is a mistake.
             : user.Contains($",{user[..(type + 1)]}", StringComparison.Ordinal)
-                || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
+            || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
                 ? $"{SuperUsersKey} contains the single principal {user}; separate principals with semicolons, not commas"
             : null;
     }

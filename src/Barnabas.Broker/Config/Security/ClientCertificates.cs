@@ -25,34 +25,45 @@ internal static class ClientCertificates
     /// <summary>
     /// Returns a listener's client authentication mode. As in Kafka, a SASL_SSL listener honors only the key with its listener prefix.
     /// </summary>
-    public static ClientAuthMode GetMode(BrokerConfig config, string listener, SecurityProtocol protocol) => protocol switch
-    {
-        SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key) ?? config.Text(Key)),
-        SecurityProtocol.SaslSsl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key)),
-        _ => ClientAuthMode.None,
-    };
+    public static ClientAuthMode GetMode(BrokerConfig config, string listener, SecurityProtocol protocol) =>
+        protocol switch
+        {
+            SecurityProtocol.Ssl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key) ?? config.Text(Key)),
+            SecurityProtocol.SaslSsl => Parse(config.Find(ConfigLoader.GetListenerPrefix(listener) + Key)),
+            _ => ClientAuthMode.None,
+        };
 
     /// <summary>Returns a conflict for each setting that asks for client certificates that no listener would request.</summary>
     public static IEnumerable<ConfigConflict> Find(BrokerConfig config)
     {
-        if (config.HasBroker && IsUnused(config)
-            && (config.HasController || ListenerReader.GetControllerListener(config).Protocol != SecurityProtocol.Ssl))
+        if (
+            config.HasBroker
+            && IsUnused(config)
+            && (config.HasController || ListenerReader.GetControllerListener(config).Protocol != SecurityProtocol.Ssl)
+        )
         {
             yield return new ConfigConflict(
-                [Key], $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
-                + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}");
+                [Key],
+                $"{Key} is {config.Find(Key)}, but no listener uses the protocol SSL, so no client would be asked for a "
+                    + $"certificate; a listener with SASL_SSL needs {ConfigLoader.ListenerPrefix}NAME.{Key}"
+            );
         }
 
         foreach (var name in config.Static.Keys.Concat(config.Dynamic.Keys))
         {
-            if (name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal) && name.EndsWith("." + Key, StringComparison.Ordinal)
+            if (
+                name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal)
+                && name.EndsWith("." + Key, StringComparison.Ordinal)
                 && Parse(config.Find(name)) != ClientAuthMode.None
                 && !config.Listeners.Any(listener => listener.UsesTls && name == ConfigLoader.GetListenerPrefix(listener.Name) + Key)
-                && !BelongsToOtherRole(name, config))
+                && !BelongsToOtherRole(name, config)
+            )
             {
-                yield return new ConfigConflict([name],
+                yield return new ConfigConflict(
+                    [name],
                     $"{name} is {config.Find(name)}, but there is no TLS listener with that name, so no client would be asked for a "
-                    + "certificate");
+                        + "certificate"
+                );
             }
         }
     }
@@ -65,18 +76,23 @@ internal static class ClientCertificates
         if (!config.HasBroker && IsUnused(config))
         {
             warnings.Add(
-                $"{config.GetOrigin(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL");
+                $"{config.GetOrigin(Key)}: {Key} applies only to brokers here: no listener of this controller has the protocol SSL"
+            );
         }
 
         foreach (var listener in config.Listeners)
         {
             var listenerKey = ConfigLoader.GetListenerPrefix(listener.Name) + Key;
-            if (listener.Protocol == SecurityProtocol.SaslSsl && Parse(config.Find(Key)) != ClientAuthMode.None
-                && config.Find(listenerKey) is null)
+            if (
+                listener.Protocol == SecurityProtocol.SaslSsl
+                && Parse(config.Find(Key)) != ClientAuthMode.None
+                && config.Find(listenerKey) is null
+            )
             {
                 warnings.Add(
                     $"{config.GetOrigin(Key)}: {Key} does not apply to SASL_SSL, so listener {listener.Name} does not request a client "
-                    + $"certificate; set {listenerKey} to {config.Find(Key)}, or to none if this is intended");
+                        + $"certificate; set {listenerKey} to {config.Find(Key)}, or to none if this is intended"
+                );
             }
         }
     }
@@ -86,11 +102,13 @@ internal static class ClientCertificates
 
     // Keys for the other role's listeners are accepted: brokers and controllers may share a file, and a dedicated controller also validates
     // the dynamic settings of brokers.
-    private static bool BelongsToOtherRole(string name, BrokerConfig config) => config.HasBroker
-        ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers
-            && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key
-        : !config.Listeners.Any(
-            listener => name.StartsWith(ConfigLoader.GetListenerPrefix(listener.Name), StringComparison.OrdinalIgnoreCase));
+    private static bool BelongsToOtherRole(string name, BrokerConfig config) =>
+        config.HasBroker
+            ? ListenerReader.GetControllerListener(config) is { UsesTls: true } peers
+                && name == ConfigLoader.GetListenerPrefix(peers.Name) + Key
+            : !config.Listeners.Any(listener =>
+                name.StartsWith(ConfigLoader.GetListenerPrefix(listener.Name), StringComparison.OrdinalIgnoreCase)
+            );
 
     private static ClientAuthMode Parse(string? text) =>
         Enum.TryParse<ClientAuthMode>(text, ignoreCase: true, out var mode) ? mode : ClientAuthMode.None;

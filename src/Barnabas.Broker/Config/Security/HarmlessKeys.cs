@@ -18,7 +18,8 @@ internal static class HarmlessKeys
             share.coordinator.append.linger.ms share.coordinator.cached.buffer.max.bytes share.coordinator.load.buffer.size
             share.coordinator.state.topic.compression.codec share.coordinator.threads share.fetch.purgatory.purge.interval.requests
             streams.assignor.offload.enable streams.num.warmup.replicas
-            """),
+            """
+        ),
         (
             "Tiered storage",
             "These apply only to tiered topics, which Barnabas rejects.",
@@ -36,14 +37,16 @@ internal static class HarmlessKeys
             remote.log.metadata.manager.class.name remote.log.metadata.manager.class.path remote.log.metadata.manager.impl.prefix
             remote.log.metadata.manager.listener.name remote.log.reader.max.pending.tasks remote.log.reader.threads
             remote.log.storage.manager.class.name remote.log.storage.manager.class.path remote.log.storage.manager.impl.prefix
-            """),
+            """
+        ),
         (
             "Kerberos",
             "A node does not start if a listener enables GSSAPI.",
             """
             sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules
             sasl.kerberos.service.name sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor
-            """),
+            """
+        ),
         (
             "Credentials of the node",
             "A node does not start if it would need one of these plugins, or would have to sign an assertion.",
@@ -54,7 +57,8 @@ internal static class HarmlessKeys
             sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.private.key.file
             sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.template.file
             sasl.oauthbearer.jwt.retriever.class
-            """),
+            """
+        ),
         (
             "Metrics",
             "Barnabas serves its own metrics, and does not collect those of clients.",
@@ -62,7 +66,8 @@ internal static class HarmlessKeys
             controller.performance.always.log.threshold.ms controller.performance.sample.period.ms interval.ms
             kafka.metrics.polling.interval.secs kafka.metrics.reporters match metric.reporters metrics metrics.num.samples
             metrics.recording.level metrics.sample.window.ms telemetry.max.bytes
-            """),
+            """
+        ),
         (
             "Fixed behavior",
             "Barnabas always shuts down in a controlled way, opens only the controller listener early, offers the TLS versions "
@@ -70,7 +75,8 @@ internal static class HarmlessKeys
             """
             controlled.shutdown.enable early.start.listeners sasl.oauthbearer.scope.claim.name ssl.protocol unstable.api.versions.enable
             unstable.feature.versions.enable
-            """),
+            """
+        ),
         (
             "Tuning",
             "Threads, buffers, timeouts and intervals affect performance and availability, not access or acknowledged data.",
@@ -89,7 +95,8 @@ internal static class HarmlessKeys
             sasl.oauthbearer.jwks.endpoint.retry.backoff.ms server.max.startup.time.ms socket.connection.setup.timeout.max.ms
             socket.connection.setup.timeout.ms socket.receive.buffer.bytes socket.send.buffer.bytes transaction.state.log.load.buffer.size
             unclean.leader.election.interval.ms
-            """),
+            """
+        ),
     ];
 
     public static IEnumerable<string> All => Groups.SelectMany(group => Split(group.Names));

@@ -12,7 +12,8 @@ internal static class JaasEntries
     /// <summary>The key of the JAAS file, which Kafka's scripts specify in KAFKA_OPTS.</summary>
     public const string FileKey = "barnabas.jaas.file";
 
-    private const string Key = "sasl.jaas.config", Section = "KafkaServer";
+    private const string Key = "sasl.jaas.config",
+        Section = "KafkaServer";
 
     /// <summary>Returns the JAAS entry for a listener and SASL mechanism, or null if none is configured.</summary>
     /// <param name="config">The node's configuration.</param>
@@ -27,7 +28,8 @@ internal static class JaasEntries
         {
             return FindByModule([Read(() => JaasParser.ReadLine(line), config.GetOrigin(name), name)], module)
                 ?? throw new StartupException(
-                    $"{config.GetOrigin(name)}: {name} must specify {module}, the only supported login module for {mechanism}");
+                    $"{config.GetOrigin(name)}: {name} must specify {module}, the only supported login module for {mechanism}"
+                );
         }
 
         if (config.Text(FileKey) is not { Length: > 0 } file)
@@ -36,15 +38,16 @@ internal static class JaasEntries
         }
 
         var sections = Read(() => JaasParser.ReadFile(File.ReadAllText(file)), config.GetOrigin(FileKey), file);
-        return sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var entries)
-            || sections.TryGetValue(Section, out entries)
-            ? FindByModule(entries, module) : null;
+        return
+            sections.TryGetValue($"{listener.ToLowerInvariant()}.{Section}", out var entries) || sections.TryGetValue(Section, out entries)
+            ? FindByModule(entries, module)
+            : null;
     }
 
     /// <summary>Returns an example setting, for error messages.</summary>
     public static string GetExampleSetting(BrokerConfig config, string listener, string mechanism, string module, string options) =>
         $"set {new ListenerKeys(config, listener).GetPrefixedName(Key, mechanism)}=org.apache.kafka.common.security.{module} "
-            + $"required {options};";
+        + $"required {options};";
 
     private static JaasEntry? FindByModule(IReadOnlyList<JaasEntry> entries, string module) =>
         entries.FirstOrDefault(entry => SaslConfigReader.IsKafkaClass(entry.Module, module));

@@ -35,10 +35,12 @@ public static class SafetyCriticalKeys
         new("client.quota.callback.class", "", "its quotas would not be enforced"),
         new("quota.producer.default", "9223372036854775807", "its quota would not be enforced"),
         new("quota.consumer.default", "9223372036854775807", "its quota would not be enforced"),
-        new("principal.builder.class", KafkaSecurity + "authenticator.DefaultKafkaPrincipalBuilder",
-            "principals would have different names, which DENY ACLs do not match"),
-        new("sasl.oauthbearer.jwt.validator.class", KafkaSecurity + "oauthbearer.DefaultJwtValidator",
-            "its token checks would be skipped")
+        new(
+            "principal.builder.class",
+            KafkaSecurity + "authenticator.DefaultKafkaPrincipalBuilder",
+            "principals would have different names, which DENY ACLs do not match"
+        ),
+        new("sasl.oauthbearer.jwt.validator.class", KafkaSecurity + "oauthbearer.DefaultJwtValidator", "its token checks would be skipped")
         {
             Equivalents = [KafkaSecurity + "oauthbearer.BrokerJwtValidator", KafkaSecurity + "oauthbearer.ClientJwtValidator"],
         },
@@ -97,9 +99,11 @@ public static class SafetyCriticalKeys
         var hasListenerPrefix = name.StartsWith(ConfigLoader.ListenerPrefix, StringComparison.Ordinal);
         foreach (var key in keys)
         {
-            if (name == key.Name
-                ? !key.RequiresListenerPrefix
-                : hasListenerPrefix && name.EndsWith("." + key.Name, StringComparison.Ordinal))
+            if (
+                name == key.Name
+                    ? !key.RequiresListenerPrefix
+                    : hasListenerPrefix && name.EndsWith("." + key.Name, StringComparison.Ordinal)
+            )
             {
                 return key;
             }
@@ -110,6 +114,12 @@ public static class SafetyCriticalKeys
 
     /// <summary>Returns whether a value requests the key's protection.</summary>
     internal static bool RequestsProtection(SafetyCriticalKey key, string value) =>
-        value.Trim() is { Length: > 0 } text && !key.Equivalents.Append(key.Harmless).Any(accepted => accepted is [.. var prefix, '*']
-            ? text.StartsWith(prefix, StringComparison.Ordinal) : text.Equals(accepted, StringComparison.OrdinalIgnoreCase));
+        value.Trim() is { Length: > 0 } text
+        && !key
+            .Equivalents.Append(key.Harmless)
+            .Any(accepted =>
+                accepted is [.. var prefix, '*']
+                    ? text.StartsWith(prefix, StringComparison.Ordinal)
+                    : text.Equals(accepted, StringComparison.OrdinalIgnoreCase)
+            );
 }

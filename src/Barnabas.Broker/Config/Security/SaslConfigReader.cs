@@ -11,14 +11,19 @@ namespace Barnabas.Broker.Config.Security;
 internal static class SaslConfigReader
 {
     /// <summary>The supported mechanisms other than SCRAM.</summary>
-    public const string Plain = "PLAIN", Bearer = "OAUTHBEARER";
+    public const string Plain = "PLAIN",
+        Bearer = "OAUTHBEARER";
 
     /// <summary>The supported JAAS login modules.</summary>
-    public const string PlainModule = "plain.PlainLoginModule", ScramModule = "scram.ScramLoginModule",
+    public const string PlainModule = "plain.PlainLoginModule",
+        ScramModule = "scram.ScramLoginModule",
         BearerModule = "oauthbearer.OAuthBearerLoginModule";
 
-    private const string UserPrefix = "user_", UnsecuredPrefix = "unsecured", MechanismsKey = "sasl.enabled.mechanisms",
-        HandlerKey = "sasl.server.callback.handler.class", JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url",
+    private const string UserPrefix = "user_",
+        UnsecuredPrefix = "unsecured",
+        MechanismsKey = "sasl.enabled.mechanisms",
+        HandlerKey = "sasl.server.callback.handler.class",
+        JwksUrlKey = "sasl.oauthbearer.jwks.endpoint.url",
         FrameKey = "sasl.server.max.receive.size";
 
     /// <summary>Returns the SASL settings of a listener.</summary>
@@ -29,15 +34,21 @@ internal static class SaslConfigReader
         var names = keys.Items(MechanismsKey);
         if (names.Length == 0)
         {
-            throw new StartupException($"{keys.GetOrigin(MechanismsKey)}: listener {listener} uses SASL, but {MechanismsKey} is empty; "
-                + "set it to SCRAM-SHA-512, for example");
+            throw new StartupException(
+                $"{keys.GetOrigin(MechanismsKey)}: listener {listener} uses SASL, but {MechanismsKey} is empty; "
+                    + "set it to SCRAM-SHA-512, for example"
+            );
         }
 
         return new ListenerSaslConfig(
-            [.. names.Select(name => config.Attempt(() => ReadMechanism(config, listener, name.ToUpperInvariant())))
-                .OfType<SaslMechanismConfig>()],
+            [
+                .. names
+                    .Select(name => config.Attempt(() => ReadMechanism(config, listener, name.ToUpperInvariant())))
+                    .OfType<SaslMechanismConfig>(),
+            ],
             (int)keys.Long(FrameKey),
-            (int)keys.Long("connection.failed.authentication.delay.ms"));
+            (int)keys.Long("connection.failed.authentication.delay.ms")
+        );
     }
 
     /// <summary>Returns whether a listener accepts unsigned tokens, which let a client claim any identity.</summary>
@@ -53,14 +64,17 @@ internal static class SaslConfigReader
     /// <summary>Returns an error message if no client could authenticate on one of the listeners; otherwise null.</summary>
     /// <param name="config">The configuration of a single-node cluster.</param>
     /// <param name="hasUsers">Whether the cluster has any SCRAM credentials.</param>
-    public static string? FindLockout(BrokerConfig config, bool hasUsers) => hasUsers ? null
-        : config.Listeners.FirstOrDefault(listener => listener is { UsesSasl: true, IsController: false }
-            && Read(config, listener.Name).Mechanisms.All(
-                mechanismConfig => ScramHash.Find(mechanismConfig.Mechanism) is not null)) is { } locked
+    public static string? FindLockout(BrokerConfig config, bool hasUsers) =>
+        hasUsers ? null
+        : config.Listeners.FirstOrDefault(listener =>
+            listener is { UsesSasl: true, IsController: false }
+            && Read(config, listener.Name).Mechanisms.All(mechanismConfig => ScramHash.Find(mechanismConfig.Mechanism) is not null)
+        )
+            is { } locked
             ? $"{config.GetOrigin("listeners")}: no client can authenticate on listener {locked.Name}: it accepts only SCRAM, "
                 + $"and the cluster has no users; start once "
                 + "on loopback without authentication, and add a user: barnabas user add NAME"
-            : null;
+        : null;
 
     /// <summary>
     /// Rejects SASL settings for a listener that does not use SASL, because the operator evidently expects authentication there.
@@ -71,26 +85,40 @@ internal static class SaslConfigReader
         foreach (var listener in config.Listeners)
         {
             var prefix = ConfigLoader.GetListenerPrefix(listener.Name);
-            foreach (var misplaced in config.Static.Keys.Where(key => !listener.UsesSasl && key.StartsWith(prefix, StringComparison.Ordinal)
-                && (key.EndsWith("." + MechanismsKey, StringComparison.Ordinal)
-                    || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal))))
+            foreach (
+                var misplaced in config.Static.Keys.Where(key =>
+                    !listener.UsesSasl
+                    && key.StartsWith(prefix, StringComparison.Ordinal)
+                    && (
+                        key.EndsWith("." + MechanismsKey, StringComparison.Ordinal)
+                        || key.EndsWith(".sasl.jaas.config", StringComparison.Ordinal)
+                    )
+                )
+            )
             {
-                config.Reject(new StartupException(
-                    $"{config.GetOrigin(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
-                    + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, "
-                    + "or remove the setting"));
+                config.Reject(
+                    new StartupException(
+                        $"{config.GetOrigin(misplaced)}: {misplaced} is set, but listener {listener.Name} does not use SASL; set "
+                            + $"{listener.Name}:SASL_SSL or {listener.Name}:SASL_PLAINTEXT in listener.security.protocol.map, "
+                            + "or remove the setting"
+                    )
+                );
             }
         }
     }
 
     /// <summary>Returns the delegation token settings, or null if no secret is configured.</summary>
     public static TokenSettings? ReadDelegationTokenSettings(BrokerConfig config) =>
-        config.Text("delegation.token.secret.key") is not { Length: > 0 } secret ? null
-        : new TokenSettings(
-            new TokenKeys(secret), config.Long("delegation.token.max.lifetime.ms"), config.Long("delegation.token.expiry.time.ms"))
-        {
-            ExpiryCheckIntervalMs = config.Long("delegation.token.expiry.check.interval.ms"),
-        };
+        config.Text("delegation.token.secret.key") is not { Length: > 0 } secret
+            ? null
+            : new TokenSettings(
+                new TokenKeys(secret),
+                config.Long("delegation.token.max.lifetime.ms"),
+                config.Long("delegation.token.expiry.time.ms")
+            )
+            {
+                ExpiryCheckIntervalMs = config.Long("delegation.token.expiry.check.interval.ms"),
+            };
 
     /// <summary>
     /// Returns the PLAIN or SCRAM credentials with which this node authenticates to other nodes, or null if their listener does not use
@@ -102,7 +130,11 @@ internal static class SaslConfigReader
     /// <param name="newNonce">Creates a SCRAM nonce.</param>
     /// <exception cref="StartupException">The mechanism is unsupported, or credentials are missing.</exception>
     public static (string User, ISaslMechanism Mechanism)? ReadNodeCredentials(
-        BrokerConfig config, PeerListener peers, string key, Func<string> newNonce)
+        BrokerConfig config,
+        PeerListener peers,
+        string key,
+        Func<string> newNonce
+    )
     {
         if (!peers.UsesSasl)
         {
@@ -115,16 +147,19 @@ internal static class SaslConfigReader
         {
             throw new StartupException(
                 $"{config.GetOrigin(key)}: {key} is {mechanism}, which is not supported for authentication between nodes; set it to "
-                + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms");
+                    + "SCRAM-SHA-512, SCRAM-SHA-256, PLAIN or OAUTHBEARER, and add it to sasl.enabled.mechanisms"
+            );
         }
 
         CheckLoginPlugins(config, new ListenerKeys(config, peers.Name), mechanism);
         var module = scram is null ? PlainModule : ScramModule;
         var entry = JaasEntries.Find(config, peers.Name, mechanism, module);
         return (entry?.Option("username"), entry?.Option("password")) is not ({ Length: > 0 } user, { } password)
-            ? throw new StartupException($"{config.GetOrigin(key)}: "
-                + $"this node has no user name and password to authenticate to listener {peers.Name} of other nodes; "
-                + JaasEntries.GetExampleSetting(config, peers.Name, mechanism, module, "username=\"…\" password=\"…\""))
+            ? throw new StartupException(
+                $"{config.GetOrigin(key)}: "
+                    + $"this node has no user name and password to authenticate to listener {peers.Name} of other nodes; "
+                    + JaasEntries.GetExampleSetting(config, peers.Name, mechanism, module, "username=\"…\" password=\"…\"")
+            )
             : (user, scram is null ? new PlainMechanism(user, password) : new ScramMechanism(scram, user, password, newNonce));
     }
 
@@ -151,7 +186,8 @@ internal static class SaslConfigReader
                 var description = mechanism == "GSSAPI" ? "GSSAPI (Kerberos), which" : mechanism + ", which";
                 throw new StartupException(
                     $"{keys.GetOrigin(MechanismsKey)}: listener {listener} enables {description} is not supported; set "
-                    + $"{MechanismsKey} to one or more of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER");
+                        + $"{MechanismsKey} to one or more of SCRAM-SHA-512, SCRAM-SHA-256, PLAIN and OAUTHBEARER"
+                );
         }
 
         void CheckHandler(string builtInHandler)
@@ -178,26 +214,36 @@ internal static class SaslConfigReader
     {
         foreach (var key in (ReadOnlySpan<string>)["sasl.login.class", "sasl.client.callback.handler.class"])
         {
-            if (keys.Text(key, mechanism) is { Length: > 0 } name
-                && !name.StartsWith(SafetyCriticalKeys.KafkaSecurity, StringComparison.Ordinal))
+            if (
+                keys.Text(key, mechanism) is { Length: > 0 } name
+                && !name.StartsWith(SafetyCriticalKeys.KafkaSecurity, StringComparison.Ordinal)
+            )
             {
-                config.Reject(new StartupException(
-                    $"{keys.GetOrigin(key, mechanism)}: {key} is {name}, a Java plugin that Barnabas cannot load. "
-                    + "Remove it, and set the credentials in sasl.jaas.config"));
+                config.Reject(
+                    new StartupException(
+                        $"{keys.GetOrigin(key, mechanism)}: {key} is {name}, a Java plugin that Barnabas cannot load. "
+                            + "Remove it, and set the credentials in sasl.jaas.config"
+                    )
+                );
             }
         }
     }
 
-    private static StartupException UnsupportedPlugin(ListenerKeys keys, string mechanism, string handler) => new(
-        $"{keys.GetOrigin(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a Java plugin that Barnabas cannot load; "
-            + $"remove it for {mechanism}");
+    private static StartupException UnsupportedPlugin(ListenerKeys keys, string mechanism, string handler) =>
+        new(
+            $"{keys.GetOrigin(HandlerKey, mechanism)}: {HandlerKey} is {handler}, a Java plugin that Barnabas cannot load; "
+                + $"remove it for {mechanism}"
+        );
 
     private static Dictionary<string, string> ReadPasswords(BrokerConfig config, string listener)
     {
-        var entry = JaasEntries.Find(config, listener, Plain, PlainModule) ?? throw new StartupException(
-            $"{config.GetOrigin("listeners")}: listener {listener} enables PLAIN, but no users are configured; "
-            + JaasEntries.GetExampleSetting(config, listener, Plain, PlainModule, "user_alice=\"…\""));
-        return entry.Options.Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
+        var entry = JaasEntries.Find(config, listener, Plain, PlainModule)
+            ?? throw new StartupException(
+                $"{config.GetOrigin("listeners")}: listener {listener} enables PLAIN, but no users are configured; "
+                    + JaasEntries.GetExampleSetting(config, listener, Plain, PlainModule, "user_alice=\"…\"")
+            );
+        return entry
+            .Options.Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
             .ToDictionary(option => option.Key[UserPrefix.Length..], option => option.Value, StringComparer.Ordinal);
     }
 
@@ -206,8 +252,12 @@ internal static class SaslConfigReader
         var keys = new ListenerKeys(config, listener);
         var jaas = JaasEntries.Find(config, listener, Bearer, BearerModule);
         var isUnsecured = IsUnsecured(handler, jaas);
-        if (handler.Length > 0 && !isUnsecured && !IsKafkaClass(handler, "oauthbearer.OAuthBearerValidatorCallbackHandler")
-            && !IsKafkaClass(handler, "oauthbearer.secured.OAuthBearerValidatorCallbackHandler"))
+        if (
+            handler.Length > 0
+            && !isUnsecured
+            && !IsKafkaClass(handler, "oauthbearer.OAuthBearerValidatorCallbackHandler")
+            && !IsKafkaClass(handler, "oauthbearer.secured.OAuthBearerValidatorCallbackHandler")
+        )
         {
             config.Reject(UnsupportedPlugin(keys, Bearer, handler));
         }
@@ -223,17 +273,26 @@ internal static class SaslConfigReader
                     ScopeClaim = jaas?.Option("unsecuredValidatorScopeClaimName") ?? "scope",
                     Scope = (jaas?.Option("unsecuredValidatorRequiredScope") ?? "").Split(' ', StringSplitOptions.RemoveEmptyEntries),
                 },
-                null, long.MaxValue, long.MaxValue);
+                null,
+                long.MaxValue,
+                long.MaxValue
+            );
         }
 
         if (jwksUrl is null)
         {
-            throw new StartupException($"{keys.GetOrigin(MechanismsKey, Bearer)}: listener {listener} enables OAUTHBEARER, but "
-                + $"token signatures cannot be verified; set {JwksUrlKey} to the URL of the issuer's keys (https://… or file:///…)");
+            throw new StartupException(
+                $"{keys.GetOrigin(MechanismsKey, Bearer)}: listener {listener} enables OAUTHBEARER, but "
+                    + $"token signatures cannot be verified; set {JwksUrlKey} to the URL of the issuer's keys (https://… or file:///…)"
+            );
         }
 
-        return new BearerConfig(ReadBearerRules(config, keys), jwksUrl, keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
-            keys.Long("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", Bearer))
+        return new BearerConfig(
+            ReadBearerRules(config, keys),
+            jwksUrl,
+            keys.Long("sasl.oauthbearer.jwks.endpoint.refresh.ms", Bearer),
+            keys.Long("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", Bearer)
+        )
         {
             Truststore = NodeTokenConfigReader.ReadTruststore(jaas),
         };
@@ -245,7 +304,8 @@ internal static class SaslConfigReader
 
     private static BearerRules ReadBearerRules(BrokerConfig config, ListenerKeys keys)
     {
-        const string Issuer = "sasl.oauthbearer.expected.issuer", Audience = "sasl.oauthbearer.expected.audience";
+        const string Issuer = "sasl.oauthbearer.expected.issuer",
+            Audience = "sasl.oauthbearer.expected.audience";
         Check(Issuer, "sasl.oauthbearer.allow.unverified.issuer", "from any issuer with a key in the JWKS");
         Check(Audience, "sasl.oauthbearer.allow.unverified.audience", "issued for any other service");
         return new BearerRules
@@ -259,12 +319,18 @@ internal static class SaslConfigReader
 
         void Check(string key, string optOutKey, string tokenDescription)
         {
-            if (string.IsNullOrEmpty(keys.Text(key, Bearer))
-                && !string.Equals(keys.Text(optOutKey, Bearer), "true", StringComparison.OrdinalIgnoreCase))
+            if (
+                string.IsNullOrEmpty(keys.Text(key, Bearer))
+                && !string.Equals(keys.Text(optOutKey, Bearer), "true", StringComparison.OrdinalIgnoreCase)
+            )
             {
-                config.Reject(new StartupException($"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, "
-                    + $"so tokens {tokenDescription} would be accepted; set it, or set "
-                    + $"{optOutKey}=true to allow that"));
+                config.Reject(
+                    new StartupException(
+                        $"{keys.GetOrigin(JwksUrlKey, Bearer)}: {key} is not set, "
+                            + $"so tokens {tokenDescription} would be accepted; set it, or set "
+                            + $"{optOutKey}=true to allow that"
+                    )
+                );
             }
         }
     }

@@ -16,14 +16,22 @@ internal static class SecretFiles
             yield break;
         }
 
-        if (file is not null && settings.Values.Any(setting => setting.UnresolvedValue is null && HasSecret(setting)
-            && setting.Origin.StartsWith(file + ",", StringComparison.Ordinal)) && IsWorldReadable(file))
+        if (
+            file is not null
+            && settings.Values.Any(setting =>
+                setting.UnresolvedValue is null && HasSecret(setting) && setting.Origin.StartsWith(file + ",", StringComparison.Ordinal)
+            )
+            && IsWorldReadable(file)
+        )
         {
             yield return FormatWarning(file);
         }
 
-        if (settings.TryGetValue(JaasEntries.FileKey, out var jaas) && IsWorldReadable(jaas.Value)
-            && HasPassword(() => JaasParser.ReadFile(File.ReadAllText(jaas.Value)).Values.SelectMany(section => section)))
+        if (
+            settings.TryGetValue(JaasEntries.FileKey, out var jaas)
+            && IsWorldReadable(jaas.Value)
+            && HasPassword(() => JaasParser.ReadFile(File.ReadAllText(jaas.Value)).Values.SelectMany(section => section))
+        )
         {
             yield return FormatWarning(jaas.Value);
         }
@@ -31,22 +39,33 @@ internal static class SecretFiles
 
     // Not every key of Kafka's type "password" holds a secret: the type also covers certificates, and JAAS lines that only name a login
     // module.
-    private static bool HasSecret(ConfigSetting setting) => setting.Value.Length > 0 && ConfigLoader.Find(setting.Key) switch
-    {
-        { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } =>
-            setting.Value.Contains("PRIVATE KEY", StringComparison.Ordinal),
-        { Name: "sasl.jaas.config" } => HasPassword(() => [JaasParser.ReadLine(setting.Value)]),
-        var key => key is { IsSensitive: true },
-    };
+    private static bool HasSecret(ConfigSetting setting) =>
+        setting.Value.Length > 0
+        && ConfigLoader.Find(setting.Key) switch
+        {
+            { Name: "ssl.truststore.certificates" or "ssl.keystore.certificate.chain" } => setting.Value.Contains(
+                "PRIVATE KEY",
+                StringComparison.Ordinal
+            ),
+            { Name: "sasl.jaas.config" } => HasPassword(() => [JaasParser.ReadLine(setting.Value)]),
+            var key => key is { IsSensitive: true },
+        };
 
     private static bool HasPassword(Func<IEnumerable<JaasEntry>> read)
     {
         try
         {
-            return read().SelectMany(entry => entry.Options).Any(option => option.Value.Length > 0
-                && (option.Key.StartsWith("user_", StringComparison.Ordinal) || option.Key == "ssl.keystore.key"
-                    || option.Key.Contains("password", StringComparison.OrdinalIgnoreCase)
-                    || option.Key.Contains("secret", StringComparison.OrdinalIgnoreCase)));
+            return read()
+                .SelectMany(entry => entry.Options)
+                .Any(option =>
+                    option.Value.Length > 0
+                    && (
+                        option.Key.StartsWith("user_", StringComparison.Ordinal)
+                        || option.Key == "ssl.keystore.key"
+                        || option.Key.Contains("password", StringComparison.OrdinalIgnoreCase)
+                        || option.Key.Contains("secret", StringComparison.OrdinalIgnoreCase)
+                    )
+                );
         }
         catch (Exception exception) when (exception is FormatException or IOException or UnauthorizedAccessException)
         {

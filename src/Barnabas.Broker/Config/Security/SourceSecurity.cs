@@ -12,8 +12,11 @@ namespace Barnabas.Broker.Config.Security;
 /// <param name="Mechanism">The SASL mechanism, or null.</param>
 internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
 {
-    private const string ProtocolKey = "security.protocol", MechanismKey = "sasl.mechanism", JaasKey = "sasl.jaas.config",
-        EndpointKey = "sasl.oauthbearer.token.endpoint.url", ClientKeys = "sasl.oauthbearer.client.credentials.client.";
+    private const string ProtocolKey = "security.protocol",
+        MechanismKey = "sasl.mechanism",
+        JaasKey = "sasl.jaas.config",
+        EndpointKey = "sasl.oauthbearer.token.endpoint.url",
+        ClientKeys = "sasl.oauthbearer.client.credentials.client.";
 
     /// <summary>The username for PLAIN or SCRAM.</summary>
     public string User { get; init; } = "";
@@ -28,8 +31,12 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
     public static string? Validate(MirrorConfig mirror)
     {
         // Errors quote the other values, and would reveal what a placeholder has read.
-        if (MirrorKeys.ConnectionKeys.FirstOrDefault(key => MirrorConfigRules.FindKey(key)!.Type != ConfigType.Password
-            && Placeholders.HasAny(mirror.Text(key) ?? "")) is { } visible)
+        if (
+            MirrorKeys.ConnectionKeys.FirstOrDefault(key =>
+                MirrorConfigRules.FindKey(key)!.Type != ConfigType.Password && Placeholders.HasAny(mirror.Text(key) ?? "")
+            ) is
+            { } visible
+        )
         {
             return $"{visible} is not a secret, so it cannot have a placeholder";
         }
@@ -40,10 +47,17 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
             return $"{ProtocolKey} is {protocol}; use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
         }
 
-        var (usesSasl, usesTls) =
-            (protocol.StartsWith("SASL", StringComparison.Ordinal), protocol.EndsWith("SSL", StringComparison.Ordinal));
-        if (mirror.Values.Keys.FirstOrDefault(key => (!usesSasl && key.StartsWith("sasl.", StringComparison.Ordinal))
-            || (!usesTls && key.StartsWith("ssl.", StringComparison.Ordinal))) is { } unused)
+        var (usesSasl, usesTls) = (
+            protocol.StartsWith("SASL", StringComparison.Ordinal),
+            protocol.EndsWith("SSL", StringComparison.Ordinal)
+        );
+        if (
+            mirror.Values.Keys.FirstOrDefault(key =>
+                (!usesSasl && key.StartsWith("sasl.", StringComparison.Ordinal))
+                || (!usesTls && key.StartsWith("ssl.", StringComparison.Ordinal))
+            ) is
+            { } unused
+        )
         {
             return $"{unused} has no effect with {ProtocolKey}={protocol}; remove it, or change the protocol";
         }
@@ -67,11 +81,14 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
 
         var providers = new ConfigProviders(broker.Static, []) { RequiresAllowList = true };
         var values = MirrorKeys.ConnectionKeys.ToDictionary(
-            key => key, key => providers.Resolve(new ConfigSetting(key, mirror.Text(key) ?? "", $"broker {broker.NodeId}")).Value);
+            key => key,
+            key => providers.Resolve(new ConfigSetting(key, mirror.Text(key) ?? "", $"broker {broker.NodeId}")).Value
+        );
         string? Text(string key) => values[key] is { Length: > 0 } value ? value : null;
         var security = new SourceSecurity(
             Text(ProtocolKey)!.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) ? TlsSettings.Read(Text) : null,
-            Text(MechanismKey)?.ToUpperInvariant());
+            Text(MechanismKey)?.ToUpperInvariant()
+        );
         return security.Mechanism is null ? security
             : security.Mechanism == SaslConfigReader.Bearer ? security with { Token = ReadToken(Text, broker) }
             : ReadPassword(Text(JaasKey), out var user, out var password) is { } problem ? throw new StartupException(problem)
@@ -86,8 +103,11 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
         (user, password) = ("", "");
         try
         {
-            if (jaas is null || JaasParser.ReadLine(jaas) is var entry && (entry.Option("username"), entry.Option("password"))
-                is not ({ Length: > 0 } foundUser, { } foundPassword))
+            if (
+                jaas is null
+                || JaasParser.ReadLine(jaas) is var entry
+                    && (entry.Option("username"), entry.Option("password")) is not ({ Length: > 0 } foundUser, { } foundPassword)
+            )
             {
                 return $"{JaasKey} must have a login module with username=\"…\" and password=\"…\"";
             }
@@ -105,11 +125,15 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
     {
         // The URL comes from a request. Without the list, it could make the broker read a local file or call an internal service.
         var url = find(EndpointKey);
-        if (!broker.Items(NodeTokenConfigReader.AllowedKey).Contains(url) || !Uri.TryCreate(url, UriKind.Absolute, out var endpoint)
-            || endpoint.Scheme is not ("https" or "http" or "file"))
+        if (
+            !broker.Items(NodeTokenConfigReader.AllowedKey).Contains(url)
+            || !Uri.TryCreate(url, UriKind.Absolute, out var endpoint)
+            || endpoint.Scheme is not ("https" or "http" or "file")
+        )
         {
             throw new StartupException(
-                $"{EndpointKey} must be a URL that {NodeTokenConfigReader.AllowedKey} lists on broker {broker.NodeId}");
+                $"{EndpointKey} must be a URL that {NodeTokenConfigReader.AllowedKey} lists on broker {broker.NodeId}"
+            );
         }
 
         try

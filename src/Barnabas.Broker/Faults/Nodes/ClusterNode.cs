@@ -9,7 +9,12 @@ namespace Barnabas.Broker.Faults.Nodes;
 
 /// <summary>One node of an embedded cluster, across restarts. Owned by its caller, which makes one call at a time.</summary>
 internal sealed class ClusterNode(
-    LocalClusterNode plan, BrokerConfig config, NetworkPartitions partitions, SystemClock clock, OperatorLog log)
+    LocalClusterNode plan,
+    BrokerConfig config,
+    NetworkPartitions partitions,
+    SystemClock clock,
+    OperatorLog log
+)
 {
     private NodeLifetime? _lifetime;
     private BrokerNode? _node;
@@ -23,15 +28,19 @@ internal sealed class ClusterNode(
     public async Task StartAsync()
     {
         var lifetime = new NodeLifetime(plan.Id, partitions);
-        _node = await BrokerNode.StartAsync(new BrokerNodeOptions
-        {
-            Config = config,
-            Clock = clock,
-            Disk = new KillableDisk(new FileDisk(), lifetime),
-            WrapTransport = wire => new KillableTransport(wire, lifetime),
-            Faults = Faults,
-            Log = log,
-        }).ConfigureAwait(false);
+        _node = await BrokerNode
+            .StartAsync(
+                new BrokerNodeOptions
+                {
+                    Config = config,
+                    Clock = clock,
+                    Disk = new KillableDisk(new FileDisk(), lifetime),
+                    WrapTransport = wire => new KillableTransport(wire, lifetime),
+                    Faults = Faults,
+                    Log = log,
+                }
+            )
+            .ConfigureAwait(false);
         _lifetime = lifetime;
     }
 

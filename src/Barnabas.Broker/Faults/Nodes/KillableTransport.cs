@@ -8,8 +8,12 @@ namespace Barnabas.Broker.Faults.Nodes;
 internal sealed class KillableTransport(ITransport transport, NodeLifetime lifetime) : ITransport
 {
     public ITransportListener Listen(
-        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
-        transport.Listen(endPoint, maxBacklog, loops, new Acceptor(acceptor, lifetime), paused);
+        IPEndPoint endPoint,
+        int maxBacklog,
+        IReadOnlyList<Loop> loops,
+        ITransportAcceptor acceptor,
+        bool paused
+    ) => transport.Listen(endPoint, maxBacklog, loops, new Acceptor(acceptor, lifetime), paused);
 
     public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>
         new KillableSocket(transport.Connect(host, endPoint, loop, events), () => lifetime.CanReach(endPoint.Port));

@@ -9,7 +9,8 @@ internal sealed class NetworkPartitions(IReadOnlyList<LocalClusterNode> nodes)
     private ImmutableHashSet<(int, int)> _blocked = [];
 
     /// <summary>Whether a node is partitioned from the node that listens on a port.</summary>
-    public bool IsBlocked(int node, int port) => Volatile.Read(ref _blocked) is { IsEmpty: false } blocked
+    public bool IsBlocked(int node, int port) =>
+        Volatile.Read(ref _blocked) is { IsEmpty: false } blocked
         && nodes.FirstOrDefault(other => other.Client.Port == port || other.ControllerPort == port) is { } peer
         && blocked.Contains((node, peer.Id));
 

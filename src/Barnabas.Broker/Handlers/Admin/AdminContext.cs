@@ -17,8 +17,13 @@ namespace Barnabas.Broker.Handlers.Admin;
 /// <param name="Config">Returns the broker's current configuration.</param>
 /// <param name="WhenApplied">Runs an action once the replicas of some topics (null: all) reflect the metadata up to an offset.</param>
 public sealed record AdminContext(
-    int NodeId, string ClusterId, QuorumDriver Quorum, ControllerChannel Controller, Func<BrokerConfig> Config,
-    Action<long, IReadOnlySet<string>?, Action> WhenApplied)
+    int NodeId,
+    string ClusterId,
+    QuorumDriver Quorum,
+    ControllerChannel Controller,
+    Func<BrokerConfig> Config,
+    Action<long, IReadOnlySet<string>?, Action> WhenApplied
+)
 {
     /// <summary>The authorized operations on a topic when no authorizer is configured, as a bit set indexed by operation code.</summary>
     public static int TopicOperations { get; } = ResourceKinds.GetOperations(ResourceKind.Topic);
@@ -47,17 +52,18 @@ public sealed record AdminContext(
     /// Runs <paramref name="callback"/> on the metadata loop once the local replicas of the topics reflect the latest metadata, or after
     /// the timeout. The timeout keeps a slow disk from blocking every client.
     /// </summary>
-    internal void WhenPartitionsReady(IReadOnlySet<string>? topics, long timeoutMs, Action callback) => Quorum.Post(() =>
-    {
-        var timeout = new LoopTimer(Quorum.Loop, callback);
-        timeout.Set(timeoutMs);
-        WhenApplied(Image.EndOffset, topics, () => Quorum.Post(() =>
+    internal void WhenPartitionsReady(IReadOnlySet<string>? topics, long timeoutMs, Action callback) =>
+        Quorum.Post(() =>
         {
-            if (timeout.IsSet)
-            {
-                timeout.Cancel();
-                callback();
-            }
-        }));
-    });
+            var timeout = new LoopTimer(Quorum.Loop, callback);
+            timeout.Set(timeoutMs);
+            WhenApplied(Image.EndOffset, topics, () => Quorum.Post(() =>
+                {
+                    if (timeout.IsSet)
+                    {
+                        timeout.Cancel();
+                        callback();
+                    }
+                }));
+        });
 }

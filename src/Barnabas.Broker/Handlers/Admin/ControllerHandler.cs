@@ -27,20 +27,21 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
     /// </summary>
     private protected void SendToController(Request request, TRequest message, Caller caller, Action<TResponse> onResponse) =>
         context.Controller.Send<TResponse>(
-        message,
-        request.ApiVersion,
-        GetTimeoutMs(message),
-        (error, response) =>
-        {
-            if (response is null)
+            message,
+            request.ApiVersion,
+            GetTimeoutMs(message),
+            (error, response) =>
             {
-                request.Complete(CreateErrorResponse(message, error));
-                return;
-            }
+                if (response is null)
+                {
+                    request.Complete(CreateErrorResponse(message, error));
+                    return;
+                }
 
-            onResponse(response);
-        },
-        caller);
+                onResponse(response);
+            },
+            caller
+        );
 
     /// <summary>Returns how long the client waits for the commit, in milliseconds. Unlimited if the API has no timeout field.</summary>
     protected virtual long GetTimeoutMs(TRequest request) => long.MaxValue;

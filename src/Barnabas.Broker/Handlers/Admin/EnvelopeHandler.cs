@@ -44,17 +44,25 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
 
         var caller = new Caller(principal, new IPAddress(address)).WithClientId(Encoding.UTF8.GetString(clientId));
         var (version, correlationId) = (header.Version, header.CorrelationId);
-        context.Quorum.Post(() => context.Controller.Decide<IMessage>(innerRequest, version, long.MaxValue, (error, response) =>
-        {
-            var envelope = new EnvelopeResponse { ErrorCode = error };
-            if (response is not null)
-            {
-                using var frame = new ByteWriter();
-                FrameCodec.WriteResponse(frame, response, version, correlationId);
-                envelope.ResponseData = frame.Written.ToArray();
-            }
+        context.Quorum.Post(() =>
+            context.Controller.Decide<IMessage>(
+                innerRequest,
+                version,
+                long.MaxValue,
+                (error, response) =>
+                {
+                    var envelope = new EnvelopeResponse { ErrorCode = error };
+                    if (response is not null)
+                    {
+                        using var frame = new ByteWriter();
+                        FrameCodec.WriteResponse(frame, response, version, correlationId);
+                        envelope.ResponseData = frame.Written.ToArray();
+                    }
 
-            request.Complete(envelope);
-        }, caller));
+                    request.Complete(envelope);
+                },
+                caller
+            )
+        );
     }
 }

@@ -89,7 +89,7 @@ internal sealed class ColdBlockCache
         lock (_blocks)
         {
             var added = new List<ColdBlock>();
-            for (var position = start; position < end;)
+            for (var position = start; position < end; )
             {
                 if (Find(origin, position) is { } present)
                 {

@@ -25,15 +25,21 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     /// <summary>
     /// Cold reads fill at most one sixteenth of the memory per minute, so they do not evict data that was used in the last 15 minutes.
     /// </summary>
-    private const int MemoryDivisor = 16, WindowSeconds = 60;
+    private const int MemoryDivisor = 16,
+        WindowSeconds = 60;
 
     /// <summary>Caching a read is pointless if the previous one was so long ago that its data would have been evicted.</summary>
     private const long RepeatWindowUs = MemoryDivisor * WindowSeconds * 1_000_000L;
 
-    private const int MinBlocks = 16, MaxBlocks = 128, ChunkBytes = 128 << 10;
+    private const int MinBlocks = 16,
+        MaxBlocks = 128,
+        ChunkBytes = 128 << 10;
 
-    private readonly RateLimiter _cacheRateLimiter =
-        new((double)memoryBytes / MemoryDivisor / WindowSeconds, WindowSeconds * 1_000_000L, MaxDebtUs: 1);
+    private readonly RateLimiter _cacheRateLimiter = new(
+        (double)memoryBytes / MemoryDivisor / WindowSeconds,
+        WindowSeconds * 1_000_000L,
+        MaxDebtUs: 1
+    );
     private long _cachedUntilUs = RateLimiter.InitialState;
     private uint _next;
 
@@ -111,13 +117,13 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
     private bool TryAcquireCacheBudget(int length)
     {
         var nowUs = clock.MonotonicUs;
-        long before, after;
+        long before,
+            after;
         do
         {
             before = Volatile.Read(ref _cachedUntilUs);
             after = _cacheRateLimiter.Charge(before, length, nowUs);
-        }
-        while (after <= nowUs && Interlocked.CompareExchange(ref _cachedUntilUs, after, before) != before);
+        } while (after <= nowUs && Interlocked.CompareExchange(ref _cachedUntilUs, after, before) != before);
         return after <= nowUs;
     }
 
@@ -132,8 +138,10 @@ internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
         try
         {
             var position = slice.Position;
-            while (position < slice.End
-                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.End - position)), position) is > 0 and var read)
+            while (
+                position < slice.End
+                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.End - position)), position) is > 0 and var read
+            )
             {
                 position += read;
             }

@@ -9,6 +9,7 @@ using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
+
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -24,9 +25,15 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// <param name="leaderThrottle">Throttles the data sent to followers, or null for no limit.</param>
 /// <param name="traffic">The per-topic traffic counters, or null to count nothing.</param>
 internal sealed class FetchHandler(
-    PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, int maxResponseBytes, Action<Replica> onFollowerCaughtUp,
-    bool selectsPreferredReplica = false, ReplicationThrottle? leaderThrottle = null, BrokerTraffic? traffic = null)
-    : IRequestHandler
+    PartitionFinder partitions,
+    FetchSessionCache sessions,
+    ColdReads cold,
+    int maxResponseBytes,
+    Action<Replica> onFollowerCaughtUp,
+    bool selectsPreferredReplica = false,
+    ReplicationThrottle? leaderThrottle = null,
+    BrokerTraffic? traffic = null
+) : IRequestHandler
 {
     private const int FinalEpoch = -1;
     private const int InitialEpoch = 0;
@@ -50,7 +57,8 @@ internal sealed class FetchHandler(
         }
 
         var work = _pool.Rent();
-        var limit = view.ReplicaId >= 0 ? ReadLimit.LogEnd
+        var limit =
+            view.ReplicaId >= 0 ? ReadLimit.LogEnd
             : view.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
             : ReadLimit.HighWatermark;
 
@@ -59,8 +67,11 @@ internal sealed class FetchHandler(
         work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, limit);
         if (view.ReplicaId < 0 && request.ApiVersion >= FirstVersionWithRack)
         {
-            work.AllowFollowerReads(selectsPreferredReplica && view.RackId.Length > 0
-                ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name) : null);
+            work.AllowFollowerReads(
+                selectsPreferredReplica && view.RackId.Length > 0
+                    ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name)
+                    : null
+            );
         }
 
         var error = ResolveSession(view, work);
@@ -78,9 +89,11 @@ internal sealed class FetchHandler(
 
         if (view.ReplicaId >= 0)
         {
-            work.Serve((view.ReplicaId, view.ReplicaEpoch), leaderThrottle is { IsEnabled: true }
-                ? leaderThrottle
-                : null, onFollowerCaughtUp);
+            work.Serve(
+                (view.ReplicaId, view.ReplicaEpoch),
+                leaderThrottle is { IsEnabled: true } ? leaderThrottle : null,
+                onFollowerCaughtUp
+            );
             return;
         }
 

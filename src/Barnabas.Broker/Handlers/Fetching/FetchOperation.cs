@@ -10,6 +10,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Messages.Views;
+
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -35,7 +36,12 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     private bool _applied;
 
     public FetchOperation(
-        WorkPool<FetchOperation> pool, PartitionFinder partitions, FetchSessionCache sessions, ColdReads cold, BrokerTraffic? traffic)
+        WorkPool<FetchOperation> pool,
+        PartitionFinder partitions,
+        FetchSessionCache sessions,
+        ColdReads cold,
+        BrokerTraffic? traffic
+    )
     {
         _sessions = sessions;
         _traffic = traffic;
@@ -139,9 +145,15 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         {
             var partition = _reads.GetPartition(i);
             var position = new FollowerPosition(
-                partition.CurrentLeaderEpoch, partition.FetchOffset, partition.LastFetchedEpoch, partition.FollowerLogStartOffset);
-            if (partition.Replica is not { } replica
-                || !_partitions.IsFollower(replica.TopicId, partition.Partition, follower.Id, follower.Epoch))
+                partition.CurrentLeaderEpoch,
+                partition.FetchOffset,
+                partition.LastFetchedEpoch,
+                partition.FollowerLogStartOffset
+            );
+            if (
+                partition.Replica is not { } replica
+                || !_partitions.IsFollower(replica.TopicId, partition.Partition, follower.Id, follower.Epoch)
+            )
             {
                 partition.FollowerState = null;
             }

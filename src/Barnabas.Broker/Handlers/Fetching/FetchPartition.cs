@@ -5,6 +5,7 @@ using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Security.Authorization;
+
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -134,9 +135,10 @@ internal sealed class FetchPartition
         {
             // Like Kafka, the session remembers the name of a topic ID, so it can distinguish a deleted topic from a recreated one.
             ResolvedTopicName ??= byId ? partitions.FindTopicName(TopicId) : Encoding.UTF8.GetString(TopicName);
-            MissingReplicaError = topic is null && ResolvedTopicName is not null && held.Find(ResolvedTopicName, Partition) is not null
-                ? ErrorCode.InconsistentTopicId
-                : partitions.GetMissingReplicaError(ResolvedTopicName, Partition);
+            MissingReplicaError =
+                topic is null && ResolvedTopicName is not null && held.Find(ResolvedTopicName, Partition) is not null
+                    ? ErrorCode.InconsistentTopicId
+                    : partitions.GetMissingReplicaError(ResolvedTopicName, Partition);
         }
 
         return Replica;

@@ -12,6 +12,7 @@ using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Segments;
+
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
@@ -162,8 +163,14 @@ internal sealed class FetchPartitionReads
         for (var i = 0; i < Count; i++)
         {
             ref var read = ref _reads[i];
-            if (read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null
-                || read.IsThrottled || read.Slice.IsTooSmall)
+            if (
+                read.Error != ErrorCode.None
+                || read.RecordBytes > 0
+                || read.Diverging is not null
+                || read.PreferredReadReplica is not null
+                || read.IsThrottled
+                || read.Slice.IsTooSmall
+            )
             {
                 return false;
             }
@@ -316,8 +323,7 @@ internal sealed class FetchPartitionReads
             {
                 return false;
             }
-        }
-        while (slice.IsStale);
+        } while (slice.IsStale);
         read.Error = slice.ErrorCode;
         read.Records = slice.Bytes;
         read.Slice = slice;
@@ -364,9 +370,12 @@ internal sealed class FetchPartitionReads
             }
         }
 
-        return (partition.FetchOffset < view.LogStartOffset || partition.FetchOffset > view.LogEndOffset
-            ? ErrorCode.OffsetOutOfRange
-            : ErrorCode.None, null);
+        return (
+            partition.FetchOffset < view.LogStartOffset || partition.FetchOffset > view.LogEndOffset
+                ? ErrorCode.OffsetOutOfRange
+                : ErrorCode.None,
+            null
+        );
     }
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
@@ -379,6 +388,10 @@ internal sealed class FetchPartitionReads
         _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
 
     private static bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
-        read.Error != ErrorCode.None || read.RecordBytes > 0 || read.Diverging is not null || read.PreferredReadReplica is not null
-        || read.View!.HighWatermark != partition.SentHighWatermark || read.View.LogStartOffset != partition.SentLogStartOffset;
+        read.Error != ErrorCode.None
+        || read.RecordBytes > 0
+        || read.Diverging is not null
+        || read.PreferredReadReplica is not null
+        || read.View!.HighWatermark != partition.SentHighWatermark
+        || read.View.LogStartOffset != partition.SentLogStartOffset;
 }

@@ -38,7 +38,14 @@ internal static class FetchResponseEncoder
             response.BeginTopic(cursor.TopicName, cursor.TopicId, cursor.PartitionCount);
             while (cursor.NextPartition())
             {
-                response.WritePartition(new FetchedPartition { Index = cursor.Partition, Error = error, HasAbortedTransactions = true });
+                response.WritePartition(
+                    new FetchedPartition
+                    {
+                        Index = cursor.Partition,
+                        Error = error,
+                        HasAbortedTransactions = true,
+                    }
+                );
             }
         }
 
@@ -50,8 +57,14 @@ internal static class FetchResponseEncoder
     {
         List<FetchResponse.NodeEndpoint>? leaders = null;
         var response = new FetchResponseWriter(
-            request.Reply, request.ApiVersion, throttleMs: 0, ErrorCode.None, session?.Id ?? 0, CountTopics(reads));
-        for (var i = FindNextIncluded(reads, 0); i < reads.Count;)
+            request.Reply,
+            request.ApiVersion,
+            throttleMs: 0,
+            ErrorCode.None,
+            session?.Id ?? 0,
+            CountTopics(reads)
+        );
+        for (var i = FindNextIncluded(reads, 0); i < reads.Count; )
         {
             var end = FindTopicEnd(reads, i, out var partitions);
             var first = reads.GetPartition(i);
@@ -89,36 +102,50 @@ internal static class FetchResponseEncoder
         if (!leaders.Exists(known => known.NodeId == leader.NodeId))
         {
             var (host, port) = (leader.Endpoint!.Host, leader.Endpoint.Port);
-            leaders.Add(new() { NodeId = leader.NodeId, Host = host, Port = port, Rack = leader.Rack });
+            leaders.Add(
+                new()
+                {
+                    NodeId = leader.NodeId,
+                    Host = host,
+                    Port = port,
+                    Rack = leader.Rack,
+                }
+            );
         }
     }
 
     private static void WritePartition(
-        Request request, ref FetchResponseWriter response, FetchPartition partition, ref FetchPartitionResult read, bool readCommitted,
-        PartitionLeader? leader)
+        Request request,
+        ref FetchResponseWriter response,
+        FetchPartition partition,
+        ref FetchPartitionResult read,
+        bool readCommitted,
+        PartitionLeader? leader
+    )
     {
         var view = read.View;
-        var listed = readCommitted && view is not null && !read.Slice.IsTooSmall
-            ? view.ListAborted(read.Slice, partition.FetchOffset)
-            : null;
+        var listed =
+            readCommitted && view is not null && !read.Slice.IsTooSmall ? view.ListAborted(read.Slice, partition.FetchOffset) : null;
         var aborted = listed is { Count: > 0 } ? listed.Select(ToResponseEntry).ToArray() : [];
         var isUnknown = read.Error is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
-        var recordsPosition = response.WritePartition(new FetchedPartition
-        {
-            Index = partition.Partition,
-            Error = read.Error,
-            HighWatermark = view?.HighWatermark ?? -1,
-            LastStableOffset = view?.LastStableOffset ?? -1,
-            LogStartOffset = view?.LogStartOffset ?? -1,
-            DivergingEpoch = read.Diverging?.Epoch ?? -1,
-            DivergingEndOffset = read.Diverging?.StartOffset ?? -1,
-            PreferredReadReplica = read.PreferredReadReplica ?? -1,
-            CurrentLeaderId = leader?.NodeId ?? -1,
-            CurrentLeaderEpoch = leader?.Epoch ?? -1,
-            AbortedTransactions = aborted,
-            HasAbortedTransactions = isUnknown || listed is not null || (readCommitted && read.Diverging is not null),
-            RecordsLength = read.RecordBytes,
-        });
+        var recordsPosition = response.WritePartition(
+            new FetchedPartition
+            {
+                Index = partition.Partition,
+                Error = read.Error,
+                HighWatermark = view?.HighWatermark ?? -1,
+                LastStableOffset = view?.LastStableOffset ?? -1,
+                LogStartOffset = view?.LogStartOffset ?? -1,
+                DivergingEpoch = read.Diverging?.Epoch ?? -1,
+                DivergingEndOffset = read.Diverging?.StartOffset ?? -1,
+                PreferredReadReplica = read.PreferredReadReplica ?? -1,
+                CurrentLeaderId = leader?.NodeId ?? -1,
+                CurrentLeaderEpoch = leader?.Epoch ?? -1,
+                AbortedTransactions = aborted,
+                HasAbortedTransactions = isUnknown || listed is not null || (readCommitted && read.Diverging is not null),
+                RecordsLength = read.RecordBytes,
+            }
+        );
         // The reply takes ownership of the reference.
         read.Length = read.RecordBytes;
         if (read.Blocks is { } blocks)
@@ -142,8 +169,13 @@ internal static class FetchResponseEncoder
             // After a truncation, the replica's callback would take the end of the file for corruption.
             var readFailed = partition.Replica!.OnReadFailed;
             request.AddSlice(
-                recordsPosition, records.Data, records.Position, records.Length, records.Lease,
-                read.View!.Generation.HasEnded ? null : readFailed);
+                recordsPosition,
+                records.Data,
+                records.Position,
+                records.Length,
+                records.Lease,
+                read.View!.Generation.HasEnded ? null : readFailed
+            );
         }
     }
 

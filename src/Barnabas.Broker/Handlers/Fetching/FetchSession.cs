@@ -42,7 +42,12 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
         var key = Key.From(topicId, name, partition);
         if (!_index.TryGetValue(key, out var entry))
         {
-            entry = new FetchPartition { TopicId = topicId, TopicName = name.ToArray(), Partition = partition };
+            entry = new FetchPartition
+            {
+                TopicId = topicId,
+                TopicName = name.ToArray(),
+                Partition = partition,
+            };
             entry.SessionNode = _order.AddLast(entry);
             _index.Add(key, entry);
         }

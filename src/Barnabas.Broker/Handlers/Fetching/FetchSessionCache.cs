@@ -54,8 +54,7 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
             do
             {
                 id = (int)(randomness.NextUInt64() & int.MaxValue);
-            }
-            while (id == 0 || _sessions.ContainsKey(id));
+            } while (id == 0 || _sessions.ContainsKey(id));
             var session = new FetchSession(id, usesTopicIds) { LastUsedUs = clock.MonotonicUs };
             session.TryEnter();
             _sessions.Add(id, session);

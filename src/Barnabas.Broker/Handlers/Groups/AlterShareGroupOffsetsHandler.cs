@@ -15,10 +15,13 @@ internal sealed class AlterShareGroupOffsetsHandler(GroupCoordinators coordinato
     {
         if (!coordinators.IsShareProtocolEnabled)
         {
-            request.Complete(new AlterShareGroupOffsetsResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
-            });
+            request.Complete(
+                new AlterShareGroupOffsetsResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
+                }
+            );
             return;
         }
 

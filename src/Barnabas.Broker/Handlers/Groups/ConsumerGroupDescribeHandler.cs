@@ -17,15 +17,25 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
     {
         if (!coordinators.IsConsumerProtocolEnabled)
         {
-            request.Complete(new ConsumerGroupDescribeResponse
-            {
-                Groups = message.GroupIds.ConvertAll(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.UnsupportedVersion }),
-            });
+            request.Complete(
+                new ConsumerGroupDescribeResponse
+                {
+                    Groups = message.GroupIds.ConvertAll(id => new DescribedGroup
+                    {
+                        GroupId = id,
+                        ErrorCode = ErrorCode.UnsupportedVersion,
+                    }),
+                }
+            );
             return;
         }
 
         CoordinatorCall.SubmitEach<DescribedGroup>(
-            request, coordinators, message.GroupIds, (id, reply) => new DescribeConsumerGroupOperation(id, reply), groups =>
+            request,
+            coordinators,
+            message.GroupIds,
+            (id, reply) => new DescribeConsumerGroupOperation(id, reply),
+            groups =>
             {
                 foreach (var group in groups.Where(group => message.IncludeAuthorizedOperations && group.ErrorCode == ErrorCode.None))
                 {
@@ -33,6 +43,7 @@ internal sealed class ConsumerGroupDescribeHandler(GroupCoordinators coordinator
                 }
 
                 return new ConsumerGroupDescribeResponse { Groups = groups };
-            });
+            }
+        );
     }
 }

@@ -15,10 +15,13 @@ internal sealed class ConsumerGroupHeartbeatHandler(GroupCoordinators coordinato
     {
         if (!coordinators.IsConsumerProtocolEnabled)
         {
-            request.Complete(new ConsumerGroupHeartbeatResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.ConsumerGroupsDisabled,
-            });
+            request.Complete(
+                new ConsumerGroupHeartbeatResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = GroupErrorMessages.ConsumerGroupsDisabled,
+                }
+            );
             return;
         }
 

@@ -11,6 +11,10 @@ internal sealed class DeleteGroupsHandler(GroupCoordinators coordinators) : Mess
     /// <inheritdoc/>
     protected override void Handle(Request request, DeleteGroupsRequest message) =>
         CoordinatorCall.SubmitEach<DeleteGroupsResponse.DeletableGroupResult>(
-            request, coordinators, [.. message.GroupsNames.Distinct(StringComparer.Ordinal)],
-            (id, reply) => new DeleteGroupOperation(id, reply), results => new DeleteGroupsResponse { Results = results });
+            request,
+            coordinators,
+            [.. message.GroupsNames.Distinct(StringComparer.Ordinal)],
+            (id, reply) => new DeleteGroupOperation(id, reply),
+            results => new DeleteGroupsResponse { Results = results }
+        );
 }

@@ -15,10 +15,13 @@ internal sealed class DeleteShareGroupOffsetsHandler(GroupCoordinators coordinat
     {
         if (!coordinators.IsShareProtocolEnabled)
         {
-            request.Complete(new DeleteShareGroupOffsetsResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
-            });
+            request.Complete(
+                new DeleteShareGroupOffsetsResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
+                }
+            );
             return;
         }
 

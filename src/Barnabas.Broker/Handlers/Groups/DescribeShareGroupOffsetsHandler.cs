@@ -39,12 +39,13 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
         call.OnSubmitted();
     }
 
-    private static ResponseTopic CreateTopic(string name, Uuid id, List<int> partitions) => new()
-    {
-        TopicName = name,
-        TopicId = id,
-        Partitions = partitions.ConvertAll(index => new ResponsePartition { PartitionIndex = index, StartOffset = -1 }),
-    };
+    private static ResponseTopic CreateTopic(string name, Uuid id, List<int> partitions) =>
+        new()
+        {
+            TopicName = name,
+            TopicId = id,
+            Partitions = partitions.ConvertAll(index => new ResponsePartition { PartitionIndex = index, StartOffset = -1 }),
+        };
 
     private void Describe(RequestGroup group, ResponseGroup result, Action done)
     {
@@ -59,7 +60,8 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
             // As in Kafka, a topic that does not exist has no start offset and no error, and is listed last.
             result.Topics =
             [
-                .. named.Select(topic => CreateTopic(topic.TopicName, topics.Find(topic.TopicName)?.Id ?? Uuid.Zero, topic.Partitions))
+                .. named
+                    .Select(topic => CreateTopic(topic.TopicName, topics.Find(topic.TopicName)?.Id ?? Uuid.Zero, topic.Partitions))
                     .OrderBy(topic => topic.TopicId == Uuid.Zero),
             ];
             ReadState(result, done);
@@ -67,24 +69,26 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
         else
         {
             coordinators.Submit(group.GroupId, new ListSharePartitionsOperation(group.GroupId, listed =>
-            {
-                (result.ErrorCode, result.ErrorMessage) = (listed.Error, ShareOffsetErrors.GetMessage(listed.Error));
-                result.Topics =
-                [
-                    .. from partitions in listed.Partitions.GroupBy(each => each.TopicId, each => each.Partition)
-                       let topic = topics.Find(partitions.Key)
-                       where topic is not null
-                       select CreateTopic(topic.Name, topic.Id, [.. partitions]),
-                ];
-                ReadState(result, done);
-            }));
+                {
+                    (result.ErrorCode, result.ErrorMessage) = (listed.Error, ShareOffsetErrors.GetMessage(listed.Error));
+                    result.Topics =
+                    [
+                        .. from partitions in listed.Partitions.GroupBy(each => each.TopicId, each => each.Partition)
+                        let topic = topics.Find(partitions.Key)
+                        where topic is not null
+                        select CreateTopic(topic.Name, topic.Id, [.. partitions]),
+                    ];
+                    ReadState(result, done);
+                }));
         }
     }
 
     private void ReadState(ResponseGroup group, Action done)
     {
-        var partitions = group.Topics.Where(topic => topic.TopicId != Uuid.Zero)
-            .SelectMany(topic => topic.Partitions, (topic, result) => (Topic: topic, Result: result)).ToList();
+        var partitions = group
+            .Topics.Where(topic => topic.TopicId != Uuid.Zero)
+            .SelectMany(topic => topic.Partitions, (topic, result) => (Topic: topic, Result: result))
+            .ToList();
         var states = new ShareStateResult[partitions.Count];
         var pending = new Countdown(partitions.Count, () => AddLag(partitions, states, done));
         foreach (var (index, (topic, result)) in partitions.Index())
@@ -116,7 +120,8 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
             if (state is { Error: ErrorCode.None, StartOffset: >= 0, DeliveryCompleteCount: >= 0 })
             {
                 known.Add(
-                    (new TopicPartition(topic.TopicName, result.PartitionIndex), result, state.StartOffset + state.DeliveryCompleteCount));
+                    (new TopicPartition(topic.TopicName, result.PartitionIndex), result, state.StartOffset + state.DeliveryCompleteCount)
+                );
             }
         }
 

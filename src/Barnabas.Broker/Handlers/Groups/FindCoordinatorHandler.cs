@@ -17,7 +17,8 @@ namespace Barnabas.Broker.Handlers.Groups;
 internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<string, Action> prepareTopic)
     : MessageHandler<FindCoordinatorRequest>(ApiKey.FindCoordinator)
 {
-    private const short FirstVersionWithManyKeys = 4, FirstVersionWithShareKeys = 6;
+    private const short FirstVersionWithManyKeys = 4,
+        FirstVersionWithShareKeys = 6;
     private const sbyte ShareKey = 2;
 
     // Some clients display these messages.
@@ -59,19 +60,22 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
         }
 
         var found = Find(request, message.KeyType, message.Key);
-        request.Complete(new FindCoordinatorResponse
-        {
-            ErrorCode = found.ErrorCode,
-            ErrorMessage = found.ErrorMessage is { Length: > 0 } errorMessage ? errorMessage : GetErrorMessage(found.ErrorCode),
-            NodeId = found.NodeId,
-            Host = found.Host,
-            Port = found.Port,
-        });
+        request.Complete(
+            new FindCoordinatorResponse
+            {
+                ErrorCode = found.ErrorCode,
+                ErrorMessage = found.ErrorMessage is { Length: > 0 } errorMessage ? errorMessage : GetErrorMessage(found.ErrorCode),
+                NodeId = found.NodeId,
+                Host = found.Host,
+                Port = found.Port,
+            }
+        );
     }
 
     private FindCoordinatorResponse.Coordinator Find(Request request, sbyte keyType, string key) =>
-        IsValid(request, keyType, key) && GetCoordinatorTopic(keyType) is { } topic ? Find(request, key, topic)
-        : NotFound(key, ErrorCode.InvalidRequest, keyType == ShareKey ? "" : InvalidRequestText);
+        IsValid(request, keyType, key) && GetCoordinatorTopic(keyType) is { } topic
+            ? Find(request, key, topic)
+            : NotFound(key, ErrorCode.InvalidRequest, keyType == ShareKey ? "" : InvalidRequestText);
 
     private FindCoordinatorResponse.Coordinator Find(Request request, string key, string topicName)
     {
@@ -89,19 +93,30 @@ internal sealed class FindCoordinatorHandler(MetadataPublisher metadata, Action<
 
         return new FindCoordinatorResponse.Coordinator
         {
-            Key = key, NodeId = leader, Host = endpoint.Host, Port = endpoint.Port, ErrorMessage = "",
+            Key = key,
+            NodeId = leader,
+            Host = endpoint.Host,
+            Port = endpoint.Port,
+            ErrorMessage = "",
         };
     }
 
-    private static FindCoordinatorResponse.Coordinator NotFound(string key, ErrorCode error, string message) => new()
-    {
-        Key = key, NodeId = -1, Host = "", Port = -1, ErrorCode = error, ErrorMessage = message,
-    };
+    private static FindCoordinatorResponse.Coordinator NotFound(string key, ErrorCode error, string message) =>
+        new()
+        {
+            Key = key,
+            NodeId = -1,
+            Host = "",
+            Port = -1,
+            ErrorCode = error,
+            ErrorMessage = message,
+        };
 
-    private static string GetErrorMessage(ErrorCode error) => error switch
-    {
-        ErrorCode.CoordinatorNotAvailable => NotAvailableText,
-        ErrorCode.InvalidRequest => InvalidRequestText,
-        _ => error.ProtocolName(),
-    };
+    private static string GetErrorMessage(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.CoordinatorNotAvailable => NotAvailableText,
+            ErrorCode.InvalidRequest => InvalidRequestText,
+            _ => error.ProtocolName(),
+        };
 }

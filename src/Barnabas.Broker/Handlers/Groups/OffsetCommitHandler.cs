@@ -45,16 +45,21 @@ internal sealed class OffsetCommitHandler(GroupCoordinators coordinators) : Mess
                 var error = known is null && byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
                 foreach (var partition in topic.Partitions.Except(valid))
                 {
-                    GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
-                    {
-                        PartitionIndex = partition.PartitionIndex, ErrorCode = error,
-                    });
+                    GetOrAddTopic(rejected, topic.Name, topic.TopicId)
+                        .Partitions.Add(new ResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
                 }
             }
 
             if (valid.Count > 0)
             {
-                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = valid });
+                existing.Add(
+                    new RequestTopic
+                    {
+                        Name = known!.Name,
+                        TopicId = known.Id,
+                        Partitions = valid,
+                    }
+                );
             }
         }
 

@@ -32,10 +32,10 @@ internal sealed class OffsetDeleteHandler(GroupCoordinators coordinators) : Mess
             var valid = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
             foreach (var partition in topic.Partitions.Except(valid))
             {
-                GetOrAddTopic(rejected, topic.Name).Partitions.Add(new ResponsePartition
-                {
-                    PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition,
-                });
+                GetOrAddTopic(rejected, topic.Name)
+                    .Partitions.Add(
+                        new ResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = ErrorCode.UnknownTopicOrPartition }
+                    );
             }
 
             if (valid.Count > 0)

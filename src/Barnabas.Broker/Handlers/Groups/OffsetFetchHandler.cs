@@ -74,18 +74,20 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
                 continue;
             }
 
-            unknown.Add(new ResponseTopic
-            {
-                TopicId = topic.TopicId,
-                Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+            unknown.Add(
+                new ResponseTopic
                 {
-                    PartitionIndex = partition,
-                    CommittedOffset = -1,
-                    CommittedLeaderEpoch = -1,
-                    Metadata = "",
-                    ErrorCode = ErrorCode.UnknownTopicId,
-                }),
-            });
+                    TopicId = topic.TopicId,
+                    Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+                    {
+                        PartitionIndex = partition,
+                        CommittedOffset = -1,
+                        CommittedLeaderEpoch = -1,
+                        Metadata = "",
+                        ErrorCode = ErrorCode.UnknownTopicId,
+                    }),
+                }
+            );
         }
 
         group.Topics = known;
@@ -116,14 +118,16 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
     {
         private const short FirstVersionWithGroupError = 2;
 
-        public static RequestGroup ToGroup(OffsetFetchRequest message) => new()
-        {
-            GroupId = message.GroupId,
-            Topics = message.Topics?.ConvertAll(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+        public static RequestGroup ToGroup(OffsetFetchRequest message) =>
+            new()
             {
-                Name = topic.Name, PartitionIndexes = topic.PartitionIndexes,
-            }),
-        };
+                GroupId = message.GroupId,
+                Topics = message.Topics?.ConvertAll(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+                {
+                    Name = topic.Name,
+                    PartitionIndexes = topic.PartitionIndexes,
+                }),
+            };
 
         public static OffsetFetchResponse CreateResponse(short version, RequestGroup requested, ResponseGroup result)
         {
@@ -131,24 +135,42 @@ internal sealed class OffsetFetchHandler(GroupCoordinators coordinators) : Messa
             if (result.ErrorCode != ErrorCode.None && version < FirstVersionWithGroupError)
             {
                 // These versions have no group-level error field, so every partition carries the error.
-                response.Topics = requested.Topics!.ConvertAll(topic => Topic(topic.Name, topic.PartitionIndexes.ConvertAll(
-                    partition => Partition(partition, -1, -1, "", result.ErrorCode))));
+                response.Topics = requested.Topics!.ConvertAll(topic =>
+                    Topic(topic.Name, topic.PartitionIndexes.ConvertAll(partition => Partition(partition, -1, -1, "", result.ErrorCode)))
+                );
                 return response;
             }
 
-            response.Topics = result.Topics.ConvertAll(topic => Topic(topic.Name, topic.Partitions.ConvertAll(
-                p => Partition(p.PartitionIndex, p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata, p.ErrorCode))));
+            response.Topics = result.Topics.ConvertAll(topic =>
+                Topic(
+                    topic.Name,
+                    topic.Partitions.ConvertAll(p =>
+                        Partition(p.PartitionIndex, p.CommittedOffset, p.CommittedLeaderEpoch, p.Metadata, p.ErrorCode)
+                    )
+                )
+            );
             return response;
         }
 
         private static OffsetFetchResponse.OffsetFetchResponseTopic Topic(
-            string name, List<OffsetFetchResponse.OffsetFetchResponsePartition> partitions) =>
-            new() { Name = name, Partitions = partitions };
+            string name,
+            List<OffsetFetchResponse.OffsetFetchResponsePartition> partitions
+        ) => new() { Name = name, Partitions = partitions };
 
         private static OffsetFetchResponse.OffsetFetchResponsePartition Partition(
-            int index, long offset, int epoch, string? metadata, ErrorCode error) => new()
-        {
-            PartitionIndex = index, CommittedOffset = offset, CommittedLeaderEpoch = epoch, Metadata = metadata, ErrorCode = error,
-        };
+            int index,
+            long offset,
+            int epoch,
+            string? metadata,
+            ErrorCode error
+        ) =>
+            new()
+            {
+                PartitionIndex = index,
+                CommittedOffset = offset,
+                CommittedLeaderEpoch = epoch,
+                Metadata = metadata,
+                ErrorCode = error,
+            };
     }
 }

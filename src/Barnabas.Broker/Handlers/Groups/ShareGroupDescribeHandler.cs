@@ -17,15 +17,25 @@ internal sealed class ShareGroupDescribeHandler(GroupCoordinators coordinators)
     {
         if (!coordinators.IsShareProtocolEnabled)
         {
-            request.Complete(new ShareGroupDescribeResponse
-            {
-                Groups = message.GroupIds.ConvertAll(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.UnsupportedVersion }),
-            });
+            request.Complete(
+                new ShareGroupDescribeResponse
+                {
+                    Groups = message.GroupIds.ConvertAll(id => new DescribedGroup
+                    {
+                        GroupId = id,
+                        ErrorCode = ErrorCode.UnsupportedVersion,
+                    }),
+                }
+            );
             return;
         }
 
         CoordinatorCall.SubmitEach<DescribedGroup>(
-            request, coordinators, message.GroupIds, (id, reply) => new DescribeShareGroupOperation(id, reply), groups =>
+            request,
+            coordinators,
+            message.GroupIds,
+            (id, reply) => new DescribeShareGroupOperation(id, reply),
+            groups =>
             {
                 foreach (var group in groups.Where(group => message.IncludeAuthorizedOperations && group.ErrorCode == ErrorCode.None))
                 {
@@ -33,6 +43,7 @@ internal sealed class ShareGroupDescribeHandler(GroupCoordinators coordinators)
                 }
 
                 return new ShareGroupDescribeResponse { Groups = groups };
-            });
+            }
+        );
     }
 }

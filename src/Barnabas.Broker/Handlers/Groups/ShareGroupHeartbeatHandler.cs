@@ -15,10 +15,13 @@ internal sealed class ShareGroupHeartbeatHandler(GroupCoordinators coordinators)
     {
         if (!coordinators.IsShareProtocolEnabled)
         {
-            request.Complete(new ShareGroupHeartbeatResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
-            });
+            request.Complete(
+                new ShareGroupHeartbeatResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = GroupErrorMessages.ShareGroupsDisabled,
+                }
+            );
             return;
         }
 

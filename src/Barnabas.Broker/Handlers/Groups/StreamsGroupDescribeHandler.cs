@@ -12,22 +12,33 @@ using DescribedGroup = StreamsGroupDescribeResponse.DescribedGroup;
 internal sealed class StreamsGroupDescribeHandler(GroupCoordinators coordinators)
     : MessageHandler<StreamsGroupDescribeRequest>(ApiKey.StreamsGroupDescribe)
 {
-    private const sbyte DescriptionNotRequested = 0, DescriptionNotStored = 1;
+    private const sbyte DescriptionNotRequested = 0,
+        DescriptionNotStored = 1;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, StreamsGroupDescribeRequest message)
     {
         if (!coordinators.IsStreamsProtocolEnabled)
         {
-            request.Complete(new StreamsGroupDescribeResponse
-            {
-                Groups = message.GroupIds.ConvertAll(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.UnsupportedVersion }),
-            });
+            request.Complete(
+                new StreamsGroupDescribeResponse
+                {
+                    Groups = message.GroupIds.ConvertAll(id => new DescribedGroup
+                    {
+                        GroupId = id,
+                        ErrorCode = ErrorCode.UnsupportedVersion,
+                    }),
+                }
+            );
             return;
         }
 
         CoordinatorCall.SubmitEach<DescribedGroup>(
-            request, coordinators, message.GroupIds, (id, reply) => new DescribeStreamsGroupOperation(id, reply), groups =>
+            request,
+            coordinators,
+            message.GroupIds,
+            (id, reply) => new DescribeStreamsGroupOperation(id, reply),
+            groups =>
             {
                 foreach (var group in groups.Where(group => group.ErrorCode == ErrorCode.None))
                 {
@@ -36,6 +47,7 @@ internal sealed class StreamsGroupDescribeHandler(GroupCoordinators coordinators
                 }
 
                 return new StreamsGroupDescribeResponse { Groups = groups };
-            });
+            }
+        );
     }
 }

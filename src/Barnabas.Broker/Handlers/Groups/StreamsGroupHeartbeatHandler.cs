@@ -21,10 +21,13 @@ internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinator
     {
         if (!coordinators.IsStreamsProtocolEnabled)
         {
-            request.Complete(new StreamsGroupHeartbeatResponse
-            {
-                ErrorCode = ErrorCode.UnsupportedVersion, ErrorMessage = GroupErrorMessages.StreamsGroupsDisabled,
-            });
+            request.Complete(
+                new StreamsGroupHeartbeatResponse
+                {
+                    ErrorCode = ErrorCode.UnsupportedVersion,
+                    ErrorMessage = GroupErrorMessages.StreamsGroupsDisabled,
+                }
+            );
             return;
         }
 
@@ -36,16 +39,20 @@ internal sealed class StreamsGroupHeartbeatHandler(GroupCoordinators coordinator
         {
             if (result.Response.Status?.Find(each => each.StatusCode == (sbyte)StreamsStatusCode.MissingInternalTopics) is { } status)
             {
-                var denied = permissions is null || permissions.IsAllowed(AclOperationCode.Create) ? [] : result.MissingTopics
-                    .Select(topic => topic.Name).Where(name => !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
-                    .ToList();
+                var denied =
+                    permissions is null || permissions.IsAllowed(AclOperationCode.Create)
+                        ? []
+                        : result
+                            .MissingTopics.Select(topic => topic.Name)
+                            .Where(name => !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
+                            .ToList();
 
                 // The next heartbeat reports a failure, and the one after it retries.
-                status.StatusDetail += denied.Count > 0
-                    ? $" The member lacks the Create permission for {StreamsStatus.Summarize(denied)}."
+                status.StatusDetail +=
+                    denied.Count > 0 ? $" The member lacks the Create permission for {StreamsStatus.Summarize(denied)}."
                     : topics.Create(result.MissingTopics, caller, retryMs: 2L * result.Response.HeartbeatIntervalMs) is [_, ..] failures
                         ? $" The broker could not create {StreamsStatus.Summarize(failures)}."
-                        : "";
+                    : "";
             }
 
             call.Respond(result.Response);

@@ -12,9 +12,11 @@ internal sealed class StreamsGroupTopologyDescriptionUpdateHandler()
 {
     /// <inheritdoc/>
     protected override void Handle(Request request, StreamsGroupTopologyDescriptionUpdateRequest message) =>
-        request.Complete(new StreamsGroupTopologyDescriptionUpdateResponse
-        {
-            ErrorCode = ErrorCode.UnsupportedVersion,
-            ErrorMessage = "Barnabas does not store topology descriptions.",
-        });
+        request.Complete(
+            new StreamsGroupTopologyDescriptionUpdateResponse
+            {
+                ErrorCode = ErrorCode.UnsupportedVersion,
+                ErrorMessage = "Barnabas does not store topology descriptions.",
+            }
+        );
 }

@@ -19,16 +19,15 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         var image = context.Image;
         var cursor = message.Cursor;
         var names = GetTopicNames(image, message, request.Permissions);
-        var isCursorTopicMissing = cursor is not null && message.Topics.Count > 0
-            && !message.Topics.Exists(t => t.Name == cursor.TopicName);
+        var isCursorTopicMissing =
+            cursor is not null && message.Topics.Count > 0 && !message.Topics.Exists(t => t.Name == cursor.TopicName);
         var hasEmptyName = message.Topics.Exists(topic => topic.Name.Length == 0);
         if (isCursorTopicMissing || hasEmptyName || cursor is { PartitionIndex: < 0 })
         {
             var error = hasEmptyName ? ErrorCode.UnknownServerError : ErrorCode.InvalidRequest;
-            request.Complete(new DescribeTopicPartitionsResponse
-            {
-                Topics = message.Topics.ConvertAll(topic => CreateErrorTopic(topic.Name, error)),
-            });
+            request.Complete(
+                new DescribeTopicPartitionsResponse { Topics = message.Topics.ConvertAll(topic => CreateErrorTopic(topic.Name, error)) }
+            );
             return;
         }
 
@@ -77,15 +76,27 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         }
 
         var first = message.Cursor?.TopicName ?? "";
-        return image.Topics.From(first).Select(topic => topic.Name)
-            .Where(name => permissions?.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name) != false).ToList();
+        return image
+            .Topics.From(first)
+            .Select(topic => topic.Name)
+            .Where(name => permissions?.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name) != false)
+            .ToList();
     }
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic CreateErrorTopic(string name, ErrorCode error) =>
-        new() { Name = name, ErrorCode = error, IsInternal = TopicNames.IsInternal(name) };
+        new()
+        {
+            Name = name,
+            ErrorCode = error,
+            IsInternal = TopicNames.IsInternal(name),
+        };
 
     private static DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Describe(
-        MetadataImage image, TopicImage topic, int from, int count)
+        MetadataImage image,
+        TopicImage topic,
+        int from,
+        int count
+    )
     {
         var result = new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
         {
@@ -97,18 +108,20 @@ public sealed class DescribeTopicPartitionsHandler(AdminContext context)
         for (var i = from; i < from + count; i++)
         {
             var partition = topic.Partitions[i];
-            result.Partitions.Add(new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition
-            {
-                ErrorCode = image.IsActive(partition.Leader) ? ErrorCode.None : ErrorCode.LeaderNotAvailable,
-                PartitionIndex = i,
-                LeaderId = partition.Leader,
-                LeaderEpoch = partition.LeaderEpoch,
-                ReplicaNodes = [.. partition.Replicas],
-                IsrNodes = [.. partition.Isr],
-                EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
-                LastKnownElr = [.. partition.LastKnownElr],
-                OfflineReplicas = PartitionView.GetOfflineReplicas(image, partition),
-            });
+            result.Partitions.Add(
+                new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition
+                {
+                    ErrorCode = image.IsActive(partition.Leader) ? ErrorCode.None : ErrorCode.LeaderNotAvailable,
+                    PartitionIndex = i,
+                    LeaderId = partition.Leader,
+                    LeaderEpoch = partition.LeaderEpoch,
+                    ReplicaNodes = [.. partition.Replicas],
+                    IsrNodes = [.. partition.Isr],
+                    EligibleLeaderReplicas = [.. partition.EligibleLeaderReplicas],
+                    LastKnownElr = [.. partition.LastKnownElr],
+                    OfflineReplicas = PartitionView.GetOfflineReplicas(image, partition),
+                }
+            );
         }
 
         return result;

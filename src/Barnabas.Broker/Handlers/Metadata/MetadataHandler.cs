@@ -16,11 +16,16 @@ namespace Barnabas.Broker.Handlers.Metadata;
 /// briefly if a leader has just failed, because a client that is sent to a dead broker may not refresh for seconds.
 /// </summary>
 public sealed class MetadataHandler(
-    AdminContext context, AutoTopicCreator autoTopics, RecentlyDeletedTopics deleted, UnreachableLeaders lostLeaders)
-    : MessageHandler<MetadataRequest>(ApiKey.Metadata)
+    AdminContext context,
+    AutoTopicCreator autoTopics,
+    RecentlyDeletedTopics deleted,
+    UnreachableLeaders lostLeaders
+) : MessageHandler<MetadataRequest>(ApiKey.Metadata)
 {
-    private const int RecheckIntervalMs = 20, MaxRechecks = 50;
-    private const short FirstVersionWithIdsOnly = 12, FirstVersionWithListenerErrors = 6;
+    private const int RecheckIntervalMs = 20,
+        MaxRechecks = 50;
+    private const short FirstVersionWithIdsOnly = 12,
+        FirstVersionWithListenerErrors = 6;
 
     /// <inheritdoc/>
     protected override MetadataRequest Read(Request request)
@@ -36,12 +41,18 @@ public sealed class MetadataHandler(
     {
         if (Validate(request.ApiVersion, message) is not ErrorCode.None and var error)
         {
-            request.Complete(new MetadataResponse
-            {
-                ErrorCode = error,
-                Topics = message.Topics!.ConvertAll(topic =>
-                    new MetadataResponse.MetadataResponseTopic { ErrorCode = error, Name = topic.Name ?? "", TopicId = topic.TopicId }),
-            });
+            request.Complete(
+                new MetadataResponse
+                {
+                    ErrorCode = error,
+                    Topics = message.Topics!.ConvertAll(topic => new MetadataResponse.MetadataResponseTopic
+                    {
+                        ErrorCode = error,
+                        Name = topic.Name ?? "",
+                        TopicId = topic.TopicId,
+                    }),
+                }
+            );
             return;
         }
 
@@ -78,8 +89,10 @@ public sealed class MetadataHandler(
     private bool HasLostLeader(MetadataRequest message, long nowUs)
     {
         var topics = context.Image.Topics;
-        var requested = message.Topics is null ? topics.All
-            : message.Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!))
+        var requested = message.Topics is null
+            ? topics.All
+            : message
+                .Topics.Select(topic => topic.TopicId != Uuid.Zero ? topics.Find(topic.TopicId) : topics.Find(topic.Name!))
                 .OfType<TopicImage>();
         return requested.Any(topic => topic.Partitions.Any(partition => lostLeaders.IsLost(partition.Leader, nowUs)));
     }
@@ -95,8 +108,13 @@ public sealed class MetadataHandler(
         var topics = context.Image.Topics;
         foreach (var requested in message.Topics ?? [])
         {
-            if (requested.Name is { } name && requested.TopicId == Uuid.Zero && topics.Find(name) is null
-                && TopicNames.Validate(name) is null && name != TopicNames.ClusterMetadata)
+            if (
+                requested.Name is { } name
+                && requested.TopicId == Uuid.Zero
+                && topics.Find(name) is null
+                && TopicNames.Validate(name) is null
+                && name != TopicNames.ClusterMetadata
+            )
             {
                 names.Add(name);
             }
@@ -152,10 +170,15 @@ public sealed class MetadataHandler(
         {
             if (!broker.IsFenced && broker.FindEndpoint(view.Listener) is { } endpoint)
             {
-                response.Brokers.Add(new MetadataResponse.MetadataResponseBroker
-                {
-                    NodeId = broker.Id, Host = endpoint.Host, Port = endpoint.Port, Rack = broker.Rack,
-                });
+                response.Brokers.Add(
+                    new MetadataResponse.MetadataResponseBroker
+                    {
+                        NodeId = broker.Id,
+                        Host = endpoint.Host,
+                        Port = endpoint.Port,
+                        Rack = broker.Rack,
+                    }
+                );
 
                 // Every broker forwards requests to the controller, so report this broker as the controller if possible.
                 response.ControllerId = response.ControllerId < 0 || broker.Id == context.NodeId ? broker.Id : response.ControllerId;
@@ -185,21 +208,29 @@ public sealed class MetadataHandler(
             }
 
             var topic = byId ? view.Image.Topics.Find(requested.TopicId) : view.Image.Topics.Find(requested.Name!);
-            response.Topics.Add(topic is not null ? Describe(view, topic)
+            response.Topics.Add(
+                topic is not null ? Describe(view, topic)
                 : byId ? CreateUnknownIdTopic(requested.TopicId)
-                : CreateUnknownTopic(requested.Name!));
+                : CreateUnknownTopic(requested.Name!)
+            );
         }
     }
 
     private static MetadataResponse.MetadataResponseTopic CreateUnknownIdTopic(Uuid id) =>
-        new() { ErrorCode = ErrorCode.UnknownTopicId, TopicId = id, Name = null };
+        new()
+        {
+            ErrorCode = ErrorCode.UnknownTopicId,
+            TopicId = id,
+            Name = null,
+        };
 
-    private static MetadataResponse.MetadataResponseTopic CreateUnknownTopic(string name) => new()
-    {
-        ErrorCode = TopicNames.Validate(name) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException,
-        Name = name,
-        IsInternal = TopicNames.IsInternal(name),
-    };
+    private static MetadataResponse.MetadataResponseTopic CreateUnknownTopic(string name) =>
+        new()
+        {
+            ErrorCode = TopicNames.Validate(name) is null ? ErrorCode.UnknownTopicOrPartition : ErrorCode.InvalidTopicException,
+            Name = name,
+            IsInternal = TopicNames.IsInternal(name),
+        };
 
     private static MetadataResponse.MetadataResponseTopic Describe(in View view, TopicImage topic)
     {
@@ -211,7 +242,10 @@ public sealed class MetadataHandler(
 
         return new MetadataResponse.MetadataResponseTopic
         {
-            Name = topic.Name, TopicId = topic.Id, IsInternal = TopicNames.IsInternal(topic.Name), Partitions = partitions,
+            Name = topic.Name,
+            TopicId = topic.Id,
+            IsInternal = TopicNames.IsInternal(topic.Name),
+            Partitions = partitions,
         };
     }
 
@@ -246,7 +280,8 @@ public sealed class MetadataHandler(
         }
 
         return broker.FindEndpoint(view.Listener) is not null ? ErrorCode.None
-            : view.Version >= FirstVersionWithListenerErrors ? ErrorCode.ListenerNotFound : ErrorCode.LeaderNotAvailable;
+            : view.Version >= FirstVersionWithListenerErrors ? ErrorCode.ListenerNotFound
+            : ErrorCode.LeaderNotAvailable;
     }
 
     /// <summary>The inputs of one response. Immutable.</summary>

@@ -3,6 +3,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;
+
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>

@@ -20,8 +20,9 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
         foreach (var topic in message.Topics.GroupBy(t => t.Name, StringComparer.Ordinal))
         {
             var results = new DeleteRecordsResponse.DeleteRecordsTopicResult { Name = topic.Key };
-            foreach (var requested in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex)
-                .Select(duplicates => duplicates.Last()))
+            foreach (
+                var requested in topic.SelectMany(t => t.Partitions).GroupBy(p => p.PartitionIndex).Select(duplicates => duplicates.Last())
+            )
             {
                 var result = new DeleteRecordsResponse.DeleteRecordsPartitionResult
                 {
@@ -32,12 +33,21 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
                 result.ErrorCode = Find(topic.Key, requested.PartitionIndex, out var replica);
                 if (result.ErrorCode == ErrorCode.None)
                 {
-                    fanOut.Run(replica, complete => replica.DeleteRecords(
-                        requested.Offset, () => partitions.GetLiveFollowers(replica), message.TimeoutMs, (error, start) =>
-                        {
-                            (result.ErrorCode, result.LowWatermark) = (error, start);
-                            complete();
-                        }), failed: () => result.ErrorCode = ErrorCode.KafkaStorageError);
+                    fanOut.Run(
+                        replica,
+                        complete =>
+                            replica.DeleteRecords(
+                                requested.Offset,
+                                () => partitions.GetLiveFollowers(replica),
+                                message.TimeoutMs,
+                                (error, start) =>
+                                {
+                                    (result.ErrorCode, result.LowWatermark) = (error, start);
+                                    complete();
+                                }
+                            ),
+                        failed: () => result.ErrorCode = ErrorCode.KafkaStorageError
+                    );
                 }
             }
 

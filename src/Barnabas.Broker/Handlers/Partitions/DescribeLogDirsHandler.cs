@@ -6,6 +6,7 @@ using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;
+
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
@@ -17,24 +18,27 @@ namespace Barnabas.Broker.Handlers.Partitions;
 /// <param name="paths">All entries of <c>log.dirs</c>, including those that could not be opened.</param>
 /// <param name="background">A loop on the background pool.</param>
 internal sealed class DescribeLogDirsHandler(
-    LocalReplicas replicas, ReplicaDirectories directories, IReadOnlyList<string> paths, Loop background)
-    : MessageHandler<DescribeLogDirsRequest>(ApiKey.DescribeLogDirs)
+    LocalReplicas replicas,
+    ReplicaDirectories directories,
+    IReadOnlyList<string> paths,
+    Loop background
+) : MessageHandler<DescribeLogDirsRequest>(ApiKey.DescribeLogDirs)
 {
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeLogDirsRequest message) => request.CompleteOn(background, () =>
-    {
-        var response = new DescribeLogDirsResponse();
-
-        // Null requests all partitions.
-        var requested = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
-        foreach (var path in paths)
         {
-            using var aside = new BackgroundQuotaScope(request);
-            response.Results.Add(Describe(path, requested));
-        }
+            var response = new DescribeLogDirsResponse();
 
-        return response;
-    });
+            // Null requests all partitions.
+            var requested = message.Topics?.SelectMany(t => t.Partitions.Select(p => (t.Topic, p))).ToHashSet();
+            foreach (var path in paths)
+            {
+                using var aside = new BackgroundQuotaScope(request);
+                response.Results.Add(Describe(path, requested));
+            }
+
+            return response;
+        });
 
     private DescribeLogDirsResponse.DescribeLogDirsResult Describe(string path, HashSet<(string, int)>? requested)
     {
@@ -60,7 +64,10 @@ internal sealed class DescribeLogDirsHandler(
     }
 
     private void AddTopics(
-        DescribeLogDirsResponse.DescribeLogDirsResult result, ReplicaDirectory directory, HashSet<(string, int)>? requested)
+        DescribeLogDirsResponse.DescribeLogDirsResult result,
+        ReplicaDirectory directory,
+        HashSet<(string, int)>? requested
+    )
     {
         // Only a future replica has an offset lag.
         foreach (var replica in replicas.Table.Snapshot(directory.Health).Where(r => r.Failure is null))
@@ -71,12 +78,17 @@ internal sealed class DescribeLogDirsHandler(
         foreach (var move in replicas.Moves.InProgress.Where(m => m.To == directory))
         {
             var (source, copy) = (move.Source.View, move.View);
-            Add(result, requested, move.Source.Partition, new()
-            {
-                PartitionSize = copy?.SizeBytes ?? 0,
-                OffsetLag = Math.Max(0, source.LogEndOffset - (copy?.LogEndOffset ?? source.LogStartOffset)),
-                IsFutureKey = true,
-            });
+            Add(
+                result,
+                requested,
+                move.Source.Partition,
+                new()
+                {
+                    PartitionSize = copy?.SizeBytes ?? 0,
+                    OffsetLag = Math.Max(0, source.LogEndOffset - (copy?.LogEndOffset ?? source.LogStartOffset)),
+                    IsFutureKey = true,
+                }
+            );
         }
     }
 
@@ -84,7 +96,8 @@ internal sealed class DescribeLogDirsHandler(
         DescribeLogDirsResponse.DescribeLogDirsResult result,
         HashSet<(string, int)>? requested,
         TopicPartition partition,
-        DescribeLogDirsResponse.DescribeLogDirsPartition described)
+        DescribeLogDirsResponse.DescribeLogDirsPartition described
+    )
     {
         if (requested?.Contains((partition.Topic, partition.Partition)) == false)
         {

@@ -28,8 +28,10 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
                 if (result.ErrorCode == ErrorCode.None)
                 {
                     fanOut.Run(
-                        replica, () => result.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList(),
-                        failed: () => result.ErrorCode = ErrorCode.KafkaStorageError);
+                        replica,
+                        () => result.ActiveProducers = replica.DescribeProducers().Select(Describe).ToList(),
+                        failed: () => result.ErrorCode = ErrorCode.KafkaStorageError
+                    );
                 }
             }
         }
@@ -37,15 +39,16 @@ internal sealed class DescribeProducersHandler(PartitionFinder partitions)
         fanOut.End();
     }
 
-    private static DescribeProducersResponse.ProducerState Describe(ProducerDescription producer) => new()
-    {
-        ProducerId = producer.ProducerId,
-        ProducerEpoch = producer.Epoch,
-        LastSequence = producer.LastSequence,
-        LastTimestamp = producer.LastTimestampMs,
-        CoordinatorEpoch = producer.CoordinatorEpoch,
-        CurrentTxnStartOffset = producer.TransactionFirstOffset,
-    };
+    private static DescribeProducersResponse.ProducerState Describe(ProducerDescription producer) =>
+        new()
+        {
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.Epoch,
+            LastSequence = producer.LastSequence,
+            LastTimestamp = producer.LastTimestampMs,
+            CoordinatorEpoch = producer.CoordinatorEpoch,
+            CurrentTxnStartOffset = producer.TransactionFirstOffset,
+        };
 
     // As in Kafka, only topic-level errors have a message.
     private (ErrorCode Error, string? Message) Find(string topic, int partition, out Replica replica)

@@ -27,8 +27,11 @@ internal sealed class EndOffsets(PartitionFinder local, BrokerConnections? broke
         {
             var isLocal = local.FindLeader(topic, partition, PartitionFinder.AnyEpoch, out var replica) == ErrorCode.None;
             offsets[index] = isLocal ? replica.View.HighWatermark : -1;
-            if (!isLocal && brokers is not null
-                && topics.Find(topic)?.Find(partition)?.Leader is { } leader and not PartitionImage.NoLeader)
+            if (
+                !isLocal
+                && brokers is not null
+                && topics.Find(topic)?.Find(partition)?.Leader is { } leader and not PartitionImage.NoLeader
+            )
             {
                 remote.Add((leader, index));
             }
@@ -39,21 +42,29 @@ internal sealed class EndOffsets(PartitionFinder local, BrokerConnections? broke
         foreach (var indexes in byLeader)
         {
             brokers!.Send<ListOffsetsResponse>(
-                indexes.Key, CreateRequest(indexes.Select(index => partitions[index])), TimeoutMs, response =>
-            {
-                var found = (response?.Topics ?? []).SelectMany(topic => topic.Partitions, (topic, each) => (topic.Name, each))
-                    .Where(pair => pair.each.ErrorCode == ErrorCode.None)
-                    .ToLookup(pair => new TopicPartition(pair.Name, pair.each.PartitionIndex), pair => pair.each.Offset);
-                foreach (var index in indexes)
+                indexes.Key,
+                CreateRequest(indexes.Select(index => partitions[index])),
+                TimeoutMs,
+                response =>
                 {
-                    offsets[index] = found[partitions[index]].FirstOrDefault(-1);
-                }
+                    var found = (response?.Topics ?? [])
+                        .SelectMany(topic => topic.Partitions, (topic, each) => (topic.Name, each))
+                        .Where(pair => pair.each.ErrorCode == ErrorCode.None)
+                        .ToLookup(pair => new TopicPartition(pair.Name, pair.each.PartitionIndex), pair => pair.each.Offset);
+                    foreach (var index in indexes)
+                    {
+                        offsets[index] = found[partitions[index]].FirstOrDefault(-1);
+                    }
 
-                pending.Signal();
-            });
+                    pending.Signal();
+                }
+            );
         }
     }
 
-    private static ListOffsetsRequest CreateRequest(IEnumerable<TopicPartition> partitions) => OffsetQueries.Create(
-        partitions.Distinct().Select(each => (each.Topic, each.Partition, OffsetQueries.AnyLeaderEpoch)), SpecialOffsets.Latest);
+    private static ListOffsetsRequest CreateRequest(IEnumerable<TopicPartition> partitions) =>
+        OffsetQueries.Create(
+            partitions.Distinct().Select(each => (each.Topic, each.Partition, OffsetQueries.AnyLeaderEpoch)),
+            SpecialOffsets.Latest
+        );
 }

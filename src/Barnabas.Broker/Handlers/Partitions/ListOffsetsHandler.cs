@@ -5,6 +5,7 @@ using Barnabas.Broker.Quotas;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;
+
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>
@@ -26,7 +27,8 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
     {
         var lookupSet = ListOffsetsLookupSet.From(message);
         var isLevelKnown = message.IsolationLevel is 0 or ReadCommitted;
-        var limit = message.ReplicaId != ConsumerId ? ReadLimit.LogEnd
+        var limit =
+            message.ReplicaId != ConsumerId ? ReadLimit.LogEnd
             : message.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
             : ReadLimit.HighWatermark;
         var diskLookups = new Queue<ListOffsetsLookup>();
@@ -79,9 +81,10 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
             return ErrorCode.UnsupportedVersion;
         }
 
-        var error = replicaId == DebuggingId
-            ? partitions.Find(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out var replica)
-            : partitions.FindLeader(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out replica);
+        var error =
+            replicaId == DebuggingId
+                ? partitions.Find(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out var replica)
+                : partitions.FindLeader(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out replica);
         lookup.Replica = replica;
         return error;
     }

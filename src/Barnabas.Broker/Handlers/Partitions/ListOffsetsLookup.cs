@@ -10,7 +10,10 @@ namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>One partition of a ListOffsets request and its result. Owned by the connection's loop, and then by the lookup loop.</summary>
 internal sealed class ListOffsetsLookup(
-    string topic, ListOffsetsRequest.ListOffsetsPartition requested, ListOffsetsResponse.ListOffsetsPartitionResponse result)
+    string topic,
+    ListOffsetsRequest.ListOffsetsPartition requested,
+    ListOffsetsResponse.ListOffsetsPartitionResponse result
+)
 {
     public string Topic => topic;
 
@@ -73,9 +76,7 @@ internal sealed class ListOffsetsLookup(
         while (true)
         {
             view = Replica.View;
-            var found = Timestamp == SpecialOffsets.MaxTimestamp
-                ? LogLookup.MaxTimestamp(view)
-                : LogLookup.ByTimestamp(view, Timestamp);
+            var found = Timestamp == SpecialOffsets.MaxTimestamp ? LogLookup.MaxTimestamp(view) : LogLookup.ByTimestamp(view, Timestamp);
 
             // The matching segment may have been deleted or compacted meanwhile. In that case, retry with the current view.
             if (found is not null || Replica.View.ContainsAllSegments(view))
@@ -103,9 +104,7 @@ internal sealed class ListOffsetsLookup(
 /// </summary>
 internal sealed class ListOffsetsLookupSet
 {
-    private ListOffsetsLookupSet()
-    {
-    }
+    private ListOffsetsLookupSet() { }
 
     public List<ListOffsetsLookup> All { get; } = [];
 

@@ -34,7 +34,10 @@ internal sealed class OffsetForLeaderEpochHandler(PartitionFinder partitions)
     }
 
     private OffsetForLeaderEpochResponse.EpochEndOffset GetEpochEndOffset(
-        string topic, OffsetForLeaderEpochRequest.OffsetForLeaderPartition requested, bool isDebugging)
+        string topic,
+        OffsetForLeaderEpochRequest.OffsetForLeaderPartition requested,
+        bool isDebugging
+    )
     {
         var result = new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = requested.Partition };
         result.ErrorCode = isDebugging

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
+
 namespace Barnabas.Broker.Handlers.Partitions;
 
 /// <summary>The current leader of a partition, for a client that contacted the wrong broker. Immutable.</summary>
@@ -80,7 +81,9 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     public bool IsFollower(Uuid topicId, int partition, int brokerId, long brokerEpoch)
     {
         var metadata = image();
-        return metadata.Topics.Find(topicId)?.Find(partition) is { } found && found.Replicas.Contains(brokerId) && found.Leader != brokerId
+        return metadata.Topics.Find(topicId)?.Find(partition) is { } found
+            && found.Replicas.Contains(brokerId)
+            && found.Leader != brokerId
             && (brokerEpoch < 0 || metadata.Brokers.Find(brokerId)?.Epoch <= brokerEpoch);
     }
 
@@ -94,8 +97,11 @@ internal sealed class PartitionFinder(ReplicaTable replicas, Func<MetadataImage>
     public IEnumerable<int> GetLiveFollowers(Replica replica)
     {
         var metadata = image();
-        return metadata.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.Replicas
-            .Where(id => id != replica.State.LeaderId && metadata.Brokers.Find(id) is { IsFenced: false }) ?? [];
+        return metadata
+            .Topics.Find(replica.TopicId)
+            ?.Find(replica.Partition.Partition)
+            ?.Replicas.Where(id => id != replica.State.LeaderId && metadata.Brokers.Find(id) is { IsFenced: false })
+            ?? [];
     }
 
     /// <summary>Returns the leader of a partition according to the metadata, or null if the partition is unknown.</summary>

@@ -13,28 +13,32 @@ internal sealed class ShardFanOut(Action onCompleted)
     private int _pending = 1;
 
     /// <summary>Runs a work item in a turn of the replica's shard. <paramref name="failed"/> runs there if it throws.</summary>
-    public void Run(Replica replica, Action work, Action? failed = null) => Run(
-        replica,
-        complete =>
-        {
-            work();
-            complete();
-        },
-        failed);
+    public void Run(Replica replica, Action work, Action? failed = null) =>
+        Run(
+            replica,
+            complete =>
+            {
+                work();
+                complete();
+            },
+            failed
+        );
 
     /// <summary>Runs a work item that signals its own completion through a callback, on the shard.</summary>
     public void Run(Replica replica, Action<Action> work, Action? failed = null)
     {
         var isComplete = false;
         Interlocked.Increment(ref _pending);
-        replica.Shard.Loop.PostOrRun(new ActionTask(() =>
-        {
-            if (!replica.TryRun(() => work(Complete)) && !isComplete)
+        replica.Shard.Loop.PostOrRun(
+            new ActionTask(() =>
             {
-                failed?.Invoke();
-                Complete();
-            }
-        }));
+                if (!replica.TryRun(() => work(Complete)) && !isComplete)
+                {
+                    failed?.Invoke();
+                    Complete();
+                }
+            })
+        );
 
         void Complete()
         {

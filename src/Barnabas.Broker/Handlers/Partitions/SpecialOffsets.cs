@@ -21,13 +21,14 @@ internal static class SpecialOffsets
     /// <summary>
     /// Returns the first ListOffsets version that supports a timestamp, or <see cref="short.MaxValue"/> for an unknown sentinel.
     /// </summary>
-    public static short GetFirstVersion(long timestamp) => timestamp switch
-    {
-        >= Earliest => 0,
-        MaxTimestamp => 7,
-        EarliestLocal => 8,
-        LatestTiered => 9,
-        EarliestPendingUpload => 11,
-        _ => short.MaxValue,
-    };
+    public static short GetFirstVersion(long timestamp) =>
+        timestamp switch
+        {
+            >= Earliest => 0,
+            MaxTimestamp => 7,
+            EarliestLocal => 8,
+            LatestTiered => 9,
+            EarliestPendingUpload => 11,
+            _ => short.MaxValue,
+        };
 }

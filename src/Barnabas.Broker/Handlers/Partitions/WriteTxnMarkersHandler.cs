@@ -24,7 +24,10 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
         request.ExemptFromQuotas();
         var response = new WriteTxnMarkersResponse();
         var markers = new MarkerAppend<PartitionResult>(
-            (result, error) => result.ErrorCode = error, () => request.Complete(response), request.MarkApplied);
+            (result, error) => result.ErrorCode = error,
+            () => request.Complete(response),
+            request.MarkApplied
+        );
         var nowMs = clock.WallMs;
 
         // As in Kafka, the markers of one producer share a result, and the last marker of a partition determines its error.
@@ -49,7 +52,8 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
         WriteTxnMarkersRequest.WritableTxnMarker marker,
         WriteTxnMarkersResponse.WritableTxnMarkerResult outcome,
         MarkerAppend<PartitionResult> markers,
-        long nowMs)
+        long nowMs
+    )
     {
         // Kafka fails to build a batch with negative values, and has no specific error code for that.
         var isWritable = marker is { ProducerId: >= 0, ProducerEpoch: >= 0, TransactionVersion: >= 0 };
@@ -72,12 +76,16 @@ internal sealed class WriteTxnMarkersHandler(PartitionFinder partitions, IClock 
     private static byte[] CreateBatch(WriteTxnMarkersRequest.WritableTxnMarker marker, long nowMs)
     {
         using var bytes = MarkerBatch.Create(
-            marker.ProducerId, marker.ProducerEpoch, marker.TransactionResult, marker.CoordinatorEpoch, nowMs);
+            marker.ProducerId,
+            marker.ProducerEpoch,
+            marker.TransactionResult,
+            marker.CoordinatorEpoch,
+            nowMs
+        );
         return bytes.Written.ToArray();
     }
 
-    private static PartitionResult GetOrAddResult(
-        WriteTxnMarkersResponse.WritableTxnMarkerResult outcome, string topic, int partition)
+    private static PartitionResult GetOrAddResult(WriteTxnMarkersResponse.WritableTxnMarkerResult outcome, string topic, int partition)
     {
         var topics = outcome.Topics.Find(t => t.Name == topic);
         if (topics is null)

@@ -14,6 +14,7 @@ using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
+
 namespace Barnabas.Broker.Handlers.Producing;
 
 /// <summary>
@@ -28,8 +29,13 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// <param name="validatesCompressedRecords">Returns whether <c>barnabas.produce.check</c> is currently <c>records</c>.</param>
 /// <param name="traffic">The per-topic traffic counters, or null if metrics are disabled.</param>
 internal sealed class ProduceHandler(
-    PartitionFinder partitions, Loop[] backgroundLoops, IClock clock, TransactionVerifier verifier, Func<bool> validatesCompressedRecords,
-    BrokerTraffic? traffic = null) : IRequestHandler
+    PartitionFinder partitions,
+    Loop[] backgroundLoops,
+    IClock clock,
+    TransactionVerifier verifier,
+    Func<bool> validatesCompressedRecords,
+    BrokerTraffic? traffic = null
+) : IRequestHandler
 {
     /// <summary>The maximum estimated time to decompress one request's batches on an I/O loop, where it delays other connections.</summary>
     private const int MaxInlineUs = 1_000;
@@ -62,8 +68,8 @@ internal sealed class ProduceHandler(
         Read(view, work, isRelease);
         if (!TryValidateInline(work))
         {
-            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length].Post(
-                new BackgroundValidationTask(this, work));
+            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length]
+                .Post(new BackgroundValidationTask(this, work));
             return;
         }
 
@@ -115,7 +121,8 @@ internal sealed class ProduceHandler(
         var next = 0;
         while (cursor.NextTopic())
         {
-            var isDenied = permissions is not null
+            var isDenied =
+                permissions is not null
                 && work.GetTopicName(cursor.PartitionCount > 0 ? work.Parts[next] : null, cursor) is { } name
                 && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, name);
             while (cursor.NextPartition())
@@ -130,13 +137,18 @@ internal sealed class ProduceHandler(
                     failureMessage = frame.Message;
                 }
 
-                var error = isDenied || (permissions is not null && IsTargetDenied(part.Replica, permissions))
-                    ? ErrorCode.TopicAuthorizationFailed
-                    : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
+                var error =
+                    isDenied || (permissions is not null && IsTargetDenied(part.Replica, permissions))
+                        ? ErrorCode.TopicAuthorizationFailed
+                        : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
-                    part.Reject(error, error == ErrorCode.TopicAuthorizationFailed && !isDenied
-                        ? "Producing to a schedule topic also requires the Write permission on its target." : null);
+                    part.Reject(
+                        error,
+                        error == ErrorCode.TopicAuthorizationFailed && !isDenied
+                            ? "Producing to a schedule topic also requires the Write permission on its target."
+                            : null
+                    );
                     continue;
                 }
 
@@ -179,9 +191,10 @@ internal sealed class ProduceHandler(
         var cursor = view.Cursor();
         while (cursor.NextTopic())
         {
-            _ = view.Version >= ProduceOperation.FirstVersionById
-                ? localReplicas.TryFind(cursor.TopicId, out var topic)
-                : localReplicas.TryFind(cursor.TopicName, out topic);
+            _ =
+                view.Version >= ProduceOperation.FirstVersionById
+                    ? localReplicas.TryFind(cursor.TopicId, out var topic)
+                    : localReplicas.TryFind(cursor.TopicName, out topic);
             while (cursor.NextPartition())
             {
                 (work.AddPart().Replica = topic?.Find(cursor.Partition))?.Prefetch(0);
@@ -210,11 +223,16 @@ internal sealed class ProduceHandler(
 
     // A transactional batch fails the whole request if the request has no transactional ID, or one that the client may not use.
     private static bool IsUnauthorizedTransaction(in BatchFrame frame, in ProduceRequestView view, Permissions? permissions) =>
-        frame.IsTransactional && (!view.HasTransactionalId || permissions?.Authorize(
-            AclOperationCode.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId)) == false);
+        frame.IsTransactional
+        && (
+            !view.HasTransactionalId
+            || permissions?.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, Encoding.UTF8.GetString(view.TransactionalId))
+                == false
+        );
 
     // A schedule topic writes to its target on the client's behalf.
-    private static bool IsTargetDenied(Replica? replica, Permissions permissions) => replica?.State.Config.Schedule is { } schedule
+    private static bool IsTargetDenied(Replica? replica, Permissions permissions) =>
+        replica?.State.Config.Schedule is { } schedule
         && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, schedule.Target);
 
     private static Permissions? GetPermissions(Request request) => request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);

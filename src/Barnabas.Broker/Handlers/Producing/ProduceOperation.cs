@@ -12,6 +12,7 @@ using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
+
 namespace Barnabas.Broker.Handlers.Producing;
 
 /// <summary>
@@ -94,8 +95,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
     }
 
     /// <summary>Returns the topic name of an append, or null if the request has an unknown topic ID.</summary>
-    public string? GetTopicName(PartitionAppend? part, in ProduceCursor cursor) =>
-        part?.Replica?.Partition.Topic ?? GetTopicName(cursor);
+    public string? GetTopicName(PartitionAppend? part, in ProduceCursor cursor) => part?.Replica?.Partition.Topic ?? GetTopicName(cursor);
 
     /// <summary>Returns the name of the cursor's topic, or null for an unknown topic ID.</summary>
     public string? GetTopicName(in ProduceCursor cursor) =>
@@ -225,18 +225,22 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         var partitions = Parts.FindAll(IsHeld).ConvertAll(part => part.Replica!.Partition);
         var query = new TransactionVerifier.TransactionVerificationQuery(producer.ProducerId, producer.ProducerEpoch, partitions);
         verifier.Verify(Encoding.UTF8.GetString(view.TransactionalId), query, _request.ApiVersion, getResult =>
-            _request.Loop.Post(new ActionTask(() => OnVerified(query, getResult))));
+            _request.Loop.Post(new ActionTask(() => OnVerified(query, getResult)))
+        );
     }
 
-    private void OnVerified(TransactionVerifier.TransactionVerificationQuery query,
-        Func<TopicPartition, TransactionVerifier.TransactionVerificationResult> getResult)
+    private void OnVerified(
+        TransactionVerifier.TransactionVerificationQuery query,
+        Func<TopicPartition, TransactionVerifier.TransactionVerificationResult> getResult
+    )
     {
         foreach (var part in Parts.FindAll(IsHeld))
         {
             // Batches with different producer epochs cannot all belong to the ongoing transaction.
-            var result = part.Header.ProducerEpoch == query.Epoch
-                ? getResult(part.Replica!.Partition)
-                : new TransactionVerifier.TransactionVerificationResult(ErrorCode.InvalidProducerEpoch, null);
+            var result =
+                part.Header.ProducerEpoch == query.Epoch
+                    ? getResult(part.Replica!.Partition)
+                    : new TransactionVerifier.TransactionVerificationResult(ErrorCode.InvalidProducerEpoch, null);
             if (result.Error == ErrorCode.None)
             {
                 part.Check = TransactionCheck.Passed;
@@ -263,9 +267,10 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             while (cursor.NextPartition())
             {
                 var part = Parts[next++];
-                var leader = part.Error == ErrorCode.NotLeaderOrFollower && request.ApiVersion >= FirstVersionWithLeaders
-                    ? partitions.FindCurrentLeader(GetTopicName(part, cursor), cursor.Partition, request.Connection.Listener.Name)
-                    : null;
+                var leader =
+                    part.Error == ErrorCode.NotLeaderOrFollower && request.ApiVersion >= FirstVersionWithLeaders
+                        ? partitions.FindCurrentLeader(GetTopicName(part, cursor), cursor.Partition, request.Connection.Listener.Name)
+                        : null;
                 WritePart(ref response, cursor.Partition, part, leader);
                 if (leader?.Endpoint is not null)
                 {
@@ -282,32 +287,44 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         if (!leaders.Exists(known => known.NodeId == leader.NodeId))
         {
             var (host, port) = (leader.Endpoint!.Host, leader.Endpoint.Port);
-            leaders.Add(new() { NodeId = leader.NodeId, Host = host, Port = port, Rack = leader.Rack });
+            leaders.Add(
+                new()
+                {
+                    NodeId = leader.NodeId,
+                    Host = host,
+                    Port = port,
+                    Rack = leader.Rack,
+                }
+            );
         }
     }
 
     private static void WritePart(ref ProduceResponseWriter response, int index, PartitionAppend part, PartitionLeader? leader)
     {
-        response.WritePartition(new ProducedPartition
-        {
-            Index = index,
-            Error = part.Error,
-            BaseOffset = part.BaseOffset,
-            LogAppendTimeMs = part.LogAppendTimeMs,
-            LogStartOffset = part.LogStartOffset,
-            RecordErrors = GetRecordErrors(part),
-            ErrorMessage = part.ErrorMessage,
-            CurrentLeaderId = leader?.NodeId ?? -1,
-            CurrentLeaderEpoch = leader?.Epoch ?? -1,
-        });
+        response.WritePartition(
+            new ProducedPartition
+            {
+                Index = index,
+                Error = part.Error,
+                BaseOffset = part.BaseOffset,
+                LogAppendTimeMs = part.LogAppendTimeMs,
+                LogStartOffset = part.LogStartOffset,
+                RecordErrors = GetRecordErrors(part),
+                ErrorMessage = part.ErrorMessage,
+                CurrentLeaderId = leader?.NodeId ?? -1,
+                CurrentLeaderEpoch = leader?.Epoch ?? -1,
+            }
+        );
     }
 
     private static List<ProduceResponse.BatchIndexAndErrorMessage>? GetRecordErrors(PartitionAppend part) =>
-        part.RecordErrors?.Errors.Select(e => new ProduceResponse.BatchIndexAndErrorMessage
-        {
-            BatchIndex = e.BatchIndex,
-            BatchIndexErrorMessage = e.Message,
-        }).ToList();
+        part
+            .RecordErrors?.Errors.Select(e => new ProduceResponse.BatchIndexAndErrorMessage
+            {
+                BatchIndex = e.BatchIndex,
+                BatchIndexErrorMessage = e.Message,
+            })
+            .ToList();
 
     private AppendTask GetOrCreateTask(PartitionShard shard)
     {

@@ -12,14 +12,15 @@ namespace Barnabas.Broker.Handlers.Producing;
 /// <param name="submit">Sends an operation to the coordinator of a transactional ID.</param>
 /// <param name="isEnabled">Returns the current value of <c>transaction.partition.verification.enable</c>.</param>
 /// <param name="waitMs">How long to wait for the markers of the previous transaction.</param>
-internal sealed class TransactionVerifier(
-    Action<string, AddPartitionsOperation> submit, Func<bool> isEnabled, int waitMs)
+internal sealed class TransactionVerifier(Action<string, AddPartitionsOperation> submit, Func<bool> isEnabled, int waitMs)
 {
     /// <summary>The first Produce versions that add partitions implicitly, and that support TRANSACTION_ABORTABLE.</summary>
-    private const short FirstProduceWithImplicitAdd = 12, FirstProduceWithAbortable = 11;
+    private const short FirstProduceWithImplicitAdd = 12,
+        FirstProduceWithAbortable = 11;
 
     /// <summary>The first TxnOffsetCommit versions that add the partition implicitly, and that support TRANSACTION_ABORTABLE.</summary>
-    private const short FirstCommitWithImplicitAdd = 5, FirstCommitWithAbortable = 4;
+    private const short FirstCommitWithImplicitAdd = 5,
+        FirstCommitWithAbortable = 4;
 
     /// <summary>
     /// Returns the verification that a Produce request of this version needs. Versions that add partitions implicitly always need it, even
@@ -39,15 +40,21 @@ internal sealed class TransactionVerifier(
     public bool IsRequiredForOffsets(short commitVersion) => commitVersion >= FirstCommitWithImplicitAdd || isEnabled();
 
     /// <summary>Verifies the partitions of a Produce request. The callback runs on any thread.</summary>
-    public void Verify(string transactionalId, TransactionVerificationQuery query, short version,
-        Action<Func<TopicPartition, TransactionVerificationResult>> callback) =>
-        Verify(transactionalId, query, version >= FirstProduceWithImplicitAdd, added => callback(
-            partition => CreateResult(added.GetError(partition), version >= FirstProduceWithAbortable)));
+    public void Verify(
+        string transactionalId,
+        TransactionVerificationQuery query,
+        short version,
+        Action<Func<TopicPartition, TransactionVerificationResult>> callback
+    ) =>
+        Verify(transactionalId, query, version >= FirstProduceWithImplicitAdd, added =>
+            callback(partition => CreateResult(added.GetError(partition), version >= FirstProduceWithAbortable))
+        );
 
     /// <summary>Verifies the offsets partition of a TxnOffsetCommit request. The callback runs on any thread.</summary>
     public void VerifyOffsets(string transactionalId, TransactionVerificationQuery query, short version, Action<ErrorCode> callback) =>
-        Verify(transactionalId, query, version >= FirstCommitWithImplicitAdd, added => callback(
-            MapError(added.GetError(query.Partitions[0]), version >= FirstCommitWithAbortable)));
+        Verify(transactionalId, query, version >= FirstCommitWithImplicitAdd, added =>
+            callback(MapError(added.GetError(query.Partitions[0]), version >= FirstCommitWithAbortable))
+        );
 
     private void Verify(string transactionalId, TransactionVerificationQuery query, bool addsPartitions, Action<AddedPartitions> callback)
     {
@@ -60,13 +67,14 @@ internal sealed class TransactionVerifier(
         submit(transactionalId, new AddPartitionsOperation(request, callback));
     }
 
-    private static ErrorCode MapError(ErrorCode error, bool supportsAbortable) => error switch
-    {
-        // Producers do not expect PRODUCER_FENCED in these responses.
-        ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
-        ErrorCode.TransactionAbortable when !supportsAbortable => ErrorCode.InvalidTxnState,
-        _ => error,
-    };
+    private static ErrorCode MapError(ErrorCode error, bool supportsAbortable) =>
+        error switch
+        {
+            // Producers do not expect PRODUCER_FENCED in these responses.
+            ErrorCode.ProducerFenced => ErrorCode.InvalidProducerEpoch,
+            ErrorCode.TransactionAbortable when !supportsAbortable => ErrorCode.InvalidTxnState,
+            _ => error,
+        };
 
     private static TransactionVerificationResult CreateResult(ErrorCode error, bool supportsAbortable)
     {
@@ -76,10 +84,13 @@ internal sealed class TransactionVerifier(
             ErrorCode.InvalidTxnState => new TransactionVerificationResult(code, "The transaction lacks this partition. Add it first."),
 
             // Kafka returns NOT_ENOUGH_REPLICAS, because every client retries it without refreshing its metadata.
-            ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress or ErrorCode.CoordinatorNotAvailable
-                or ErrorCode.NotCoordinator => new TransactionVerificationResult(
-                    ErrorCode.NotEnoughReplicas,
-                    $"The transaction coordinator did not confirm this partition ({code.ProtocolName()}). Retry the request."),
+            ErrorCode.ConcurrentTransactions
+            or ErrorCode.CoordinatorLoadInProgress
+            or ErrorCode.CoordinatorNotAvailable
+            or ErrorCode.NotCoordinator => new TransactionVerificationResult(
+                ErrorCode.NotEnoughReplicas,
+                $"The transaction coordinator did not confirm this partition ({code.ProtocolName()}). Retry the request."
+            ),
             _ => new TransactionVerificationResult(code, null),
         };
     }

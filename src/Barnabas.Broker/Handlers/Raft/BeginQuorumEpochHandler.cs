@@ -30,8 +30,10 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
         }
 
         // This node always connects through its first controller listener, regardless of the listener on which the request arrived.
-        if ((message.LeaderEndpoints.Find(candidate => candidate.Name == quorum.Listener)
-            ?? message.LeaderEndpoints.FirstOrDefault()) is { } endpoint)
+        if (
+            (message.LeaderEndpoints.Find(candidate => candidate.Name == quorum.Listener) ?? message.LeaderEndpoints.FirstOrDefault()) is
+            { } endpoint
+        )
         {
             quorum.SetLeaderAddress(partition.LeaderId, new HostAndPort(endpoint.Host, endpoint.Port));
         }
@@ -41,13 +43,24 @@ internal sealed class BeginQuorumEpochHandler(QuorumDriver quorum, string cluste
         {
             var result = new BeginQuorumEpochResponse.PartitionData
             {
-                ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
+                ErrorCode = reply.Error,
+                LeaderId = reply.LeaderId,
+                LeaderEpoch = reply.Epoch,
             };
-            var response =
-                new BeginQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            var response = new BeginQuorumEpochResponse
+            {
+                Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }],
+            };
             if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
-                response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
+                response.NodeEndpoints.Add(
+                    new()
+                    {
+                        NodeId = reply.LeaderId,
+                        Host = leader.Host,
+                        Port = leader.Port,
+                    }
+                );
             }
 
             request.Complete(response);

@@ -28,20 +28,41 @@ internal sealed class EndQuorumEpochHandler(QuorumDriver quorum, string clusterI
             return;
         }
 
-        var end = new EndEpochMessage(partition.LeaderEpoch, new ReplicaKey(partition.LeaderId, Uuid.Zero), request.ApiVersion >= 1
-            ? [.. partition.PreferredCandidates.Select(candidate => new ReplicaKey(candidate.CandidateId, candidate.CandidateDirectoryId))]
-            : [.. partition.PreferredSuccessors.Select(id => new ReplicaKey(id, Uuid.Zero))]);
+        var end = new EndEpochMessage(
+            partition.LeaderEpoch,
+            new ReplicaKey(partition.LeaderId, Uuid.Zero),
+            request.ApiVersion >= 1
+                ?
+                [
+                    .. partition.PreferredCandidates.Select(candidate => new ReplicaKey(
+                        candidate.CandidateId,
+                        candidate.CandidateDirectoryId
+                    )),
+                ]
+                : [.. partition.PreferredSuccessors.Select(id => new ReplicaKey(id, Uuid.Zero))]
+        );
         quorum.Receive(end, new ReplicaKey(-1, Uuid.Zero), reply =>
         {
             var result = new EndQuorumEpochResponse.PartitionData
             {
-                ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch,
+                ErrorCode = reply.Error,
+                LeaderId = reply.LeaderId,
+                LeaderEpoch = reply.Epoch,
             };
-            var response =
-                new EndQuorumEpochResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
+            var response = new EndQuorumEpochResponse
+            {
+                Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }],
+            };
             if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
-                response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
+                response.NodeEndpoints.Add(
+                    new()
+                    {
+                        NodeId = reply.LeaderId,
+                        Host = leader.Host,
+                        Port = leader.Port,
+                    }
+                );
             }
 
             request.Complete(response);

@@ -52,7 +52,14 @@ internal sealed class FetchSnapshotHandler(QuorumDriver quorum, string clusterId
             var response = new FetchSnapshotResponse { Topics = [new() { Name = topic.Name, Partitions = [chunk] }] };
             if (request.ApiVersion >= 1 && status.FindLeaderEndpoint(listener) is { } leader)
             {
-                response.NodeEndpoints.Add(new() { NodeId = status.LeaderId, Host = leader.Host, Port = leader.Port });
+                response.NodeEndpoints.Add(
+                    new()
+                    {
+                        NodeId = status.LeaderId,
+                        Host = leader.Host,
+                        Port = leader.Port,
+                    }
+                );
             }
 
             return response;

@@ -79,7 +79,14 @@ internal sealed class QuorumFetchHandler(QuorumDriver quorum, string clusterId) 
         var response = new FetchResponse { Responses = [new() { TopicId = TopicNames.ClusterMetadataId, Partitions = [partition] }] };
         if (request.ApiVersion >= 16 && result.Status.FindLeaderEndpoint(request.Connection.Listener.Name) is { } leader)
         {
-            response.NodeEndpoints.Add(new() { NodeId = result.Status.LeaderId, Host = leader.Host, Port = leader.Port });
+            response.NodeEndpoints.Add(
+                new()
+                {
+                    NodeId = result.Status.LeaderId,
+                    Host = leader.Host,
+                    Port = leader.Port,
+                }
+            );
         }
 
         return response;

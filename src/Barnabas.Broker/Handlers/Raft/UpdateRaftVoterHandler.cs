@@ -12,5 +12,8 @@ internal sealed class UpdateRaftVoterHandler(AdminContext context)
     /// <inheritdoc/>
     protected override UpdateRaftVoterResponse CreateErrorResponse(UpdateRaftVoterRequest request, ErrorCode error) =>
         VoterRequests.CreateUpdateResponse(
-        error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error, Context.Quorum.Status, Context.Quorum.Listener);
+            error == ErrorCode.NotController ? ErrorCode.NotLeaderOrFollower : error,
+            Context.Quorum.Status,
+            Context.Quorum.Listener
+        );
 }

@@ -28,18 +28,32 @@ internal sealed class VoteHandler(QuorumDriver quorum, string clusterId) : Messa
         }
 
         var candidacy = new VoteMessage(
-            requested.ReplicaEpoch, new ReplicaKey(requested.ReplicaId, requested.ReplicaDirectoryId), requested.LastOffsetEpoch,
-            requested.LastOffset, requested.PreVote);
+            requested.ReplicaEpoch,
+            new ReplicaKey(requested.ReplicaId, requested.ReplicaDirectoryId),
+            requested.LastOffsetEpoch,
+            requested.LastOffset,
+            requested.PreVote
+        );
         quorum.Receive(candidacy, new ReplicaKey(message.VoterId, requested.VoterDirectoryId), reply =>
         {
             var result = new VoteResponse.PartitionData
             {
-                ErrorCode = reply.Error, LeaderId = reply.LeaderId, LeaderEpoch = reply.Epoch, VoteGranted = reply.IsGranted,
+                ErrorCode = reply.Error,
+                LeaderId = reply.LeaderId,
+                LeaderEpoch = reply.Epoch,
+                VoteGranted = reply.IsGranted,
             };
             var response = new VoteResponse { Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [result] }] };
             if (request.ApiVersion >= 1 && quorum.FindEndpoint(reply.LeaderId, request.Connection.Listener.Name) is { } leader)
             {
-                response.NodeEndpoints.Add(new() { NodeId = reply.LeaderId, Host = leader.Host, Port = leader.Port });
+                response.NodeEndpoints.Add(
+                    new()
+                    {
+                        NodeId = reply.LeaderId,
+                        Host = leader.Host,
+                        Port = leader.Port,
+                    }
+                );
             }
 
             request.Complete(response);

@@ -49,10 +49,15 @@ internal sealed class ShareAcknowledgeHandler(BrokerShares shares, PartitionFind
                 response.Responses.Add(new() { TopicId = topic.Key, Partitions = [.. topic.Select(Describe)] });
             }
 
-            response.NodeEndpoints.AddRange(Leaders.Select(leader => new ShareAcknowledgeResponse.NodeEndpoint
-            {
-                NodeId = leader.NodeId, Host = leader.Endpoint!.Host, Port = leader.Endpoint.Port, Rack = leader.Rack,
-            }));
+            response.NodeEndpoints.AddRange(
+                Leaders.Select(leader => new ShareAcknowledgeResponse.NodeEndpoint
+                {
+                    NodeId = leader.NodeId,
+                    Host = leader.Endpoint!.Host,
+                    Port = leader.Endpoint.Port,
+                    Rack = leader.Rack,
+                })
+            );
             Request.Unpark();
             Request.Complete(response);
         }

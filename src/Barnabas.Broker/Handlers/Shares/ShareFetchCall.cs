@@ -14,8 +14,12 @@ namespace Barnabas.Broker.Handlers.Shares;
 /// Owned by its shard's loop once submitted.
 /// </summary>
 internal sealed class ShareFetchCall(
-    Request request, ShareShard shard, PartitionFinder partitions, ShareFetchRequest message, BrokerTraffic? traffic)
-    : ShareRequest(request, shard, partitions, message.GroupId!, message.MemberId!, message.ShareSessionEpoch)
+    Request request,
+    ShareShard shard,
+    PartitionFinder partitions,
+    ShareFetchRequest message,
+    BrokerTraffic? traffic
+) : ShareRequest(request, shard, partitions, message.GroupId!, message.MemberId!, message.ShareSessionEpoch)
 {
     private const byte NoTaggedFields = 0;
 

@@ -29,8 +29,11 @@ internal sealed class ShareFetchHandler(BrokerShares shares, PartitionFinder par
         var call = new ShareFetchCall(request, shares.GetShard(message.GroupId!), partitions, message, traffic)
         {
             Budget = new FetchBudget(
-                request.IsThrottledFetch ? 0 : message.MaxRecords, Math.Min(message.MaxBytes, maxFetchBytes), message.BatchSize,
-                IsExact: message.ShareAcquireMode == RecordLimitMode),
+                request.IsThrottledFetch ? 0 : message.MaxRecords,
+                Math.Min(message.MaxBytes, maxFetchBytes),
+                message.BatchSize,
+                IsExact: message.ShareAcquireMode == RecordLimitMode
+            ),
             MaxWaitMs = request.IsShuttingDown ? 0 : Math.Max(0, message.MaxWaitMs),
             MinBytes = Math.Min(message.MinBytes, Math.Min(message.MaxBytes, maxFetchBytes)),
             Changes = (added, message.ForgottenTopicsData is [] ? [] : ListForgotten(message)),

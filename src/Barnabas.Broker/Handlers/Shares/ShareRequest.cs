@@ -10,8 +10,13 @@ namespace Barnabas.Broker.Handlers.Shares;
 
 /// <summary>Connects a <see cref="ShareCall"/> to its network request. Owned by the connection's loop, then by the shard's loop.</summary>
 internal abstract class ShareRequest(
-    Request request, ShareShard shard, PartitionFinder partitions, string groupId, string memberId, int epoch)
-    : ShareCall(shard, groupId, memberId, epoch), ICancelListener
+    Request request,
+    ShareShard shard,
+    PartitionFinder partitions,
+    string groupId,
+    string memberId,
+    int epoch
+) : ShareCall(shard, groupId, memberId, epoch), ICancelListener
 {
     private const int MaxMemberIdLength = 36;
 
@@ -74,9 +79,10 @@ internal abstract class ShareRequest(
     /// <summary>Returns the current leader if the error means that the client has contacted the wrong broker.</summary>
     protected PartitionLeader? FindLeaderHint(ShareCallPart part, ErrorCode error)
     {
-        var leader = error == ErrorCode.NotLeaderOrFollower
-            ? partitions.FindCurrentLeader(partitions.FindTopicName(part.TopicId), part.Partition, request.Connection.Listener.Name)
-            : null;
+        var leader =
+            error == ErrorCode.NotLeaderOrFollower
+                ? partitions.FindCurrentLeader(partitions.FindTopicName(part.TopicId), part.Partition, request.Connection.Listener.Name)
+                : null;
         if (leader?.Endpoint is not null && !(_leaders ??= []).Exists(known => known.NodeId == leader.NodeId))
         {
             _leaders.Add(leader);

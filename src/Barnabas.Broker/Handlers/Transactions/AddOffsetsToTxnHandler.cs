@@ -22,13 +22,18 @@ internal sealed class AddOffsetsToTxnHandler(TransactionCoordinators coordinator
         var topic = coordinators.Image.Topics.Find(GroupPartition.Topic);
         var partition = CoordinatorPartition.GetPartition(message.GroupId, topic?.Partitions.Length ?? defaultOffsetsPartitions);
         var addPartitions = new AddPartitions(
-            message.TransactionalId, message.ProducerId, message.ProducerEpoch, [new TopicPartition(GroupPartition.Topic, partition)]);
+            message.TransactionalId,
+            message.ProducerId,
+            message.ProducerEpoch,
+            [new TopicPartition(GroupPartition.Topic, partition)]
+        );
         var call = new CoordinatorCall(request);
         var version = request.ApiVersion;
-        var operation = new AddPartitionsOperation(addPartitions, result => call.Respond(new AddOffsetsToTxnResponse
-        {
-            ErrorCode = LegacyErrorCodes.Map(result.Error, version >= FirstVersionWithProducerFenced),
-        }));
+        var operation = new AddPartitionsOperation(addPartitions, result =>
+            call.Respond(
+                new AddOffsetsToTxnResponse { ErrorCode = LegacyErrorCodes.Map(result.Error, version >= FirstVersionWithProducerFenced) }
+            )
+        );
         coordinators.Submit(message.TransactionalId, operation, call.OnSubmitted);
     }
 }

@@ -20,7 +20,8 @@ using TransactionResult = AddPartitionsToTxnResponse.AddPartitionsToTxnResult;
 internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordinators)
     : MessageHandler<AddPartitionsToTxnRequest>(ApiKey.AddPartitionsToTxn)
 {
-    private const short FirstVersionWithProducerFenced = 2, FirstVersionForBrokers = 4;
+    private const short FirstVersionWithProducerFenced = 2,
+        FirstVersionForBrokers = 4;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, AddPartitionsToTxnRequest message)
@@ -39,9 +40,11 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
             return;
         }
 
-        var call = new CoordinatorCall(request, requested.Count, () => isBroker
-            ? new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results.OfType<TransactionResult>()] }
-            : new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = results[0]!.TopicResults });
+        var call = new CoordinatorCall(request, requested.Count, () =>
+            isBroker
+                ? new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results.OfType<TransactionResult>()] }
+                : new AddPartitionsToTxnResponse { ResultsByTopicV3AndBelow = results[0]!.TopicResults }
+        );
         for (var i = 0; i < requested.Count; i++)
         {
             var index = i;
@@ -53,14 +56,19 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested,
         short version,
         CoordinatorCall call,
-        Action<TransactionResult> callback)
+        Action<TransactionResult> callback
+    )
     {
         var isBroker = version >= FirstVersionForBrokers;
         if (requested.Topics.Exists(topic => topic.Partitions.Exists(p => ValidatePartition(topic.Name, p, isBroker) != ErrorCode.None)))
         {
-            callback(CreateResult(requested, at => ValidatePartition(at.Topic, at.Partition, isBroker) is var problem and not ErrorCode.None
-                ? problem
-                : ErrorCode.OperationNotAttempted));
+            callback(
+                CreateResult(requested, at =>
+                    ValidatePartition(at.Topic, at.Partition, isBroker) is var problem and not ErrorCode.None
+                        ? problem
+                        : ErrorCode.OperationNotAttempted
+                )
+            );
             call.OnCompleted();
             call.OnSubmitted();
             return;
@@ -87,7 +95,10 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
         : ErrorCode.None;
 
     private static TransactionResult CreateResult(
-        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested, Func<TopicPartition, ErrorCode> getError) => new()
+        AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction requested,
+        Func<TopicPartition, ErrorCode> getError
+    ) =>
+        new()
         {
             TransactionalId = requested.TransactionalId,
             TopicResults = requested.Topics.ConvertAll(topic => new TopicResult
@@ -95,16 +106,18 @@ internal sealed class AddPartitionsToTxnHandler(TransactionCoordinators coordina
                 Name = topic.Name,
                 ResultsByPartition = topic.Partitions.ConvertAll(partition => new PartitionResult
                 {
-                    PartitionIndex = partition, PartitionErrorCode = getError(new TopicPartition(topic.Name, partition)),
+                    PartitionIndex = partition,
+                    PartitionErrorCode = getError(new TopicPartition(topic.Name, partition)),
                 }),
             }),
         };
 
-    private static AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction FromProducerRequest(AddPartitionsToTxnRequest message) => new()
-    {
-        TransactionalId = message.V3AndBelowTransactionalId,
-        ProducerId = message.V3AndBelowProducerId,
-        ProducerEpoch = message.V3AndBelowProducerEpoch,
-        Topics = [.. message.V3AndBelowTopics.Select(topic => new RequestTopic { Name = topic.Name, Partitions = topic.Partitions })],
-    };
+    private static AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction FromProducerRequest(AddPartitionsToTxnRequest message) =>
+        new()
+        {
+            TransactionalId = message.V3AndBelowTransactionalId,
+            ProducerId = message.V3AndBelowProducerId,
+            ProducerEpoch = message.V3AndBelowProducerEpoch,
+            Topics = [.. message.V3AndBelowTopics.Select(topic => new RequestTopic { Name = topic.Name, Partitions = topic.Partitions })],
+        };
 }

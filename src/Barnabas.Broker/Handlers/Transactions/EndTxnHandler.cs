@@ -8,7 +8,8 @@ namespace Barnabas.Broker.Handlers.Transactions;
 /// <summary>Commits or aborts a transaction, and responds once the decision is durable.</summary>
 internal sealed class EndTxnHandler(TransactionCoordinators coordinators) : MessageHandler<EndTxnRequest>(ApiKey.EndTxn)
 {
-    private const short FirstVersionWithProducerFenced = 2, FirstVersionWithEpochs = 5;
+    private const short FirstVersionWithProducerFenced = 2,
+        FirstVersionWithEpochs = 5;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, EndTxnRequest message)

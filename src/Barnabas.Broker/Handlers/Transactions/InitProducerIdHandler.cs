@@ -27,8 +27,10 @@ internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, Transaction
         {
             var call = new CoordinatorCall(request);
             coordinators.Submit(
-                transactionalId, new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))),
-                call.OnSubmitted);
+                transactionalId,
+                new InitProducerIdOperation(message, response => call.Respond(MapLegacyError(response, request))),
+                call.OnSubmitted
+            );
         }
         else
         {
@@ -43,8 +45,13 @@ internal sealed class InitProducerIdHandler(ProducerIdAllocator ids, Transaction
         return response;
     }
 
-    private static void Complete(Request request, ErrorCode error, long id = -1) => request.Complete(new InitProducerIdResponse
-    {
-        ErrorCode = error, ProducerId = id, ProducerEpoch = error == ErrorCode.None ? (short)0 : (short)-1,
-    });
+    private static void Complete(Request request, ErrorCode error, long id = -1) =>
+        request.Complete(
+            new InitProducerIdResponse
+            {
+                ErrorCode = error,
+                ProducerId = id,
+                ProducerEpoch = error == ErrorCode.None ? (short)0 : (short)-1,
+            }
+        );
 }

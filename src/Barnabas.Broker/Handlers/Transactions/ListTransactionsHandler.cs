@@ -5,6 +5,7 @@ using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Messages;
+
 namespace Barnabas.Broker.Handlers.Transactions;
 
 /// <summary>Lists the transactions of all coordinators on this broker.</summary>

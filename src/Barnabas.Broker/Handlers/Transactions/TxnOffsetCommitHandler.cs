@@ -23,7 +23,10 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
     {
         var rejected = new TxnOffsetCommitResponse();
         message.Topics = FilterUnknownPartitions(
-            message.Topics, request.ApiVersion >= CommitInTransactionOperation.FirstVersionWithTopicIds, rejected);
+            message.Topics,
+            request.ApiVersion >= CommitInTransactionOperation.FirstVersionWithTopicIds,
+            rejected
+        );
         if (message.Topics.Count == 0)
         {
             request.Complete(rejected);
@@ -51,16 +54,21 @@ internal sealed class TxnOffsetCommitHandler(GroupCoordinators groups, Transacti
             var error = known is null && byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
             foreach (var partition in topic.Partitions.Where(partition => known?.Find(partition.PartitionIndex) is null))
             {
-                GetOrAddTopic(rejected, topic.Name, topic.TopicId).Partitions.Add(new ResponsePartition
-                {
-                    PartitionIndex = partition.PartitionIndex, ErrorCode = error,
-                });
+                GetOrAddTopic(rejected, topic.Name, topic.TopicId)
+                    .Partitions.Add(new ResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error });
             }
 
             var valid = topic.Partitions.FindAll(partition => known?.Find(partition.PartitionIndex) is not null);
             if (valid.Count > 0)
             {
-                existing.Add(new RequestTopic { Name = known!.Name, TopicId = known.Id, Partitions = valid });
+                existing.Add(
+                    new RequestTopic
+                    {
+                        Name = known!.Name,
+                        TopicId = known.Id,
+                        Partitions = valid,
+                    }
+                );
             }
         }
 

@@ -8,11 +8,14 @@ namespace Barnabas.Broker.LogManagement.FileCaching;
 /// </summary>
 internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string path) : IDiskFile, IPinnableFile
 {
-    private const int Closed = int.MinValue / 2, CleanPasses = 1, DirtyPasses = 2;
+    private const int Closed = int.MinValue / 2,
+        CleanPasses = 1,
+        DirtyPasses = 2;
     private IDiskFile? _open;
     private int _pins = Closed;
     private int _passesLeft;
-    private long _changes, _syncedChanges;
+    private long _changes,
+        _syncedChanges;
 
     // The file may have unsynced data from an earlier process, so it starts as changed.
     private long _changeStamp = folder.FileSystem?.Stamp ?? 0;

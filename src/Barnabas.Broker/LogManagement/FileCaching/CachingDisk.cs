@@ -16,7 +16,9 @@ namespace Barnabas.Broker.LogManagement.FileCaching;
 internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = CachingDisk.DefaultMinSharedSync) : IDisk, IDisposable
 {
     public const int DefaultMinSharedSync = 128;
-    private const int MinKeptOpen = 64, FilesClosedWhenExhausted = 8, TooManyOpenFiles = 24;
+    private const int MinKeptOpen = 64,
+        FilesClosedWhenExhausted = 8,
+        TooManyOpenFiles = 24;
 
     // Guards _folders and the folders' lists. It may be taken while a folder's lock is held, but not the other way around.
     private readonly Lock _gate = new();
@@ -80,7 +82,10 @@ internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = 
 
         bool SyncFileSystemOf(string directory)
         {
-            var fileSystem = !isShared ? null : FindFolder(directory) is { } folder ? folder.FileSystem : _fileSystems.Find(directory);
+            var fileSystem =
+                !isShared ? null
+                : FindFolder(directory) is { } folder ? folder.FileSystem
+                : _fileSystems.Find(directory);
             if (fileSystem is not null && synced.Add(fileSystem))
             {
                 fileSystem.Sync(fileSystem.Stamp);
@@ -143,11 +148,12 @@ internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = 
     public string GetIdentity(string path) => disk.GetIdentity(path);
 
     /// <inheritdoc/>
-    public void SyncDirectory(string path) => RetryWithFewerFiles(() =>
-    {
-        disk.SyncDirectory(path);
-        return true;
-    });
+    public void SyncDirectory(string path) =>
+        RetryWithFewerFiles(() =>
+        {
+            disk.SyncDirectory(path);
+            return true;
+        });
 
     /// <inheritdoc/>
     public (long FreeBytes, long TotalBytes) GetSpace(string path) => disk.GetSpace(path);

@@ -23,12 +23,20 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// <param name="report">Logs what the node is waiting for.</param>
 /// <param name="found">Receives the cluster, once.</param>
 internal sealed class ClusterBootstrap(
-    PeerConnectionPool connections, int nodeId, HostAndPort localAddress, IReadOnlyList<(int? Id, HostAndPort Address)> others,
+    PeerConnectionPool connections,
+    int nodeId,
+    HostAndPort localAddress,
+    IReadOnlyList<(int? Id, HostAndPort Address)> others,
     ExpectedCluster expected,
-    Func<string> newId, Action<string> report, Action<DiscoveredCluster> found)
+    Func<string> newId,
+    Action<string> report,
+    Action<DiscoveredCluster> found
+)
 {
     private const sbyte ControllerEndpointType = 2;
-    private const long RequestTimeoutMs = 2_000, PollIntervalMs = 100, ReportIntervalMs = 3_000;
+    private const long RequestTimeoutMs = 2_000,
+        PollIntervalMs = 100,
+        ReportIntervalMs = 3_000;
     private readonly List<Peer> _peers = [.. others.Select(other => new Peer(other.Id, other.Address))];
     private readonly VoterRejoinCheck _rejoinCheck = new(nodeId);
     private string? _reported;
@@ -62,11 +70,15 @@ internal sealed class ClusterBootstrap(
     {
         if (!_isStopped)
         {
-            connections.GetConnection(peer.Address).Send(
-                new PeerCall<DescribeClusterResponse>(
-                    new DescribeClusterRequest { EndpointType = ControllerEndpointType },
-                    (response, error) => OnResponse(peer, response, error)),
-                RequestTimeoutMs);
+            connections
+                .GetConnection(peer.Address)
+                .Send(
+                    new PeerCall<DescribeClusterResponse>(
+                        new DescribeClusterRequest { EndpointType = ControllerEndpointType },
+                        (response, error) => OnResponse(peer, response, error)
+                    ),
+                    RequestTimeoutMs
+                );
         }
     }
 
@@ -87,7 +99,8 @@ internal sealed class ClusterBootstrap(
         peer.HasSeenAllEmpty = peer.IsEmpty && response!.Brokers.Count == _peers.Count + 1;
         var cluster = response is { ErrorCode: ErrorCode.None } ? response.ClusterId : null;
         peer.Cluster = cluster is not null && expected.Allows(cluster) ? cluster : null;
-        peer.Problem = peer.IsEmpty || peer.Cluster is not null ? null
+        peer.Problem =
+            peer.IsEmpty || peer.Cluster is not null ? null
             : cluster is not null ? $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}"
             : EmptyNodeHandler.IsEmptyResponse(response)
                 ? $"node {responderId} responded{(IsStaticQuorum ? "" : ", and another node has the same ID")}"
@@ -136,10 +149,22 @@ internal sealed class ClusterBootstrap(
         {
             ClusterId = cluster,
             VoterId = peer.Id!.Value,
-            Topics = [new()
-            {
-                TopicName = TopicNames.ClusterMetadata, Partitions = [new() { ReplicaEpoch = epoch, ReplicaId = nodeId, PreVote = true }],
-            }],
+            Topics =
+            [
+                new()
+                {
+                    TopicName = TopicNames.ClusterMetadata,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            ReplicaEpoch = epoch,
+                            ReplicaId = nodeId,
+                            PreVote = true,
+                        },
+                    ],
+                },
+            ],
         };
         var call = new PeerCall<VoteResponse>(request, (response, _) =>
         {
@@ -156,10 +181,7 @@ internal sealed class ClusterBootstrap(
             {
                 CheckUnused(peer, cluster, vote.LeaderEpoch);
             }
-        })
-        {
-            MinVersion = PreVoteVersion,
-        };
+        }) { MinVersion = PreVoteVersion };
         connections.GetConnection(peer.Address).Send(call, RequestTimeoutMs);
     }
 
@@ -181,16 +203,19 @@ internal sealed class ClusterBootstrap(
         {
             Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }],
         };
-        connections.GetConnection(peer.Address).Send(
-            new PeerCall<DescribeQuorumResponse>(request, (response, _) =>
-            {
-                if (!_isStopped && response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } quorum] }]
-                    && _rejoinCheck.IsSafe(quorum))
+        connections
+            .GetConnection(peer.Address)
+            .Send(new PeerCall<DescribeQuorumResponse>(request, (response, _) =>
                 {
-                    Complete(new DiscoveredCluster(cluster, IsNew: false));
-                }
-            }),
-            RequestTimeoutMs);
+                    if (
+                        !_isStopped
+                        && response?.Topics is [{ Partitions: [{ ErrorCode: ErrorCode.None } quorum] }]
+                        && _rejoinCheck.IsSafe(quorum)
+                    )
+                    {
+                        Complete(new DiscoveredCluster(cluster, IsNew: false));
+                    }
+                }), RequestTimeoutMs);
     }
 
     private void Complete(DiscoveredCluster cluster)
@@ -212,9 +237,10 @@ internal sealed class ClusterBootstrap(
 
         var clusters = _peers.Where(peer => peer.Cluster is not null).ToList();
         var unreachable = string.Join(", ", _peers.Where(peer => peer.Problem is not null).Select(peer => $"{peer} ({peer.Problem})"));
-        var message = clusters.DistinctBy(peer => peer.Cluster).Count() > 1
-            ? "this node has no data yet, and the other controllers belong to different clusters: "
-                + string.Join(", ", clusters.Select(peer => $"{peer} to {peer.Cluster}"))
+        var message =
+            clusters.DistinctBy(peer => peer.Cluster).Count() > 1
+                ? "this node has no data yet, and the other controllers belong to different clusters: "
+                    + string.Join(", ", clusters.Select(peer => $"{peer} to {peer.Cluster}"))
             : clusters.Count > 0
                 ? $"this node has no data, and will join cluster {clusters[0].Cluster}"
                     + (IsStaticQuorum ? " again once a majority of the controllers has the complete metadata log without it" : "")
@@ -223,9 +249,9 @@ internal sealed class ClusterBootstrap(
                 ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
                     + "other controllers, or mount or restore the metadata directory"
                     + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
-                : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are "
-                    + "empty; waiting for "
-                    + (unreachable.Length > 0 ? unreachable : "the controllers to reach each other");
+            : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are "
+                + "empty; waiting for "
+                + (unreachable.Length > 0 ? unreachable : "the controllers to reach each other");
         if (message != _reported)
         {
             report(_reported = message);

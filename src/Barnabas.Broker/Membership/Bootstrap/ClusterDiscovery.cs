@@ -30,9 +30,16 @@ namespace Barnabas.Broker.Membership.Bootstrap;
 /// <param name="tls">The node's TLS settings, or null.</param>
 /// <param name="sasl">The node's SASL settings, or null.</param>
 internal sealed class ClusterDiscovery(
-    BrokerConfig config, ITransport transport, ITransport controllerTransport, INodeThreads threads, IClock clock, Randomness randomness,
+    BrokerConfig config,
+    ITransport transport,
+    ITransport controllerTransport,
+    INodeThreads threads,
+    IClock clock,
+    Randomness randomness,
     OperatorLog log,
-    TlsManager? tls, SaslManager? sasl)
+    TlsManager? tls,
+    SaslManager? sasl
+)
 {
     // The reconnect backoff is short, because a new cluster's startup may wait this long after its last node starts listening.
     private const long MaxBackoffMs = 200;
@@ -59,7 +66,8 @@ internal sealed class ClusterDiscovery(
             : isVoter || !config.HasController || config.NewClusterId is null || config.LogDirs.Any(path => IsFormatted(disk, path));
 
         // Misconfigured directories skip discovery, so that opening them reports the error immediately.
-        return lacksMetadata && !config.LogDirs.Any(path => path != config.MetadataLogDir && HasMetadataLog(disk, path))
+        return lacksMetadata
+            && !config.LogDirs.Any(path => path != config.MetadataLogDir && HasMetadataLog(disk, path))
             && (ReadIdentity(config, disk)?.NodeId ?? config.NodeId) == config.NodeId;
     }
 
@@ -69,13 +77,16 @@ internal sealed class ClusterDiscovery(
     {
         var connections = new PeerConnectionPool(controllerTransport, _loop, randomness.Split(), $"{config.NodeId}")
         {
-            Authentication = sasl?.ToControllers, Timeouts = new PeerTimeouts(MaxBackoffMs: MaxBackoffMs),
+            Authentication = sasl?.ToControllers,
+            Timeouts = new PeerTimeouts(MaxBackoffMs: MaxBackoffMs),
         };
         void Report(string message) => log.Warn("storage", message);
         var others = QuorumServers.GetBootstrapPeers(config);
         var stored = ReadIdentity(config, disk)?.ClusterId;
-        var expected =
-            new ExpectedCluster(stored ?? config.NewClusterId, IsRequired: stored is not null || others is [{ Id: not null }, ..])
+        var expected = new ExpectedCluster(
+            stored ?? config.NewClusterId,
+            IsRequired: stored is not null || others is [{ Id: not null }, ..]
+        )
         {
             HasPartitions = stored is not null && config.LogDirs.Any(path => HasPartitions(disk, path)),
             KeepsDirectoryId = IsFormatted(disk, config.MetadataLogDir),
@@ -84,19 +95,32 @@ internal sealed class ClusterDiscovery(
         {
             // A broker, or a controller that is not an initial voter, only needs the cluster ID.
             _finder = new ClusterIdLookup(
-                connections, config.Controllers, expected,
-                message => Report(config.HasController
-                    ? $"{message}; to bootstrap a new cluster, each initial controller must list itself and the others"
-                    : message),
-                cluster => found(new DiscoveredCluster(cluster, IsNew: false)));
+                connections,
+                config.Controllers,
+                expected,
+                message =>
+                    Report(
+                        config.HasController
+                            ? $"{message}; to bootstrap a new cluster, each initial controller must list itself and the others"
+                            : message
+                    ),
+                cluster => found(new DiscoveredCluster(cluster, IsNew: false))
+            );
             _loop.Post(new ActionTask(_finder.Start));
             return;
         }
 
         var listener = config.Listeners.First(l => l.IsController);
         var bootstrap = _bootstrap = new ClusterBootstrap(
-            connections, config.NodeId, listener.Advertised, others, expected, () => randomness.NextUuid().ToString(), Report,
-            cluster => StopServer(() => found(cluster)));
+            connections,
+            config.NodeId,
+            listener.Advertised,
+            others,
+            expected,
+            () => randomness.NextUuid().ToString(),
+            Report,
+            cluster => StopServer(() => found(cluster))
+        );
         var server = _server = new NetworkServer(transport, [new Loop("join-network", threads.Control, clock)], config.Network.Limits);
         var apis = new HandlerTable(ApiListeners.Controller)
             .Add(new SaslHandshakeHandler())
@@ -109,18 +133,22 @@ internal sealed class ClusterDiscovery(
     }
 
     /// <summary>Cancels the discovery and frees the port; then runs <paramref name="stopped"/>.</summary>
-    public void Stop(Action stopped) => _loop.Post(new ActionTask(() =>
-    {
-        _finder?.Stop();
-        _bootstrap?.Stop();
-        StopServer(stopped);
-    }));
+    public void Stop(Action stopped) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                _finder?.Stop();
+                _bootstrap?.Stop();
+                StopServer(stopped);
+            })
+        );
 
     private static bool IsFormatted(IDisk disk, string path) => disk.FileExists(Path.Join(path, MetaProperties.FileName));
 
     private static bool HasMetadataLog(IDisk disk, string path) => disk.DirectoryExists(Path.Join(path, MetadataLog.DirectoryName));
 
-    private static bool HasPartitions(IDisk disk, string path) => ReadIdentity(disk, path) is not null
+    private static bool HasPartitions(IDisk disk, string path) =>
+        ReadIdentity(disk, path) is not null
         && disk.List(path).Any(entry => entry.IsDirectory && TopicPartition.TryParse(entry.Name, out _));
 
     private static MetaProperties? ReadIdentity(BrokerConfig config, IDisk disk) =>

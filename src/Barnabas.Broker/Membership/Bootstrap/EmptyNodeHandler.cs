@@ -19,16 +19,25 @@ internal sealed class EmptyNodeHandler(int nodeId, Func<IReadOnlyList<(int Id, H
         response is { ErrorCode: ErrorCode.LeaderNotAvailable, ClusterId: "" };
 
     /// <inheritdoc/>
-    protected override void Handle(Request request, DescribeClusterRequest message) => request.Complete(new DescribeClusterResponse
-    {
-        ErrorCode = ErrorCode.LeaderNotAvailable,
-        ErrorMessage = "This node has no data yet and is waiting for the other controllers.",
-        EndpointType = message.EndpointType,
-        ClusterId = "",
-        ControllerId = nodeId,
-        Brokers = [.. empty().Select(node => new DescribeClusterResponse.DescribeClusterBroker
-        {
-            BrokerId = node.Id, Host = node.Address.Host, Port = node.Address.Port,
-        })],
-    });
+    protected override void Handle(Request request, DescribeClusterRequest message) =>
+        request.Complete(
+            new DescribeClusterResponse
+            {
+                ErrorCode = ErrorCode.LeaderNotAvailable,
+                ErrorMessage = "This node has no data yet and is waiting for the other controllers.",
+                EndpointType = message.EndpointType,
+                ClusterId = "",
+                ControllerId = nodeId,
+                Brokers =
+                [
+                    .. empty()
+                        .Select(node => new DescribeClusterResponse.DescribeClusterBroker
+                        {
+                            BrokerId = node.Id,
+                            Host = node.Address.Host,
+                            Port = node.Address.Port,
+                        }),
+                ],
+            }
+        );
 }

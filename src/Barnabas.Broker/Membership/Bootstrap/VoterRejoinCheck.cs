@@ -26,9 +26,11 @@ internal sealed class VoterRejoinCheck(int nodeId)
         foreach (var voter in quorum.CurrentVoters)
         {
             // The first fetch timestamp that is observed may predate this node's failure, so only a later one counts.
-            var isFollowing = voter.ReplicaId == quorum.LeaderId
-                || (!_fetchedMs.TryAdd(voter.ReplicaId, voter.LastFetchTimestamp)
-                    && voter.LastFetchTimestamp > _fetchedMs[voter.ReplicaId]);
+            var isFollowing =
+                voter.ReplicaId == quorum.LeaderId
+                || (
+                    !_fetchedMs.TryAdd(voter.ReplicaId, voter.LastFetchTimestamp) && voter.LastFetchTimestamp > _fetchedMs[voter.ReplicaId]
+                );
             caughtUp += voter.ReplicaId != nodeId && isFollowing && voter.LogEndOffset >= end ? 1 : 0;
         }
 

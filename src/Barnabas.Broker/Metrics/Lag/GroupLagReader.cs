@@ -36,30 +36,50 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, ReplicaTabl
         }
 
         var positions = groups.SelectMany(group => group.Partitions).ToList();
-        var incomplete = groups.SelectMany(group => group.IncompleteTopics).DistinctBy(topic => topic.Name)
+        var incomplete = groups
+            .SelectMany(group => group.IncompleteTopics)
+            .DistinctBy(topic => topic.Name)
             .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length), (topic, index) => new ConsumedPartition(topic, index))
             .ToList();
-        var remote = await leaders.GetBoundsAsync(positions.Select(position => position.Partition).Concat(incomplete)
-            .DistinctBy(partition => partition.Key).Where(partition => FindReplica(partition)?.State.IsLeader != true))
+        var remote = await leaders
+            .GetBoundsAsync(
+                positions
+                    .Select(position => position.Partition)
+                    .Concat(incomplete)
+                    .DistinctBy(partition => partition.Key)
+                    .Where(partition => FindReplica(partition)?.State.IsLeader != true)
+            )
             .ConfigureAwait(false);
-        LogBounds? FindBounds(ConsumedPartition partition) => remote.TryGetValue(partition.Key, out var bounds) ? bounds
-            : FindReplica(partition) is { } local ? LogBounds.From(local.View, local.State.IsLeader) : null;
+        LogBounds? FindBounds(ConsumedPartition partition) =>
+            remote.TryGetValue(partition.Key, out var bounds) ? bounds
+            : FindReplica(partition) is { } local ? LogBounds.From(local.View, local.State.IsLeader)
+            : null;
         positions.ForEach(position => position.Bounds = FindBounds(position.Partition));
         await _times.FindUnreadAsync(positions).ConfigureAwait(false);
 
         // Most consumers commit nothing for an empty partition, and it has no lag.
-        var filled = incomplete.Where(each => FindBounds(each) is not { } bounds || bounds.Stable > bounds.Start)
-            .Select(each => each.Key).ToHashSet();
+        var filled = incomplete
+            .Where(each => FindBounds(each) is not { } bounds || bounds.Stable > bounds.Start)
+            .Select(each => each.Key)
+            .ToHashSet();
         var counts = filled.CountBy(key => key.Topic).ToDictionary();
         return groups.ConvertAll(group =>
         {
-            var committed = group.Partitions.Select(each => each.Partition.Key).Where(filled.Contains)
-                .CountBy(key => key.Topic).ToDictionary();
+            var committed = group
+                .Partitions.Select(each => each.Partition.Key)
+                .Where(filled.Contains)
+                .CountBy(key => key.Topic)
+                .ToDictionary();
             return group with
             {
-                Uncommitted = [.. group.IncompleteTopics
-                    .Select(topic => (topic.Name, Count: counts.GetValueOrDefault(topic.Name) - committed.GetValueOrDefault(topic.Name)))
-                    .Where(topic => topic.Count > 0)],
+                Uncommitted =
+                [
+                    .. group
+                        .IncompleteTopics.Select(topic =>
+                            (topic.Name, Count: counts.GetValueOrDefault(topic.Name) - committed.GetValueOrDefault(topic.Name))
+                        )
+                        .Where(topic => topic.Count > 0),
+                ],
             };
         });
     }
@@ -78,8 +98,14 @@ internal sealed class GroupLagReader(GroupCoordinators coordinators, ReplicaTabl
         var counts = partitions.CountBy(each => each.Partition.Topic.Name).ToDictionary();
         return new GroupLag(group.GroupId, group.Type, group.State, group.MemberCount, partitions)
         {
-            IncompleteTopics = [.. counts.Keys.Union(group.ConsumedTopics).Select(name => topics.Find(name)).OfType<TopicImage>()
-                .Where(topic => topic.Partitions.Length > counts.GetValueOrDefault(topic.Name))],
+            IncompleteTopics =
+            [
+                .. counts
+                    .Keys.Union(group.ConsumedTopics)
+                    .Select(name => topics.Find(name))
+                    .OfType<TopicImage>()
+                    .Where(topic => topic.Partitions.Length > counts.GetValueOrDefault(topic.Name)),
+            ],
         };
     }
 

@@ -47,7 +47,8 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
         foreach (var same in positions.Where(position => position.ReadableOffset < position.Bounds?.HighWatermark).GroupBy(GetKey))
         {
             var (topic, partition, offset) = same.Key;
-            var isSettled = (previous.TryGetValue(same.Key, out var cached) && TryApply(same, cached))
+            var isSettled =
+                (previous.TryGetValue(same.Key, out var cached) && TryApply(same, cached))
                 || (HasTime() && TryRead(replicas.Find(topic, partition), offset) is { } read && TryApply(same, read));
             if (!isSettled && same.First().Bounds is { IsFromLeader: true } && replicas.Find(topic, partition)?.State.IsLeader != true)
             {
@@ -55,8 +56,13 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
             }
         }
 
-        var found = await Task.WhenAll(remote.GroupBy(same => same[0].Partition.Leader).Select(async led =>
-            led.Zip(await leaders.FindUnreadAsync(led.Key, [.. led.Select(same => same[0])], HasTime).ConfigureAwait(false))))
+        var found = await Task.WhenAll(
+                remote
+                    .GroupBy(same => same[0].Partition.Leader)
+                    .Select(async led =>
+                        led.Zip(await leaders.FindUnreadAsync(led.Key, [.. led.Select(same => same[0])], HasTime).ConfigureAwait(false))
+                    )
+            )
             .ConfigureAwait(false);
         foreach (var (same, record) in found.SelectMany(results => results).Where(result => result.Second is not null))
         {
@@ -85,8 +91,10 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
         foreach (var position in same)
         {
             position.UnreadOffset = record.Offset;
-            position.AgeSeconds = !record.Exists ? 0
-                : record.TimestampMs < 0 ? double.NaN : Math.Max(0, (clock.WallMs - record.TimestampMs) / 1000.0);
+            position.AgeSeconds =
+                !record.Exists ? 0
+                : record.TimestampMs < 0 ? double.NaN
+                : Math.Max(0, (clock.WallMs - record.TimestampMs) / 1000.0);
         }
 
         return true;

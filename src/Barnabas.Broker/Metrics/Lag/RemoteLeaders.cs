@@ -16,15 +16,26 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     /// <summary>The most positions in one request for unread records.</summary>
     public const int MaxPositions = 50_000;
 
-    private const int TimeoutMs = 1000, MaxFetchesPerPosition = 16;
-    private const sbyte ReadUncommitted = 0, ReadCommitted = 1;
+    private const int TimeoutMs = 1000,
+        MaxFetchesPerPosition = 16;
+    private const sbyte ReadUncommitted = 0,
+        ReadCommitted = 1;
 
     /// <summary>Returns the offsets of partitions. The requests to different leaders are concurrent.</summary>
     public async Task<Dictionary<(string Topic, int Index), LogBounds>> GetBoundsAsync(IEnumerable<ConsumedPartition> partitions)
     {
-        var leaders = await Task.WhenAll(partitions.GroupBy(partition => partition.Leader).Select(led => Task.WhenAll(
-            ListOffsetsAsync(led, SpecialOffsets.Earliest, ReadUncommitted), ListOffsetsAsync(led, SpecialOffsets.Latest, ReadCommitted),
-            ListOffsetsAsync(led, SpecialOffsets.Latest, ReadUncommitted)))).ConfigureAwait(false);
+        var leaders = await Task.WhenAll(
+                partitions
+                    .GroupBy(partition => partition.Leader)
+                    .Select(led =>
+                        Task.WhenAll(
+                            ListOffsetsAsync(led, SpecialOffsets.Earliest, ReadUncommitted),
+                            ListOffsetsAsync(led, SpecialOffsets.Latest, ReadCommitted),
+                            ListOffsetsAsync(led, SpecialOffsets.Latest, ReadUncommitted)
+                        )
+                    )
+            )
+            .ConfigureAwait(false);
         var bounds = new Dictionary<(string Topic, int Index), LogBounds>();
         foreach (var offsets in leaders)
         {
@@ -46,14 +57,25 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     /// </summary>
     public async Task<UnreadRecord?[]> FindUnreadAsync(int leader, PartitionLag[] positions, Func<bool> hasTime)
     {
-        var response = await SendAsync<DescribeStatisticsResponse>(leader, new DescribeStatisticsRequest
-        {
-            Kind = (sbyte)StatisticsKind.UnreadRecords,
-            Positions = [.. positions.Take(MaxPositions).Select(position => new DescribeStatisticsRequest.Position
-            {
-                TopicId = position.Partition.Topic.Id, Partition = position.Partition.Index, Offset = position.ReadableOffset,
-            })],
-        }).ConfigureAwait(false);
+        var response = await SendAsync<DescribeStatisticsResponse>(
+                leader,
+                new DescribeStatisticsRequest
+                {
+                    Kind = (sbyte)StatisticsKind.UnreadRecords,
+                    Positions =
+                    [
+                        .. positions
+                            .Take(MaxPositions)
+                            .Select(position => new DescribeStatisticsRequest.Position
+                            {
+                                TopicId = position.Partition.Topic.Id,
+                                Partition = position.Partition.Index,
+                                Offset = position.ReadableOffset,
+                            }),
+                    ],
+                }
+            )
+            .ConfigureAwait(false);
         var records = new UnreadRecord?[positions.Length];
         for (var i = 0; i < records.Length; i++)
         {
@@ -71,10 +93,16 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     }
 
     private async Task<Dictionary<(string Topic, int Index), long>> ListOffsetsAsync(
-        IGrouping<int, ConsumedPartition> led, long timestamp, sbyte isolationLevel)
+        IGrouping<int, ConsumedPartition> led,
+        long timestamp,
+        sbyte isolationLevel
+    )
     {
         var request = OffsetQueries.Create(
-            led.Select(partition => (partition.Topic.Name, partition.Index, OffsetQueries.AnyLeaderEpoch)), timestamp, isolationLevel);
+            led.Select(partition => (partition.Topic.Name, partition.Index, OffsetQueries.AnyLeaderEpoch)),
+            timestamp,
+            isolationLevel
+        );
         var response = await SendAsync<ListOffsetsResponse>(led.Key, request).ConfigureAwait(false);
         var offsets = new Dictionary<(string Topic, int Index), long>();
         foreach (var topic in response?.Topics ?? [])
@@ -93,15 +121,20 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
         var (offset, bounds) = (position.ReadableOffset, position.Bounds!.Value);
         for (var fetches = 0; offset < bounds.HighWatermark; fetches++)
         {
-            var fetched = fetches < MaxFetchesPerPosition && hasTime()
-                ? await FetchOneBatchAsync(position.Partition, offset, offset < bounds.Stable).ConfigureAwait(false) : null;
+            var fetched =
+                fetches < MaxFetchesPerPosition && hasTime()
+                    ? await FetchOneBatchAsync(position.Partition, offset, offset < bounds.Stable).ConfigureAwait(false)
+                    : null;
             if (!RecordBatchHeader.TryRead(fetched?.Records, out var header))
             {
                 return null;
             }
 
-            var isAborted = header.IsTransactional && fetched!.AbortedTransactions?.Exists(
-                aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.BaseOffset) == true;
+            var isAborted =
+                header.IsTransactional
+                && fetched!.AbortedTransactions?.Exists(aborted =>
+                    aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.BaseOffset
+                ) == true;
             if (!header.IsControl && !isAborted && header.RecordCount > 0)
             {
                 return new UnreadRecord(Math.Max(offset, header.BaseOffset), Exists: true, LogLookup.GetWriteTime(header));
@@ -116,18 +149,32 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     // A broker returns the first batch even if it exceeds the limits.
     private async Task<FetchResponse.PartitionData?> FetchOneBatchAsync(ConsumedPartition partition, long offset, bool readsCommitted)
     {
-        var response = await SendAsync<FetchResponse>(partition.Leader, new FetchRequest
-        {
-            MaxBytes = 1, IsolationLevel = readsCommitted ? ReadCommitted : ReadUncommitted,
-            Topics =
-            [
-                new()
+        var response = await SendAsync<FetchResponse>(
+                partition.Leader,
+                new FetchRequest
                 {
-                    Topic = partition.Topic.Name, TopicId = partition.Topic.Id,
-                    Partitions = [new() { Partition = partition.Index, FetchOffset = offset, PartitionMaxBytes = 1 }],
-                },
-            ],
-        }).ConfigureAwait(false);
+                    MaxBytes = 1,
+                    IsolationLevel = readsCommitted ? ReadCommitted : ReadUncommitted,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Topic = partition.Topic.Name,
+                            TopicId = partition.Topic.Id,
+                            Partitions =
+                            [
+                                new()
+                                {
+                                    Partition = partition.Index,
+                                    FetchOffset = offset,
+                                    PartitionMaxBytes = 1,
+                                },
+                            ],
+                        },
+                    ],
+                }
+            )
+            .ConfigureAwait(false);
         return response?.Responses is [{ Partitions: [var fetched] }] ? fetched : null;
     }
 
@@ -137,7 +184,8 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     {
         var response = new TaskCompletionSource<TResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
         brokers.Send<TResponse>(brokerId, request, TimeoutMs, response.SetResult);
-        await ((Task)response.Task).WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs))
+        await ((Task)response.Task)
+            .WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return response.Task.IsCompleted ? await response.Task.ConfigureAwait(false) : null;
     }

@@ -13,10 +13,18 @@ internal static class ControllerFamilies
     private static readonly string[] ThrottleKeys = ["leader.replication.throttled.replicas", "follower.replication.throttled.replicas"];
 
     private static readonly MetricFamily<double> UnavailableVoters = new(
-        "barnabas_quorum_unavailable_voters", MetricKind.Gauge, count => count, "Number of voters that do not replicate the metadata log");
+        "barnabas_quorum_unavailable_voters",
+        MetricKind.Gauge,
+        count => count,
+        "Number of voters that do not replicate the metadata log"
+    );
 
     private static readonly MetricFamily<int> IdleThrottles = new(
-        "barnabas_idle_throttled_topics", MetricKind.Gauge, count => count, "Number of topics with throttled replicas but no reassignment");
+        "barnabas_idle_throttled_topics",
+        MetricKind.Gauge,
+        count => count,
+        "Number of topics with throttled replicas but no reassignment"
+    );
 
     /// <summary>Returns one writer per metric family. There are none on other nodes.</summary>
     public static async Task<Action<PrometheusText>[]> ReadAsync(QuorumDriver quorum, MetadataImage image)

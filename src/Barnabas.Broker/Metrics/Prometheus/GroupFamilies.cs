@@ -3,7 +3,8 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// <summary>The consumer group metrics, under the names used by kafka_exporter and kafka-lag-exporter. Stateless.</summary>
 internal static class GroupFamilies
 {
-    private const string LagHelp = "Consumer lag, in records", AgeHelp = "Age of the oldest unconsumed record, in seconds";
+    private const string LagHelp = "Consumer lag, in records",
+        AgeHelp = "Age of the oldest unconsumed record, in seconds";
 
     private static readonly MetricFamily<GroupSample>[] PartitionFamilies =
     [
@@ -38,24 +39,28 @@ internal static class GroupFamilies
 
     /// <summary>Returns one writer per metric family, so that the caller can flush between families.</summary>
     public static IEnumerable<Action<PrometheusText>> GetWriters(GroupSamples groups) =>
-    [
-        CountWriter("kafka_consumergroup_members", groups.Members, "Number of members in the group"),
-        CountWriter("barnabas_group_unknown_lag_partitions", groups.Omitted, "Number of partitions that the lag of the group omits"),
-        CountWriter("barnabas_groups", groups.States, "Number of groups of a type in a state"),
-        .. Writers(PartitionFamilies, groups.Partitions, g => g.Labels),
-        .. Writers(TopicFamilies, groups.Topics, g => g.Labels),
-        .. Writers(LagExporterPartitionFamilies, groups.Partitions, g => g.LagExporterLabels),
-        .. Writers(LagExporterTopicFamilies, groups.Topics, g => g.LagExporterLabels),
-        .. Writers(LagExporterGroupFamilies, groups.Groups, g => g.LagExporterLabels),
-    ];
+        [
+            CountWriter("kafka_consumergroup_members", groups.Members, "Number of members in the group"),
+            CountWriter("barnabas_group_unknown_lag_partitions", groups.Omitted, "Number of partitions that the lag of the group omits"),
+            CountWriter("barnabas_groups", groups.States, "Number of groups of a type in a state"),
+            .. Writers(PartitionFamilies, groups.Partitions, g => g.Labels),
+            .. Writers(TopicFamilies, groups.Topics, g => g.Labels),
+            .. Writers(LagExporterPartitionFamilies, groups.Partitions, g => g.LagExporterLabels),
+            .. Writers(LagExporterTopicFamilies, groups.Topics, g => g.LagExporterLabels),
+            .. Writers(LagExporterGroupFamilies, groups.Groups, g => g.LagExporterLabels),
+        ];
 
     private static Action<PrometheusText> CountWriter(string name, IReadOnlyList<(MetricLabels Labels, int Count)> counts, string help) =>
-        text => new MetricFamily<(MetricLabels Labels, int Count)>(name, MetricKind.Gauge, each => each.Count, help)
-            .Write(text, counts, each => each.Labels);
+        text =>
+            new MetricFamily<(MetricLabels Labels, int Count)>(name, MetricKind.Gauge, each => each.Count, help).Write(text, counts, each =>
+                each.Labels
+            );
 
     private static IEnumerable<Action<PrometheusText>> Writers(
-        MetricFamily<GroupSample>[] families, IReadOnlyList<GroupSample> samples, Func<GroupSample, MetricLabels> getLabels) =>
-        families.Select(family => new Action<PrometheusText>(text => family.Write(text, samples, getLabels)));
+        MetricFamily<GroupSample>[] families,
+        IReadOnlyList<GroupSample> samples,
+        Func<GroupSample, MetricLabels> getLabels
+    ) => families.Select(family => new Action<PrometheusText>(text => family.Write(text, samples, getLabels)));
 
     private static MetricFamily<GroupSample> Gauge(string name, Func<GroupSample, double> value, string help) =>
         new(name, MetricKind.Gauge, value, help);

@@ -11,12 +11,22 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// <param name="LagSeconds">The age of the oldest unconsumed record; NaN if it is unknown.</param>
 /// <param name="MaxLag">The maximum lag of any partition.</param>
 internal sealed record GroupSample(
-    MetricLabels Labels, MetricLabels LagExporterLabels, double Offset, double Lag, double LagSeconds, double MaxLag);
+    MetricLabels Labels,
+    MetricLabels LagExporterLabels,
+    double Offset,
+    double Lag,
+    double LagSeconds,
+    double MaxLag
+);
 
 /// <summary>The group samples of one scrape. Immutable.</summary>
 internal sealed record GroupSamples(
-    IReadOnlyList<(MetricLabels Labels, int Count)> Members, IReadOnlyList<(MetricLabels Labels, int Count)> States,
-    IReadOnlyList<GroupSample> Partitions, IReadOnlyList<GroupSample> Topics, IReadOnlyList<GroupSample> Groups)
+    IReadOnlyList<(MetricLabels Labels, int Count)> Members,
+    IReadOnlyList<(MetricLabels Labels, int Count)> States,
+    IReadOnlyList<GroupSample> Partitions,
+    IReadOnlyList<GroupSample> Topics,
+    IReadOnlyList<GroupSample> Groups
+)
 {
     /// <summary>For each group, the number of partitions that its lag omits.</summary>
     public required IReadOnlyList<(MetricLabels Labels, int Count)> Omitted { get; init; }
@@ -42,13 +52,17 @@ internal sealed class GroupSampleFactory(string clusterId)
         }
 
         var members = groups.ConvertAll(group => (MetricLabels.Create(("consumergroup", group.GroupId)), group.MemberCount));
-        var states = groups.CountBy(group => (group.Type, group.State))
+        var states = groups
+            .CountBy(group => (group.Type, group.State))
             .Select(each => (MetricLabels.Create(("type", each.Key.Type), ("state", each.Key.State)), each.Value));
         return new GroupSamples(members, [.. states], partitionSamples, topicSamples, groupSamples)
         {
-            Omitted = groups.ConvertAll(group => (
-                MetricLabels.Create(("consumergroup", group.GroupId)),
-                group.Uncommitted.Sum(topic => topic.Count) + group.Partitions.Count(position => position.Bounds is null))),
+            Omitted = groups.ConvertAll(group =>
+                (
+                    MetricLabels.Create(("consumergroup", group.GroupId)),
+                    group.Uncommitted.Sum(topic => topic.Count) + group.Partitions.Count(position => position.Bounds is null)
+                )
+            ),
         };
     }
 
@@ -57,8 +71,11 @@ internal sealed class GroupSampleFactory(string clusterId)
     {
         var lag = position.Bounds is { } bounds ? Math.Max(0, bounds.HighWatermark - position.Committed) : double.NaN;
         var (topic, index) = position.Partition.Key;
-        var (labels, lagExporterLabels) =
-            CreateLabels(group, ("topic", topic), ("partition", index.ToString(CultureInfo.InvariantCulture)));
+        var (labels, lagExporterLabels) = CreateLabels(
+            group,
+            ("topic", topic),
+            ("partition", index.ToString(CultureInfo.InvariantCulture))
+        );
         return new GroupSample(labels, lagExporterLabels, position.Committed, lag, position.AgeSeconds, lag);
     }
 
@@ -70,14 +87,25 @@ internal sealed class GroupSampleFactory(string clusterId)
 
             // Partitions with an unknown lag (NaN) are left out. Max also ignores NaN, unless all values are NaN.
             var known = samples.FindAll(s => !double.IsNaN(s.Lag));
-            sums.Add(new GroupSample(
-                labels, lagExporterLabels, samples.Sum(s => s.Offset), known.Count == 0 ? double.NaN : known.Sum(s => s.Lag),
-                samples.Max(s => s.LagSeconds), samples.Max(s => s.MaxLag)));
+            sums.Add(
+                new GroupSample(
+                    labels,
+                    lagExporterLabels,
+                    samples.Sum(s => s.Offset),
+                    known.Count == 0 ? double.NaN : known.Sum(s => s.Lag),
+                    samples.Max(s => s.LagSeconds),
+                    samples.Max(s => s.MaxLag)
+                )
+            );
         }
     }
 
     private (MetricLabels Labels, MetricLabels LagExporterLabels) CreateLabels(
-        string group, params ReadOnlySpan<(string Name, string Value)> scope) => (
-        MetricLabels.Create([("consumergroup", group), .. scope]),
-        MetricLabels.Create([("cluster_name", clusterId), ("group", group), .. scope]));
+        string group,
+        params ReadOnlySpan<(string Name, string Value)> scope
+    ) =>
+        (
+            MetricLabels.Create([("consumergroup", group), .. scope]),
+            MetricLabels.Create([("cluster_name", clusterId), ("group", group), .. scope])
+        );
 }

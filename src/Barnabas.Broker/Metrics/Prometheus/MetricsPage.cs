@@ -19,8 +19,14 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>The components of a node that the metrics are read from. Immutable.</summary>
 internal sealed record MetricsDependencies(
-    int NodeId, string ClusterId, SystemClock Clock, NetworkTotals Network, IoLoopGroup Loops, QuorumDriver Quorum,
-    PartitionChanges Changes)
+    int NodeId,
+    string ClusterId,
+    SystemClock Clock,
+    NetworkTotals Network,
+    IoLoopGroup Loops,
+    QuorumDriver Quorum,
+    PartitionChanges Changes
+)
 {
     /// <summary>The cache of open segment files.</summary>
     public required CachingDisk Files { get; init; }
@@ -43,7 +49,12 @@ internal sealed record MetricsDependencies(
 
 /// <summary>The components of the broker role that the metrics are read from. Immutable.</summary>
 internal sealed record BrokerMetricsDependencies(
-    ReplicaTable Replicas, ReplicaDirectories Directories, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders)
+    ReplicaTable Replicas,
+    ReplicaDirectories Directories,
+    GroupCoordinators Groups,
+    BrokerTraffic Traffic,
+    RemoteLeaders Leaders
+)
 {
     /// <summary>Returns the number of logs that wait for their recovery.</summary>
     public required Func<int> CountRecovering { get; init; }
@@ -68,8 +79,9 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private readonly SemaphoreSlim _scrapeLock = new(1);
     private readonly RequestFamilies _requests = new(dependencies.Network, dependencies.Loops);
     private readonly QuotaFamilies _quotas = new(dependencies.Quotas);
-    private readonly GroupLagReader? _groups =
-        dependencies.Broker is { } broker ? new GroupLagReader(broker.Groups, broker.Replicas, broker.Leaders, dependencies.Clock) : null;
+    private readonly GroupLagReader? _groups = dependencies.Broker is { } broker
+        ? new GroupLagReader(broker.Groups, broker.Replicas, broker.Leaders, dependencies.Clock)
+        : null;
 
     /// <summary>
     /// Returns the text in chunks, each valid until the next is requested, so that memory use is bounded by the largest family.
@@ -117,13 +129,22 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     public void Dispose() => _scrapeLock.Dispose();
 
     private Action<PrometheusText>[] Families(MetadataImage image) =>
-    [
-        ProcessFamilies.Write, WriteFileCache, WriteSecurity, WriteFailures, text => WriteController(text, image), WriteQuorum,
-        text => WriteCluster(text, image),
-    ];
+        [
+            ProcessFamilies.Write,
+            WriteFileCache,
+            WriteSecurity,
+            WriteFailures,
+            text => WriteController(text, image),
+            WriteQuorum,
+            text => WriteCluster(text, image),
+        ];
 
     private IEnumerable<Action<PrometheusText>> BrokerFamilies(
-        BrokerMetricsDependencies broker, MetadataImage image, List<PartitionSample> partitions, GroupSamples groups)
+        BrokerMetricsDependencies broker,
+        MetadataImage image,
+        List<PartitionSample> partitions,
+        GroupSamples groups
+    )
     {
         var led = partitions.FindAll(partition => partition.State.IsLeader);
         var (topics, all) = broker.Traffic.Read(image.Topics);
@@ -132,8 +153,9 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             text => TrafficFamilies.Write(text, topics, all),
             text => WriteReplicas(text, broker, partitions, led),
             text => WriteJournals(text, broker.Journals),
-            .. PartitionFamilies.ReplicaMetrics.Select(
-                family => new Action<PrometheusText>(text => family.Write(text, partitions, p => p.Labels))),
+            .. PartitionFamilies.ReplicaMetrics.Select(family => new Action<PrometheusText>(text =>
+                family.Write(text, partitions, p => p.Labels)
+            )),
             .. PartitionFamilies.LeaderMetrics.Select(family => new Action<PrometheusText>(text => family.Write(text, led, p => p.Labels))),
             text => ScheduleFamilies.Write(text, led),
             text => MirrorFamilies.Write(text, led, dependencies.Clock),
@@ -143,8 +165,12 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
 
     private static void WriteJournals(PrometheusText text, IReadOnlyList<SharedJournal> journals)
     {
-        Gauge(text, "barnabas_log_journal_bytes", journals.Sum(j => j.SizeBytes),
-            "Size of the current shared journal files; 0 if none is in use");
+        Gauge(
+            text,
+            "barnabas_log_journal_bytes",
+            journals.Sum(j => j.SizeBytes),
+            "Size of the current shared journal files; 0 if none is in use"
+        );
         Counter(text, "barnabas_log_journal_syncs_total", journals.Sum(j => j.SyncCount), "Number of journal syncs that completed flushes");
     }
 
@@ -167,45 +193,86 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private void WriteSecurity(PrometheusText text)
     {
         Counter(text, "barnabas_access_denied_total", dependencies.Audit.DeniedCount, "Number of operations denied by the authorizer");
-        Counter(text, "barnabas_access_would_be_denied_total", dependencies.Audit.WouldBeDeniedCount,
-            "Number of operations that ACLs would have denied in shadow mode");
+        Counter(
+            text,
+            "barnabas_access_would_be_denied_total",
+            dependencies.Audit.WouldBeDeniedCount,
+            "Number of operations that ACLs would have denied in shadow mode"
+        );
         Counter(text, "barnabas_logins_failed_total", dependencies.Audit.FailedAuthenticationCount, "Number of failed authentications");
-        Counter(text, "barnabas_tls_handshakes_done_total", dependencies.Network.CompletedHandshakeCount,
-            "Number of successful TLS handshakes");
-        Counter(text, "barnabas_tls_handshakes_failed_total", dependencies.Network.FailedHandshakeCounts.Failed,
-            "Number of failed TLS handshakes");
+        Counter(
+            text,
+            "barnabas_tls_handshakes_done_total",
+            dependencies.Network.CompletedHandshakeCount,
+            "Number of successful TLS handshakes"
+        );
+        Counter(
+            text,
+            "barnabas_tls_handshakes_failed_total",
+            dependencies.Network.FailedHandshakeCounts.Failed,
+            "Number of failed TLS handshakes"
+        );
         Gauge(text, "barnabas_tls_handshakes_open", dependencies.Network.PendingHandshakeCount, "Number of TLS handshakes in progress");
         var nowMs = dependencies.Clock.WallMs;
         if (dependencies.Authorities?.GetAll(nowMs) is { Count: > 0 } uses)
         {
-            text.Begin("barnabas_tls_authority_last_used_timestamp_seconds", MetricKind.Gauge,
-                "Time when a certificate issued by a trusted CA was last in use");
+            text.Begin(
+                "barnabas_tls_authority_last_used_timestamp_seconds",
+                MetricKind.Gauge,
+                "Time when a certificate issued by a trusted CA was last in use"
+            );
             foreach (var (authority, subject, lastMs) in uses)
             {
-                text.Add(MetricLabels.Create(("authority", authority.Subject), ("until", authority.ExpiryDate), ("subject", subject)),
-                    lastMs / 1000);
+                text.Add(
+                    MetricLabels.Create(("authority", authority.Subject), ("until", authority.ExpiryDate), ("subject", subject)),
+                    lastMs / 1000
+                );
             }
         }
     }
 
     private void WriteReplicas(
-        PrometheusText text, BrokerMetricsDependencies broker, List<PartitionSample> partitions, List<PartitionSample> led)
+        PrometheusText text,
+        BrokerMetricsDependencies broker,
+        List<PartitionSample> partitions,
+        List<PartitionSample> led
+    )
     {
         const string Prefix = "kafka_server_replicamanager_";
         Gauge(text, Prefix + "partitioncount", partitions.Count, "Number of partitions on this broker");
         Gauge(text, Prefix + "leadercount", led.Count, "Number of partitions that this broker leads");
-        Gauge(text, Prefix + "underreplicatedpartitions", led.Count(p => p.IsUnderReplicated),
-            "Number of led partitions with replicas outside the ISR");
-        Gauge(text, Prefix + "underminisrpartitioncount", led.Count(p => p.IsUnderMinIsr),
-            "Number of led partitions whose ISR is smaller than min.insync.replicas");
-        Gauge(text, Prefix + "atminisrpartitioncount", led.Count(p => p.IsAtMinIsr),
-            "Number of led partitions whose ISR size equals min.insync.replicas");
+        Gauge(
+            text,
+            Prefix + "underreplicatedpartitions",
+            led.Count(p => p.IsUnderReplicated),
+            "Number of led partitions with replicas outside the ISR"
+        );
+        Gauge(
+            text,
+            Prefix + "underminisrpartitioncount",
+            led.Count(p => p.IsUnderMinIsr),
+            "Number of led partitions whose ISR is smaller than min.insync.replicas"
+        );
+        Gauge(
+            text,
+            Prefix + "atminisrpartitioncount",
+            led.Count(p => p.IsAtMinIsr),
+            "Number of led partitions whose ISR size equals min.insync.replicas"
+        );
         Counter(text, Prefix + "isrshrinks_total", dependencies.Changes.Shrinks, "Number of ISR shrinks");
         Counter(text, Prefix + "isrexpands_total", dependencies.Changes.Expansions, "Number of ISR expansions");
-        Gauge(text, "kafka_log_logmanager_offlinelogdirectorycount", broker.Directories.All.Count(d => !d.IsOnline),
-            "Number of offline log directories");
-        Gauge(text, "barnabas_log_full_directories", broker.Directories.All.Count(d => d.IsOnline && !d.Health.FreeSpace.IsAvailable),
-            "Number of log directories that reject produce requests for lack of free space");
+        Gauge(
+            text,
+            "kafka_log_logmanager_offlinelogdirectorycount",
+            broker.Directories.All.Count(d => !d.IsOnline),
+            "Number of offline log directories"
+        );
+        Gauge(
+            text,
+            "barnabas_log_full_directories",
+            broker.Directories.All.Count(d => d.IsOnline && !d.Health.FreeSpace.IsAvailable),
+            "Number of log directories that reject produce requests for lack of free space"
+        );
         Gauge(text, "kafka_log_logmanager_remaininglogstorecover", broker.CountRecovering(), "Number of logs that wait for their recovery");
     }
 
@@ -216,12 +283,24 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         var isActive = dependencies.Quorum.Status.IsLeader;
         var partitions = isActive ? image.Topics.All.SelectMany(topic => topic.Partitions).ToList() : [];
         Gauge(text, Prefix + "activecontrollercount", isActive ? 1 : 0, "1 on the active controller, otherwise 0");
-        Gauge(text, Prefix + "offlinepartitionscount", partitions.Count(p => p.Leader == PartitionImage.NoLeader),
-            "Number of partitions without a leader");
-        Gauge(text, Prefix + "preferredreplicaimbalancecount", partitions.Count(p => p.Leader != p.Replicas[0]),
-            "Number of partitions that are not led by their preferred replica");
-        Counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total", isActive ? dependencies.Changes.UncleanElections : 0,
-            "Number of unclean leader elections");
+        Gauge(
+            text,
+            Prefix + "offlinepartitionscount",
+            partitions.Count(p => p.Leader == PartitionImage.NoLeader),
+            "Number of partitions without a leader"
+        );
+        Gauge(
+            text,
+            Prefix + "preferredreplicaimbalancecount",
+            partitions.Count(p => p.Leader != p.Replicas[0]),
+            "Number of partitions that are not led by their preferred replica"
+        );
+        Counter(
+            text,
+            "kafka_controller_controllerstats_uncleanleaderelections_total",
+            isActive ? dependencies.Changes.UncleanElections : 0,
+            "Number of unclean leader elections"
+        );
     }
 
     private void WriteQuorum(PrometheusText text)
@@ -243,8 +322,12 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             return;
         }
 
-        Gauge(text, "kafka_brokers", image.Brokers.Values.Count(broker => image.IsActive(broker.Id)),
-            "Number of active brokers in the cluster");
+        Gauge(
+            text,
+            "kafka_brokers",
+            image.Brokers.Values.Count(broker => image.IsActive(broker.Id)),
+            "Number of active brokers in the cluster"
+        );
         text.Begin("kafka_broker_info", MetricKind.Gauge, "1 for each active broker, labeled with its address");
         foreach (var broker in image.Brokers.Values.Where(broker => image.IsActive(broker.Id)))
         {

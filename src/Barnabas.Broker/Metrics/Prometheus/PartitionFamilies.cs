@@ -32,7 +32,9 @@ internal sealed record PartitionSample(MetricLabels Labels, Replica Replica, Rep
             if (replica.Failure is null && topics.Find(replica.TopicId)?.Find(number) is { } partition)
             {
                 var labels = MetricLabels.Create(
-                    ("topic", replica.Partition.Topic), ("partition", number.ToString(CultureInfo.InvariantCulture)));
+                    ("topic", replica.Partition.Topic),
+                    ("partition", number.ToString(CultureInfo.InvariantCulture))
+                );
                 samples.Add(new PartitionSample(labels, replica, replica.State, replica.View, partition));
             }
         }
@@ -54,20 +56,40 @@ internal static class PartitionFamilies
     public static readonly MetricFamily<PartitionSample>[] LeaderMetrics =
     [
         new("kafka_cluster_partition_replicascount", MetricKind.Gauge, p => p.State.ReplicaCount, "Number of replicas of the partition"),
-        new("kafka_cluster_partition_underreplicated", MetricKind.Gauge, p => p.IsUnderReplicated ? 1 : 0,
-            "1 if any replica is outside the ISR"),
-        new("kafka_cluster_partition_underminisr", MetricKind.Gauge, p => p.IsUnderMinIsr ? 1 : 0,
-            "1 if the ISR is smaller than min.insync.replicas"),
-        new("kafka_cluster_partition_atminisr", MetricKind.Gauge, p => p.IsAtMinIsr ? 1 : 0,
-            "1 if the ISR size equals min.insync.replicas"),
+        new(
+            "kafka_cluster_partition_underreplicated",
+            MetricKind.Gauge,
+            p => p.IsUnderReplicated ? 1 : 0,
+            "1 if any replica is outside the ISR"
+        ),
+        new(
+            "kafka_cluster_partition_underminisr",
+            MetricKind.Gauge,
+            p => p.IsUnderMinIsr ? 1 : 0,
+            "1 if the ISR is smaller than min.insync.replicas"
+        ),
+        new(
+            "kafka_cluster_partition_atminisr",
+            MetricKind.Gauge,
+            p => p.IsAtMinIsr ? 1 : 0,
+            "1 if the ISR size equals min.insync.replicas"
+        ),
         new("kafka_topic_partition_current_offset", MetricKind.Gauge, p => p.View.HighWatermark, "High watermark of the partition"),
         new("kafka_topic_partition_oldest_offset", MetricKind.Gauge, p => p.View.LogStartOffset, "Log start offset of the partition"),
         new("kafka_topic_partition_leader", MetricKind.Gauge, p => p.State.LeaderId, "Node ID of the leader"),
-        new("kafka_topic_partition_leader_is_preferred", MetricKind.Gauge, p => p.State.LeaderId == p.PreferredLeader ? 1 : 0,
-            "1 if the preferred replica is the leader"),
+        new(
+            "kafka_topic_partition_leader_is_preferred",
+            MetricKind.Gauge,
+            p => p.State.LeaderId == p.PreferredLeader ? 1 : 0,
+            "1 if the preferred replica is the leader"
+        ),
         new("kafka_topic_partition_replicas", MetricKind.Gauge, p => p.State.ReplicaCount, "Number of replicas of the partition"),
         new("kafka_topic_partition_in_sync_replica", MetricKind.Gauge, p => p.State.Isr.Length, "Number of in-sync replicas"),
-        new("kafka_topic_partition_under_replicated_partition", MetricKind.Gauge, p => p.IsUnderReplicated ? 1 : 0,
-            "1 if any replica is outside the ISR"),
+        new(
+            "kafka_topic_partition_under_replicated_partition",
+            MetricKind.Gauge,
+            p => p.IsUnderReplicated ? 1 : 0,
+            "1 if any replica is outside the ISR"
+        ),
     ];
 }

@@ -6,13 +6,19 @@ namespace Barnabas.Broker.Metrics.Prometheus;
 /// <summary>The standard process metrics. Stateless.</summary>
 internal static class ProcessFamilies
 {
-    private const string Files = "/proc/self/fd", Io = "/proc/self/io";
+    private const string Files = "/proc/self/fd",
+        Io = "/proc/self/io";
 
     /// <summary>Writes the metrics. Some exist only on Linux.</summary>
     public static void Write(PrometheusText text)
     {
-        Add(text, "process_cpu_seconds_total", MetricKind.Counter, Environment.CpuUsage.TotalTime.TotalSeconds,
-            "CPU time used, in seconds");
+        Add(
+            text,
+            "process_cpu_seconds_total",
+            MetricKind.Counter,
+            Environment.CpuUsage.TotalTime.TotalSeconds,
+            "CPU time used, in seconds"
+        );
         Add(text, "process_resident_memory_bytes", MetricKind.Gauge, Environment.WorkingSet, "Resident memory, in bytes");
         if (!OperatingSystem.IsLinux())
         {
@@ -25,8 +31,13 @@ internal static class ProcessFamilies
         Add(text, "process_max_fds", MetricKind.Gauge, Platform.Disk.DescriptorReserve.Limit, "Maximum number of open file descriptors");
         foreach (var (name, bytes) in DiskBytes())
         {
-            Add(text, $"kafka_server_kafkaserver_linux_disk_{name}", MetricKind.Gauge, bytes,
-                "Bytes transferred between this process and storage");
+            Add(
+                text,
+                $"kafka_server_kafkaserver_linux_disk_{name}",
+                MetricKind.Gauge,
+                bytes,
+                "Bytes transferred between this process and storage"
+            );
         }
     }
 

@@ -34,12 +34,14 @@ internal sealed class PrometheusText : IDisposable
         _text.WriteUtf8($"# HELP {name} ");
         _text.WriteUtf8(help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal));
         _text.WriteUtf8($"\n# TYPE {name} ");
-        _text.WriteSpan(kind switch
-        {
-            MetricKind.Counter => "counter\n"u8,
-            MetricKind.Gauge => "gauge\n"u8,
-            _ => "summary\n"u8,
-        });
+        _text.WriteSpan(
+            kind switch
+            {
+                MetricKind.Counter => "counter\n"u8,
+                MetricKind.Gauge => "gauge\n"u8,
+                _ => "summary\n"u8,
+            }
+        );
     }
 
     /// <summary>Adds a sample to the current family.</summary>

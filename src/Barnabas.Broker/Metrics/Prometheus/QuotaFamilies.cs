@@ -32,8 +32,11 @@ internal sealed class QuotaFamilies(ClientQuotas quotas)
         var now = quotas.Accounts.ToDictionary(account => account, account => new Sample(nowUs, account.Total, account.Waits));
         foreach (var (kind, name, rate, unit, help) in Kinds)
         {
-            var shown = now.Where(pair => pair.Key.Kind == kind).OrderByDescending(pair => pair.Value.Waits.SumUs).Take(MaxAccounts)
-                .Select(pair => (Labels: CreateLabels(pair.Key), Passed: pair.Value.Since(_previous.GetValueOrDefault(pair.Key)))).ToList();
+            var shown = now.Where(pair => pair.Key.Kind == kind)
+                .OrderByDescending(pair => pair.Value.Waits.SumUs)
+                .Take(MaxAccounts)
+                .Select(pair => (Labels: CreateLabels(pair.Key), Passed: pair.Value.Since(_previous.GetValueOrDefault(pair.Key))))
+                .ToList();
             if (shown.Count == 0)
             {
                 continue;
@@ -57,8 +60,10 @@ internal sealed class QuotaFamilies(ClientQuotas quotas)
         /// <summary>
         /// Returns the rate and the average throttle time since an earlier sample. Without an earlier sample, the rate is 0.
         /// </summary>
-        public (double PerSecond, double WaitMs) Since(Sample before) => (
-            before.AtUs == 0 ? 0 : (Taken - before.Taken) * 1e6 / Math.Max(1, AtUs - before.AtUs),
-            (Waits.SumUs - before.Waits.SumUs) / 1000.0 / Math.Max(1, Waits.Count - before.Waits.Count));
+        public (double PerSecond, double WaitMs) Since(Sample before) =>
+            (
+                before.AtUs == 0 ? 0 : (Taken - before.Taken) * 1e6 / Math.Max(1, AtUs - before.AtUs),
+                (Waits.SumUs - before.Waits.SumUs) / 1000.0 / Math.Max(1, Waits.Count - before.Waits.Count)
+            );
     }
 }

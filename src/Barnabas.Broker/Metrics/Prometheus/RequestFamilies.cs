@@ -13,8 +13,10 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
     private static readonly string[] Quantiles = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
 
     private readonly RequestLatencies _latencies = new(
-        network.Counters, Array.ConvertAll(Quantiles, name => double.Parse(name, System.Globalization.CultureInfo.InvariantCulture)),
-        RequestCounters.KeyCount);
+        network.Counters,
+        Array.ConvertAll(Quantiles, name => double.Parse(name, System.Globalization.CultureInfo.InvariantCulture)),
+        RequestCounters.KeyCount
+    );
 
     // As in Kafka, an API without new requests keeps its previous quantiles.
     private readonly long[]?[] _quantilesUs = new long[]?[RequestCounters.KeyCount];
@@ -25,11 +27,17 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
     {
         WriteTimes(text);
         var idle = GetIdleRatio();
-        text.Begin("kafka_network_socketserver_networkprocessoravgidle_percent", MetricKind.Gauge,
-            "Fraction of time that the I/O threads were idle, from 0 to 1");
+        text.Begin(
+            "kafka_network_socketserver_networkprocessoravgidle_percent",
+            MetricKind.Gauge,
+            "Fraction of time that the I/O threads were idle, from 0 to 1"
+        );
         text.Add(MetricLabels.None, idle);
-        text.Begin("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", MetricKind.Gauge,
-            "Fraction of time that the I/O threads, which also handle requests, were idle, from 0 to 1");
+        text.Begin(
+            "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
+            MetricKind.Gauge,
+            "Fraction of time that the I/O threads, which also handle requests, were idle, from 0 to 1"
+        );
         text.Add(MetricLabels.None, idle);
         text.Begin("kafka_server_socket_server_metrics_connection_count", MetricKind.Gauge, "Number of open connections");
         foreach (var listener in network.Listeners)
@@ -45,8 +53,11 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
             _quantilesUs[key] = quantilesUs;
         }
 
-        text.Begin("kafka_network_requestmetrics_totaltimems", MetricKind.Summary,
-            "Milliseconds from receiving a request to sending its response; quantiles are upper bounds of power-of-two buckets");
+        text.Begin(
+            "kafka_network_requestmetrics_totaltimems",
+            MetricKind.Summary,
+            "Milliseconds from receiving a request to sending its response; quantiles are upper bounds of power-of-two buckets"
+        );
         for (var key = 0; key < _quantilesUs.Length; key++)
         {
             if (_quantilesUs[key] is not { } quantilesUs)
@@ -72,8 +83,10 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
         }
 
         text.AddTotals(
-            MetricLabels.Create(("request", request)), network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0,
-            network.Counters.Sum(c => c.Requests(key)));
+            MetricLabels.Create(("request", request)),
+            network.Counters.Sum(c => c.LatencyUs(key)) / 1000.0,
+            network.Counters.Sum(c => c.Requests(key))
+        );
     }
 
     private double GetIdleRatio()

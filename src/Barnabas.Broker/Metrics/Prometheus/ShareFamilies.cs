@@ -15,13 +15,21 @@ internal static class ShareFamilies
     /// <summary>Limits the wait for other loops, so that a hung disk does not block all other metrics.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    private static readonly MetricFamily<(MetricLabels Labels, double Lag)> Lag =
-        new("barnabas_share_lag", MetricKind.Gauge, sample => sample.Lag, "Number of records that are neither accepted nor archived");
+    private static readonly MetricFamily<(MetricLabels Labels, double Lag)> Lag = new(
+        "barnabas_share_lag",
+        MetricKind.Gauge,
+        sample => sample.Lag,
+        "Number of records that are neither accepted nor archived"
+    );
 
     private static readonly MetricFamily<SharePartitionStatus>[] Families =
     [
-        new("barnabas_share_in_flight", MetricKind.Gauge, p => p.InFlight,
-            "Number of offsets from the first unfinished record to the last acquired one"),
+        new(
+            "barnabas_share_in_flight",
+            MetricKind.Gauge,
+            p => p.InFlight,
+            "Number of offsets from the first unfinished record to the last acquired one"
+        ),
         new("barnabas_share_acquired", MetricKind.Gauge, p => p.Acquired, "Number of records that consumers hold"),
         Counter("barnabas_share_delivered_total", p => p.Counts.Delivered, "Number of deliveries, including repeated ones"),
         Counter("barnabas_share_accepted_total", p => p.Counts.Accepted, "Number of records that consumers have accepted"),
@@ -29,11 +37,17 @@ internal static class ShareFamilies
         Counter("barnabas_share_rejected_total", p => p.Counts.Rejected, "Number of records that consumers have rejected"),
         Counter("barnabas_share_renewed_total", p => p.Counts.Renewed, "Number of record locks that consumers have renewed"),
         Counter("barnabas_share_lock_timeouts_total", p => p.Counts.TimedOut, "Number of record locks that have expired"),
-        Counter("barnabas_share_delivery_limit_reached_total", p => p.Counts.OverLimit,
-            "Number of records archived at the delivery count limit"),
+        Counter(
+            "barnabas_share_delivery_limit_reached_total",
+            p => p.Counts.OverLimit,
+            "Number of records archived at the delivery count limit"
+        ),
         Counter("barnabas_share_dead_letters_total", p => p.Counts.DeadLetters, "Number of records written to the dead-letter topic"),
-        Counter("barnabas_share_dead_letters_dropped_total", p => p.Counts.DroppedLetters,
-            "Number of records whose dead letter could not be written"),
+        Counter(
+            "barnabas_share_dead_letters_dropped_total",
+            p => p.Counts.DroppedLetters,
+            "Number of records whose dead letter could not be written"
+        ),
     ];
 
     /// <summary>Returns one writer per metric family. There are none on a broker without share groups.</summary>
@@ -48,11 +62,18 @@ internal static class ShareFamilies
         if (broker.Shares.SessionSlots.Used is > 0 and var sessions)
         {
             var partitions = await CollectAsync<SharePartitionStatus>(broker.Shares.ListPartitions).ConfigureAwait(false);
-            var family =
-                new MetricFamily<int>("barnabas_share_sessions", MetricKind.Gauge, count => count, "Number of open share sessions");
+            var family = new MetricFamily<int>(
+                "barnabas_share_sessions",
+                MetricKind.Gauge,
+                count => count,
+                "Number of open share sessions"
+            );
             writers.Add(text => family.Write(text, [sessions], _ => MetricLabels.None));
-            writers.AddRange(Families.Select(each => new Action<PrometheusText>(
-                text => each.Write(text, partitions, p => CreateLabels(p.GroupId, p.Partition.Topic, p.Partition.Partition)))));
+            writers.AddRange(
+                Families.Select(each => new Action<PrometheusText>(text =>
+                    each.Write(text, partitions, p => CreateLabels(p.GroupId, p.Partition.Topic, p.Partition.Partition))
+                ))
+            );
         }
 
         return writers;
@@ -60,15 +81,22 @@ internal static class ShareFamilies
 
     private static async Task<List<(MetricLabels Labels, double Lag)>> ReadLagAsync(BrokerMetricsDependencies broker, TopicsImage topics)
     {
-        var positions = (await CollectAsync<SharePosition>(broker.ShareCoordinators.ListPositions).ConfigureAwait(false))
-            .FindAll(position => topics.Find(position.Key.TopicId)?.Find(position.Key.Partition) is not null);
+        var positions = (await CollectAsync<SharePosition>(broker.ShareCoordinators.ListPositions).ConfigureAwait(false)).FindAll(
+            position => topics.Find(position.Key.TopicId)?.Find(position.Key.Partition) is not null
+        );
         long? GetLocalEnd(SharePosition position) =>
             broker.Replicas.Find(position.Key.TopicId, position.Key.Partition) is { State.IsLeader: true } replica
                 ? replica.View.HighWatermark
                 : null;
-        var remoteEnds = await broker.Leaders.GetBoundsAsync(positions.Where(position => GetLocalEnd(position) is null)
-            .Select(position => (position.Key.TopicId, position.Key.Partition)).Distinct()
-            .Select(key => new ConsumedPartition(topics.Find(key.TopicId)!, key.Partition))).ConfigureAwait(false);
+        var remoteEnds = await broker
+            .Leaders.GetBoundsAsync(
+                positions
+                    .Where(position => GetLocalEnd(position) is null)
+                    .Select(position => (position.Key.TopicId, position.Key.Partition))
+                    .Distinct()
+                    .Select(key => new ConsumedPartition(topics.Find(key.TopicId)!, key.Partition))
+            )
+            .ConfigureAwait(false);
         return positions.ConvertAll(position =>
         {
             var (topic, partition) = (topics.Find(position.Key.TopicId)!.Name, position.Key.Partition);

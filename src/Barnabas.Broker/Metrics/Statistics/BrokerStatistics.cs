@@ -20,16 +20,19 @@ internal sealed class BrokerStatistics(StatisticsSources sources)
     /// <summary>Starts sampling, if necessary, and runs an action on the statistics loop.</summary>
     public void Post(Action<StatisticsQueries> action)
     {
-        var loop = LazyInitializer.EnsureInitialized(
-            ref _loop, () => new Loop("statistics", sources.Background, sources.Clock) { Failures = sources.Failures });
-        loop.Post(new ActionTask(() =>
-        {
-            action(_queries ??= new StatisticsQueries(sources, loop, new StatisticsSampler(sources, loop)));
-            if (_isStopped)
+        var loop = LazyInitializer.EnsureInitialized(ref _loop, () =>
+            new Loop("statistics", sources.Background, sources.Clock) { Failures = sources.Failures }
+        );
+        loop.Post(
+            new ActionTask(() =>
             {
-                _queries.Sampler.Stop();
-            }
-        }));
+                action(_queries ??= new StatisticsQueries(sources, loop, new StatisticsSampler(sources, loop)));
+                if (_isStopped)
+                {
+                    _queries.Sampler.Stop();
+                }
+            })
+        );
     }
 
     /// <summary>Stops sampling. Requests in flight still get their responses.</summary>

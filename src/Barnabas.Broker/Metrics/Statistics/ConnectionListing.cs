@@ -17,25 +17,40 @@ internal sealed class ConnectionListing(Connection? owner, int maxCount = 1000)
     private int _count;
 
     /// <summary>Visits all connections, and then passes the response to <paramref name="done"/>.</summary>
-    public void Start(NetworkServer network, Action<DescribeStatisticsResponse> done) => network.VisitConnections(Visit, () => done(new()
-    {
-        ConnectionCount = _count, IsLimited = _count > maxCount,
-        Connections = [.. _busiest.UnorderedItems.OrderByDescending(item => item.Priority).Select(item => item.Element)],
-    }));
+    public void Start(NetworkServer network, Action<DescribeStatisticsResponse> done) => network.VisitConnections(Visit, () => done(
+                new()
+                {
+                    ConnectionCount = _count,
+                    IsLimited = _count > maxCount,
+                    Connections = [.. _busiest.UnorderedItems.OrderByDescending(item => item.Priority).Select(item => item.Element)],
+                }
+            ));
 
-    private static Client Describe(Connection connection, ConnectionRates rates) => new()
-    {
-        Principal = connection.Principal.ToString(), Address = connection.RemoteEndPoint.ToString(), Listener = connection.Listener.Name,
-        SecurityProtocol = (connection.Authenticator is null ? "" : "SASL_") + (connection.Listener.Tls is null ? "PLAINTEXT" : "SSL"),
-        ClientId = connection.Activity.ClientId ?? "", SoftwareName = connection.Activity.SoftwareName,
-        SoftwareVersion = connection.Activity.SoftwareVersion, ConnectedMs = connection.Activity.ConnectedMs, Requests = rates.Requests,
-        BytesIn = rates.BytesIn, BytesOut = rates.BytesOut, ThrottledMs = connection.Activity.ThrottledMs,
-    };
+    private static Client Describe(Connection connection, ConnectionRates rates) =>
+        new()
+        {
+            Principal = connection.Principal.ToString(),
+            Address = connection.RemoteEndPoint.ToString(),
+            Listener = connection.Listener.Name,
+            SecurityProtocol = (connection.Authenticator is null ? "" : "SASL_") + (connection.Listener.Tls is null ? "PLAINTEXT" : "SSL"),
+            ClientId = connection.Activity.ClientId ?? "",
+            SoftwareName = connection.Activity.SoftwareName,
+            SoftwareVersion = connection.Activity.SoftwareVersion,
+            ConnectedMs = connection.Activity.ConnectedMs,
+            Requests = rates.Requests,
+            BytesIn = rates.BytesIn,
+            BytesOut = rates.BytesOut,
+            ThrottledMs = connection.Activity.ThrottledMs,
+        };
 
     // Connections to other listeners are anonymous until they authenticate, which does not make them an anonymous client's own.
-    private bool IsVisible(Connection connection) => _principal is null
-        || (connection.Principal.Type == _principal.Type && connection.Principal.Name == _principal.Name
-            && (connection.Listener == owner!.Listener || _principal != Principal.Anonymous));
+    private bool IsVisible(Connection connection) =>
+        _principal is null
+        || (
+            connection.Principal.Type == _principal.Type
+            && connection.Principal.Name == _principal.Name
+            && (connection.Listener == owner!.Listener || _principal != Principal.Anonymous)
+        );
 
     private void Visit(Connection connection)
     {

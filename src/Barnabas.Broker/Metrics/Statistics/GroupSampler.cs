@@ -17,11 +17,17 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
     private const int TrendLength = 12;
 
     /// <summary>Requests refresh the lag at most once a second, and for at most a twentieth of the time.</summary>
-    private const long MinRefreshUs = 1_000_000, RefreshPause = 20;
+    private const long MinRefreshUs = 1_000_000,
+        RefreshPause = 20;
 
-    private readonly GroupLagReader _reader = sources.CreateLagReader(), _liveReader = sources.CreateLagReader();
-    private bool _isReading, _isReadingLive;
-    private long _durationUs, _dueMs, _sampledMs, _liveMs;
+    private readonly GroupLagReader _reader = sources.CreateLagReader(),
+        _liveReader = sources.CreateLagReader();
+    private bool _isReading,
+        _isReadingLive;
+    private long _durationUs,
+        _dueMs,
+        _sampledMs,
+        _liveMs;
 
     /// <summary>Called when <see cref="Groups"/> has been refreshed.</summary>
     public Action? Refreshed { get; set; }
@@ -89,7 +95,12 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
             topics[name].UncommittedPartitions = count;
         }
 
-        return new Group { GroupId = group.GroupId, MemberCount = group.MemberCount, Topics = [.. topics.Values] };
+        return new Group
+        {
+            GroupId = group.GroupId,
+            MemberCount = group.MemberCount,
+            Topics = [.. topics.Values],
+        };
     }
 
     // As in `barnabas group lag`, the lag ends at the last stable offset.
@@ -115,9 +126,11 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
         return topic;
     }
 
-    private static (double Records, double Seconds) GetTotals(Group group) => (
-        group.Topics.Sum(topic => topic.Records < 0 ? double.NaN : topic.Records),
-        group.Topics.Aggregate(0.0, (max, topic) => Math.Max(max, topic.Seconds)));
+    private static (double Records, double Seconds) GetTotals(Group group) =>
+        (
+            group.Topics.Sum(topic => topic.Records < 0 ? double.NaN : topic.Records),
+            group.Topics.Aggregate(0.0, (max, topic) => Math.Max(max, topic.Seconds))
+        );
 
     private void Read(GroupLagReader reader, string[]? ids, Action<List<Group>> done)
     {

@@ -6,7 +6,8 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// </summary>
 internal sealed class History(long zeroFromMs, long zeroToMs)
 {
-    private long _zeroFromMs = zeroFromMs, _zeroToMs = zeroToMs;
+    private long _zeroFromMs = zeroFromMs,
+        _zeroToMs = zeroToMs;
 
     /// <summary>The series, or null if the history is not recorded.</summary>
     public Series[]? Series { get; private set; }
@@ -56,5 +57,6 @@ internal sealed class History(long zeroFromMs, long zeroToMs)
     public double Read(int series, long endMs, int stepMs) =>
         endMs > _zeroFromMs && endMs <= _zeroToMs ? 0
         : endMs > _zeroToMs && Series?[series].Read(endMs, stepMs) is { } value and not double.NaN ? value
-        : endMs > _zeroToMs && Math.Max(endMs - stepMs, _zeroFromMs) < _zeroToMs ? 0 : double.NaN;
+        : endMs > _zeroToMs && Math.Max(endMs - stepMs, _zeroFromMs) < _zeroToMs ? 0
+        : double.NaN;
 }

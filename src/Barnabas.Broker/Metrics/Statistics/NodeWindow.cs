@@ -12,7 +12,8 @@ internal sealed class NodeWindow
     public const int SeriesCount = (int)NodeSeries.Connections + 1;
 
     private readonly StatisticsSources _sources;
-    private readonly LatencyWindow _produce = new(), _fetch = new();
+    private readonly LatencyWindow _produce = new(),
+        _fetch = new();
 
     /// <summary>Starts the first interval.</summary>
     public NodeWindow(StatisticsSources sources, long nowMs)
@@ -44,8 +45,9 @@ internal sealed class NodeWindow
         values[(int)NodeSeries.ProduceP99Ms] = _produce.EstimateQuantileUs(0.99) / 1000;
         values[(int)NodeSeries.FetchP50Ms] = _fetch.EstimateQuantileUs(0.5) / 1000;
         values[(int)NodeSeries.FetchP99Ms] = _fetch.EstimateQuantileUs(0.99) / 1000;
-        values[(int)NodeSeries.DiskBytes] =
-            _sources.Replicas.Snapshot().Sum(replica => replica.Failure is null ? replica.View.SizeBytes : 0);
+        values[(int)NodeSeries.DiskBytes] = _sources
+            .Replicas.Snapshot()
+            .Sum(replica => replica.Failure is null ? replica.View.SizeBytes : 0);
         values[(int)NodeSeries.Connections] = _sources.Network.ConnectionCount;
     }
 

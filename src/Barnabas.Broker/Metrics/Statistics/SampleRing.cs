@@ -10,7 +10,8 @@ internal sealed class SampleRing(int stepMs, int capacity)
 
     private float[] _values = [];
     private float _constant;
-    private long _first, _last = -1;
+    private long _first,
+        _last = -1;
 
     public int StepMs => stepMs;
 
@@ -26,7 +27,10 @@ internal sealed class SampleRing(int stepMs, int capacity)
     public bool Contains(long slot) => slot >= _first && slot <= _last;
 
     /// <summary>Returns the value of a slot, or NaN if there is none.</summary>
-    public float Get(long slot) => !Contains(slot) ? float.NaN : _values.Length == 0 ? _constant : _values[slot % _values.Length];
+    public float Get(long slot) =>
+        !Contains(slot) ? float.NaN
+        : _values.Length == 0 ? _constant
+        : _values[slot % _values.Length];
 
     /// <summary>Sets the newest value. Skipped slots become gaps. If the clock was set back, later values are dropped.</summary>
     public void Set(long slot, float value)

@@ -15,14 +15,16 @@ internal sealed record Retention(int FineCount, int CoarseStepMs, int CoarseCoun
 /// <param name="keepsPeaks">Whether a longer step has the maximum of its values instead of their mean.</param>
 internal sealed class Series(Retention retention, bool keepsPeaks = false)
 {
-    public const int StepMs = 10_000, LiveStepMs = 1000;
+    public const int StepMs = 10_000,
+        LiveStepMs = 1000;
 
     private const int LiveCount = 360;
 
     /// <summary>A sample that is late by fewer steps also fills the steps that it missed. A longer pause is a gap.</summary>
     private const int MaxFilledSteps = 3;
 
-    private readonly SampleRing _fine = new(StepMs, retention.FineCount), _coarse = new(retention.CoarseStepMs, retention.CoarseCount);
+    private readonly SampleRing _fine = new(StepMs, retention.FineCount),
+        _coarse = new(retention.CoarseStepMs, retention.CoarseCount);
     private SampleRing? _live;
 
     /// <summary>Adds the 10-second value of an interval.</summary>
@@ -44,9 +46,14 @@ internal sealed class Series(Retention retention, bool keepsPeaks = false)
     public void EndLive() => _live = null;
 
     /// <summary>Returns the value of the step that ends at a time, from the finest ring that covers it, or NaN.</summary>
-    public double Read(long endMs, int stepMs) => Aggregate(
-        stepMs < StepMs && _live?.Contains(_live.GetSlot(endMs)) == true ? _live : endMs - stepMs >= _fine.RetainedFromMs ? _fine : _coarse,
-        endMs, stepMs);
+    public double Read(long endMs, int stepMs) =>
+        Aggregate(
+            stepMs < StepMs && _live?.Contains(_live.GetSlot(endMs)) == true ? _live
+                : endMs - stepMs >= _fine.RetainedFromMs ? _fine
+                : _coarse,
+            endMs,
+            stepMs
+        );
 
     private static void Fill(SampleRing ring, long fromMs, long toMs, double value)
     {
@@ -70,6 +77,8 @@ internal sealed class Series(Retention retention, bool keepsPeaks = false)
             }
         }
 
-        return count == 0 ? double.NaN : keepsPeaks ? max : sum / count;
+        return count == 0 ? double.NaN
+            : keepsPeaks ? max
+            : sum / count;
     }
 }

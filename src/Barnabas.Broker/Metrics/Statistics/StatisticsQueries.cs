@@ -13,7 +13,8 @@ namespace Barnabas.Broker.Metrics.Statistics;
 internal sealed class StatisticsQueries
 {
     /// <summary>How long a summary waits for a fresh reading of the lag, and for the first reading.</summary>
-    private const int RefreshWaitMs = 50, FirstWaitMs = 700;
+    private const int RefreshWaitMs = 50,
+        FirstWaitMs = 700;
 
     private readonly StatisticsSources _sources;
     private readonly Loop _loop;
@@ -83,21 +84,34 @@ internal sealed class StatisticsQueries
 
     // The trend covers all topics of the group, so it is omitted together with any of them.
     private static Group RemoveHiddenTopics(Group group, Permissions? permissions) =>
-        permissions is null || group.Topics.TrueForAll(topic => MayDescribe(permissions, ResourceKind.Topic, topic.Name)) ? group : new()
-        {
-            GroupId = group.GroupId, MemberCount = group.MemberCount,
-            Topics = group.Topics.FindAll(topic => MayDescribe(permissions, ResourceKind.Topic, topic.Name)),
-        };
+        permissions is null || group.Topics.TrueForAll(topic => MayDescribe(permissions, ResourceKind.Topic, topic.Name))
+            ? group
+            : new()
+            {
+                GroupId = group.GroupId,
+                MemberCount = group.MemberCount,
+                Topics = group.Topics.FindAll(topic => MayDescribe(permissions, ResourceKind.Topic, topic.Name)),
+            };
 
-    private DescribeStatisticsResponse ReadSeries(DescribeStatisticsRequest request, int count, Func<int, long, int, double> read) => new()
-    {
-        Series = [.. Enumerable.Range(0, count).Select(series => new DescribeStatisticsResponse.Points
+    private DescribeStatisticsResponse ReadSeries(DescribeStatisticsRequest request, int count, Func<int, long, int, double> read) =>
+        new()
         {
-            Values = [.. Enumerable.Range(1 - request.PointCount, request.PointCount)
-                .Select(i => request.EndMs + ((long)i * request.StepMs))
-                .Select(endMs => endMs > Sampler.StartedMs ? read(series, endMs, request.StepMs) : double.NaN)],
-        })],
-    };
+            Series =
+            [
+                .. Enumerable
+                    .Range(0, count)
+                    .Select(series => new DescribeStatisticsResponse.Points
+                    {
+                        Values =
+                        [
+                            .. Enumerable
+                                .Range(1 - request.PointCount, request.PointCount)
+                                .Select(i => request.EndMs + ((long)i * request.StepMs))
+                                .Select(endMs => endMs > Sampler.StartedMs ? read(series, endMs, request.StepMs) : double.NaN),
+                        ],
+                    }),
+            ],
+        };
 
     private void EndWait()
     {
@@ -114,15 +128,26 @@ internal sealed class StatisticsQueries
         {
             AgeMs = (_loop.NowUs - (Sampler.Groups.ReadUs ?? _loop.NowUs)) / 1000,
             HasRates = now.TakenUs - before.TakenUs >= MinRateIntervalUs,
-            Groups = [.. Sampler.Groups.Groups.Values.Where(group => MayDescribe(permissions, ResourceKind.Group, group.GroupId))
-                .Select(group => RemoveHiddenTopics(group, permissions))],
+            Groups =
+            [
+                .. Sampler
+                    .Groups.Groups.Values.Where(group => MayDescribe(permissions, ResourceKind.Group, group.GroupId))
+                    .Select(group => RemoveHiddenTopics(group, permissions)),
+            ],
         };
         foreach (var topic in response.HasRates ? now.Topics : [])
         {
             if (now.GetRates(topic, before) is var rates && rates != default && MayDescribe(permissions, ResourceKind.Topic, topic))
             {
                 response.Topics.Add(
-                    new() { Name = topic, RecordsIn = rates.RecordsIn, BytesIn = rates.BytesIn, BytesOut = rates.BytesOut });
+                    new()
+                    {
+                        Name = topic,
+                        RecordsIn = rates.RecordsIn,
+                        BytesIn = rates.BytesIn,
+                        BytesOut = rates.BytesOut,
+                    }
+                );
             }
         }
 

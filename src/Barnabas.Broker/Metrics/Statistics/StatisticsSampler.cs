@@ -40,8 +40,12 @@ internal sealed class StatisticsSampler
     public long StartedMs { get; }
 
     /// <summary>The broker's series, in the order of <see cref="NodeSeries"/>.</summary>
-    public Series[] Node { get; } = [.. Enumerable.Range(0, NodeWindow.SeriesCount).Select(
-        index => new Series(Retention.Node, keepsPeaks: (NodeSeries)index is NodeSeries.ProduceP99Ms or NodeSeries.FetchP99Ms))];
+    public Series[] Node { get; } =
+    [
+        .. Enumerable
+            .Range(0, NodeWindow.SeriesCount)
+            .Select(index => new Series(Retention.Node, keepsPeaks: (NodeSeries)index is NodeSeries.ProduceP99Ms or NodeSeries.FetchP99Ms)),
+    ];
 
     public HistoryTable Topics { get; } = new(TopicSeriesCount, MaxRecorded);
 

@@ -21,8 +21,16 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// <param name="Log">The broker's log.</param>
 /// <param name="Failures">The node's contained failures.</param>
 internal sealed record StatisticsSources(
-    NetworkServer Network, ReplicaTable Replicas, GroupCoordinators Groups, BrokerTraffic Traffic, RemoteLeaders Leaders,
-    ILoopHost Background, IClock Clock, OperatorLog Log, ContainedFailures Failures)
+    NetworkServer Network,
+    ReplicaTable Replicas,
+    GroupCoordinators Groups,
+    BrokerTraffic Traffic,
+    RemoteLeaders Leaders,
+    ILoopHost Background,
+    IClock Clock,
+    OperatorLog Log,
+    ContainedFailures Failures
+)
 {
     public MetadataImage Image => Groups.Image;
 

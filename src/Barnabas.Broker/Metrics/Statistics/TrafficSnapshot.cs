@@ -41,6 +41,9 @@ internal sealed class TrafficSnapshot
         // The counters of a recreated topic start at zero.
         double GetRate(long count, long earlierCount) => (count < earlierCount ? count : count - earlierCount) / seconds;
         return new(
-            GetRate(now.MessagesIn, before.MessagesIn), GetRate(now.BytesIn, before.BytesIn), GetRate(now.BytesOut, before.BytesOut));
+            GetRate(now.MessagesIn, before.MessagesIn),
+            GetRate(now.BytesIn, before.BytesIn),
+            GetRate(now.BytesOut, before.BytesOut)
+        );
     }
 }

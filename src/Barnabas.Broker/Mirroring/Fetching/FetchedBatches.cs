@@ -23,14 +23,25 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
         {
             (previous, followsGap) = (batches, header.BaseOffset > offset);
             batches = new FetchedBatches(
-                batches.Length + (int)header.SizeBytes, header,
-                batches.HasRemovedRecords || followsGap || header.RecordCount <= header.LastOffsetDelta, false);
+                batches.Length + (int)header.SizeBytes,
+                header,
+                batches.HasRemovedRecords || followsGap || header.RecordCount <= header.LastOffsetDelta,
+                false
+            );
             offset = header.NextOffset;
         }
 
         var hasOldFormat = RecordBatchHeader.TryReadSize(bytes[batches.Length..], out _, out var magic) && magic is 0 or 1;
-        return followsGap && previous.Length > 0 ? previous with { HasRemovedRecords = true }
-            : batches with { HasOldFormat = hasOldFormat, IsSingle = batches.Length > 0 && previous.Length == 0 };
+        return followsGap && previous.Length > 0
+            ? previous with
+            {
+                HasRemovedRecords = true,
+            }
+            : batches with
+            {
+                HasOldFormat = hasOldFormat,
+                IsSingle = batches.Length > 0 && previous.Length == 0,
+            };
     }
 
     /// <summary>Returns whether a batch only occupies its offsets. The cleaner may have removed its producer ID too.</summary>

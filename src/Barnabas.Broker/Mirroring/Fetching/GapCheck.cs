@@ -53,7 +53,8 @@ internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes, int n
 
         // A batch whose offsets are covered completely may be reachable only by reading past this one, and its size is unknown. The last
         // batch of a segment stays alone, but an offset of the next segment would not have returned it.
-        return isSingleBatch && MaxBytes < MirrorFetchers.MaxResponseBytes ? FetchAgain(MirrorFetchers.MaxResponseBytes)
+        return isSingleBatch && MaxBytes < MirrorFetchers.MaxResponseBytes
+            ? FetchAgain(MirrorFetchers.MaxResponseBytes)
             : GapCheckResult.Confirmed;
     }
 

@@ -21,7 +21,11 @@ internal readonly record struct SourcePosition(long Offset, int LastEpoch, int L
 /// </summary>
 internal sealed class MirrorFetcher
 {
-    private const int MaxPartitionBytes = 8 << 20, MaxWaitMs = 500, ShortWaitMs = 20, TimeoutMs = 30_000, IdleUpdateUs = 50_000;
+    private const int MaxPartitionBytes = 8 << 20,
+        MaxWaitMs = 500,
+        ShortWaitMs = 20,
+        TimeoutMs = 30_000,
+        IdleUpdateUs = 50_000;
     private const int NoSessionEpoch = -1;
     private const short FirstVersionWithTopicIds = 13;
 
@@ -33,8 +37,11 @@ internal sealed class MirrorFetcher
     // What the source's fetch session has, including partitions that were removed since the last request.
     private readonly Dictionary<(Uuid TopicId, int Partition), (MirroredPartition Partition, SourcePosition Position)> _session = [];
     private BufferLease? _responseBuffer;
-    private int _sessionId, _sessionEpoch, _pendingAppends;
-    private long _sentUs, _idleUpdateUs;
+    private int _sessionId,
+        _sessionEpoch,
+        _pendingAppends;
+    private long _sentUs,
+        _idleUpdateUs;
     private bool _isInFlight;
 
     public MirrorFetcher(HostAndPort address, MirrorFetchers owner)
@@ -109,7 +116,13 @@ internal sealed class MirrorFetcher
         {
             if (partition.Gap is { } gap)
             {
-                var request = new FetchRequest { MaxWaitMs = 0, MinBytes = 1, MaxBytes = gap.MaxBytes, SessionEpoch = NoSessionEpoch };
+                var request = new FetchRequest
+                {
+                    MaxWaitMs = 0,
+                    MinBytes = 1,
+                    MaxBytes = gap.MaxBytes,
+                    SessionEpoch = NoSessionEpoch,
+                };
                 AddPartition(request, partition.Key.TopicId, partition.Key.Partition, partition.Position, gap.MaxBytes);
                 return request;
             }
@@ -167,14 +180,18 @@ internal sealed class MirrorFetcher
             request.Topics.Add(new FetchRequest.FetchTopic { TopicId = topicId });
         }
 
-        request.Topics[^1].Partitions.Add(new FetchRequest.FetchPartition
-        {
-            Partition = partition,
-            CurrentLeaderEpoch = position.LeaderEpoch,
-            FetchOffset = position.Offset,
-            LastFetchedEpoch = position.LastEpoch,
-            PartitionMaxBytes = maxBytes,
-        });
+        request
+            .Topics[^1]
+            .Partitions.Add(
+                new FetchRequest.FetchPartition
+                {
+                    Partition = partition,
+                    CurrentLeaderEpoch = position.LeaderEpoch,
+                    FetchOffset = position.Offset,
+                    LastFetchedEpoch = position.LastEpoch,
+                    PartitionMaxBytes = maxBytes,
+                }
+            );
     }
 
     private void OnResponse(in Frame frame, short version, bool isInSession)
@@ -193,7 +210,10 @@ internal sealed class MirrorFetcher
         if (isInSession)
         {
             _sessionId = response.SessionId;
-            _sessionEpoch = _sessionId == 0 ? 0 : _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
+            _sessionEpoch =
+                _sessionId == 0 ? 0
+                : _sessionEpoch == int.MaxValue ? 1
+                : _sessionEpoch + 1;
         }
 
         _owner.OnFetched(frame.Length, _owner.Loop.NowUs - _sentUs < TimeoutMs * 1000L / 8);

@@ -24,11 +24,14 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     public const int MaxResponseBytes = 15 << 20;
 
     private const int MinResponseBytes = 64 << 10;
-    private const long MaxBurstUs = 500_000, MaxDebtUs = 3_600_000_000, MaxLeaderCheckMs = 1_000;
+    private const long MaxBurstUs = 500_000,
+        MaxDebtUs = 3_600_000_000,
+        MaxLeaderCheckMs = 1_000;
 
     private readonly Dictionary<MirrorAssignment, MirroredPartition> _partitions = [];
     private readonly List<MirrorFetcher> _fetchers = [];
-    private readonly SourceRotation _lookupRotation = new(), _checkRotation = new();
+    private readonly SourceRotation _lookupRotation = new(),
+        _checkRotation = new();
     private LoopTimer? _checkTimer;
     private List<MirroredPartition> _unplaced = [];
     private bool _isLookingUp;
@@ -55,22 +58,25 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
     public int ResponseBytes => (int)Math.Clamp(Config.MaxBytesPerSecond / 8, 1, NetworkBytes);
 
     /// <summary>Replaces the settings and the set of partitions.</summary>
-    public void Assign(MirrorConfig latest, IReadOnlyList<MirrorAssignment> assignments) => Loop.Post(new ActionTask(() =>
-    {
-        _paidUntilUs = latest.MaxBytesPerSecond == Config.MaxBytesPerSecond ? _paidUntilUs : RateLimiter.InitialState;
-        var isRebuilt = (latest.Connections, latest.HasOwnRetention) != (Config.Connections, Config.HasOwnRetention);
-        Config = latest;
-        foreach (var removed in _partitions.Keys.Except(isRebuilt ? [] : assignments).ToList())
-        {
-            _partitions[removed].Stop();
-            _partitions.Remove(removed);
-        }
+    public void Assign(MirrorConfig latest, IReadOnlyList<MirrorAssignment> assignments) =>
+        Loop.Post(
+            new ActionTask(() =>
+            {
+                _paidUntilUs = latest.MaxBytesPerSecond == Config.MaxBytesPerSecond ? _paidUntilUs : RateLimiter.InitialState;
+                var isRebuilt = (latest.Connections, latest.HasOwnRetention) != (Config.Connections, Config.HasOwnRetention);
+                Config = latest;
+                foreach (var removed in _partitions.Keys.Except(isRebuilt ? [] : assignments).ToList())
+                {
+                    _partitions[removed].Stop();
+                    _partitions.Remove(removed);
+                }
 
-        foreach (var added in assignments.Where(assignment => !_partitions.ContainsKey(assignment)))
-        {
-            (_partitions[added] = new MirroredPartition(added, this)).Prepare();
-        }
-    }));
+                foreach (var added in assignments.Where(assignment => !_partitions.ContainsKey(assignment)))
+                {
+                    (_partitions[added] = new MirroredPartition(added, this)).Prepare();
+                }
+            })
+        );
 
     /// <summary>Counts fetched bytes against the rate limit. A large response that was fast raises the size limit again.</summary>
     public void OnFetched(int bytes, bool isFast)
@@ -154,7 +160,8 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
             done(metadata, error);
             var epochs = (metadata?.Topics ?? [])
                 .SelectMany(topic => topic.Partitions, (topic, state) => (Key: (topic.TopicId, state.PartitionIndex), state.LeaderEpoch))
-                .DistinctBy(found => found.Key).ToDictionary();
+                .DistinctBy(found => found.Key)
+                .ToDictionary();
             var isAdvertised = metadata is not null && SourceCluster.IsAdvertised(metadata, address!);
             foreach (var partition in partitions.Where(partition => epochs.ContainsKey(partition.Key)))
             {

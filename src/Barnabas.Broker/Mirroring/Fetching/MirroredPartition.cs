@@ -23,7 +23,10 @@ internal sealed class MirroredPartition
     /// <summary>The error for a missing permission.</summary>
     public const string Unauthorized = "the mirror's principal needs the Read permission on the source topic";
 
-    private const long ShortRetryMs = 5, InitialBackoffMs = 25, MaxBackoffMs = 1_000, Earliest = -2;
+    private const long ShortRetryMs = 5,
+        InitialBackoffMs = 25,
+        MaxBackoffMs = 1_000,
+        Earliest = -2;
 
     /// <summary>
     /// Each attempt takes the metadata from another source broker, so a single outdated broker cannot fail the partition.
@@ -39,8 +42,10 @@ internal sealed class MirroredPartition
     private readonly MirrorFetchers _owner;
     private readonly Replica _replica;
     private readonly MirrorAppendTask _task;
-    private readonly LoopTimer _retryTimer, _followersTimer;
-    private MirrorFetcher? _fetcher, _appendingFetcher;
+    private readonly LoopTimer _retryTimer,
+        _followersTimer;
+    private MirrorFetcher? _fetcher,
+        _appendingFetcher;
     private RecordBatchHeader? _last;
     private FetchedBatches _appending;
 
@@ -52,9 +57,17 @@ internal sealed class MirroredPartition
     private long? _corruptEnd;
 
     // The local log end offset; the fetch offset, which is lower while verifying; the end that the followers must reach.
-    private long _end = -1, _offset, _awaitedEnd;
-    private long _sourceEnd = -1, _sourceStart, _copyStartMs;
-    private int _lastEpoch = -1, _leaderEpoch = -1, _confirmedEpoch = -1, _errorCount, _mismatchCount;
+    private long _end = -1,
+        _offset,
+        _awaitedEnd;
+    private long _sourceEnd = -1,
+        _sourceStart,
+        _copyStartMs;
+    private int _lastEpoch = -1,
+        _leaderEpoch = -1,
+        _confirmedEpoch = -1,
+        _errorCount,
+        _mismatchCount;
     private bool _isBusy;
 
     public MirroredPartition(MirrorAssignment assignment, MirrorFetchers owner)
@@ -90,9 +103,11 @@ internal sealed class MirroredPartition
     private string? CorruptBatchError =>
         _corruptEnd != _end ? null : $"the source sent a corrupt batch for partition {Key.Partition} after offset {_end}";
 
-    private string? UnavailableEndError => !_isEndUnavailable ? null
-        : $"the source's new leader of partition {Key.Partition} may have acknowledged records above its high watermark, "
-            + "until enough of its replicas are in sync";
+    private string? UnavailableEndError =>
+        !_isEndUnavailable
+            ? null
+            : $"the source's new leader of partition {Key.Partition} may have acknowledged records above its high watermark, "
+                + "until enough of its replicas are in sync";
 
     private bool IsVerifying => _offset < _end;
 
@@ -101,8 +116,12 @@ internal sealed class MirroredPartition
     /// <summary>Reads the end of the local log once the replica leads, and then looks up the source's leader.</summary>
     public void Prepare()
     {
-        if (_replica.CheckLeader(_task.LeaderEpoch) != ErrorCode.None || _replica.State.Config.Mirror?.State != MirrorState.Mirroring
-            || _replica.Mirror is not { Progress.Failure: null } || _appendingFetcher is not null)
+        if (
+            _replica.CheckLeader(_task.LeaderEpoch) != ErrorCode.None
+            || _replica.State.Config.Mirror?.State != MirrorState.Mirroring
+            || _replica.Mirror is not { Progress.Failure: null }
+            || _appendingFetcher is not null
+        )
         {
             BackOff();
             return;
@@ -114,25 +133,34 @@ internal sealed class MirroredPartition
             return;
         }
 
-        _owner.Background.Post(new ActionTask(() =>
-        {
-            var end = _replica.View.LogEndOffset;
-            var isRead = TryReadLastBatch(end, out var last);
-            _owner.Loop.Post(new ActionTask(() =>
+        _owner.Background.Post(
+            new ActionTask(() =>
             {
-                if (!isRead)
-                {
-                    BackOff();
-                }
-                else if (!IsStopped)
-                {
-                    // A placeholder proves nothing, and may exist only in this cluster.
-                    _last = last is { } header && FetchedBatches.IsPlaceholder(header) ? null : last;
-                    (_lastEpoch, _end, _offset, _sourceEnd) = (end == _end ? _lastEpoch : -1, end, _last is null ? end : end - 1, -1);
-                    _owner.Place(this);
-                }
-            }));
-        }));
+                var end = _replica.View.LogEndOffset;
+                var isRead = TryReadLastBatch(end, out var last);
+                _owner.Loop.Post(
+                    new ActionTask(() =>
+                    {
+                        if (!isRead)
+                        {
+                            BackOff();
+                        }
+                        else if (!IsStopped)
+                        {
+                            // A placeholder proves nothing, and may exist only in this cluster.
+                            _last = last is { } header && FetchedBatches.IsPlaceholder(header) ? null : last;
+                            (_lastEpoch, _end, _offset, _sourceEnd) = (
+                                end == _end ? _lastEpoch : -1,
+                                end,
+                                _last is null ? end : end - 1,
+                                -1
+                            );
+                            _owner.Place(this);
+                        }
+                    })
+                );
+            })
+        );
     }
 
     /// <summary>Returns whether the source has already reported a later leader.</summary>
@@ -174,8 +202,11 @@ internal sealed class MirroredPartition
             _leaderEpoch = leaderEpoch;
             Retry(null);
         }
-        else if (_fetcher is not null && leaderEpoch == _leaderEpoch
-            && (isOnlyBroker || (witness is not null && witness != _fetcher.Address)))
+        else if (
+            _fetcher is not null
+            && leaderEpoch == _leaderEpoch
+            && (isOnlyBroker || (witness is not null && witness != _fetcher.Address))
+        )
         {
             _confirmedEpoch = leaderEpoch;
             Progress.OnLeaderConfirmed(requestedUs);
@@ -218,8 +249,11 @@ internal sealed class MirroredPartition
         }
         else if (response.Error != ErrorCode.None)
         {
-            Retry(response.Error == ErrorCode.TopicAuthorizationFailed ? Unauthorized
-                : $"the source responded with {response.Error.ProtocolName()} for partition {Key.Partition}");
+            Retry(
+                response.Error == ErrorCode.TopicAuthorizationFailed
+                    ? Unauthorized
+                    : $"the source responded with {response.Error.ProtocolName()} for partition {Key.Partition}"
+            );
         }
         else if (response.DivergingEpoch >= 0)
         {
@@ -242,8 +276,8 @@ internal sealed class MirroredPartition
     {
         if (!RecordBatchHeader.TryRead(records, out var first) || first.SizeBytes > records.Length)
         {
-            Progress.Error = sourceEnd < _end ? $"the source's partition {Key.Partition} ends at {sourceEnd}, before offset {_end}"
-                : CorruptBatchError;
+            Progress.Error =
+                sourceEnd < _end ? $"the source's partition {Key.Partition} ends at {sourceEnd}, before offset {_end}" : CorruptBatchError;
             return -1;
         }
 
@@ -278,8 +312,10 @@ internal sealed class MirroredPartition
         }
         else if (batches.HasRemovedRecords && IsCompacted && GetBehindMs() > _replica.State.Config.DeleteRetentionMs)
         {
-            Fail($"partition {Key.Partition} was behind for longer than delete.retention.ms, so the source may have removed tombstones "
-                + $"and transaction markers after offset {_end}");
+            Fail(
+                $"partition {Key.Partition} was behind for longer than delete.retention.ms, so the source may have removed tombstones "
+                    + $"and transaction markers after offset {_end}"
+            );
         }
         else
         {

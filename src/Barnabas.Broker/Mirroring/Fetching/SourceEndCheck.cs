@@ -18,7 +18,9 @@ internal static class SourceEndCheck
         {
             var sent = led.ToLookup(each => (each.Topic, each.Key.Partition), each => (Partition: each, each.Position.LeaderEpoch));
             var request = OffsetQueries.Create(
-                led.Select(each => (each.Topic, each.Key.Partition, each.Position.LeaderEpoch)), SpecialOffsets.Latest);
+                led.Select(each => (each.Topic, each.Key.Partition, each.Position.LeaderEpoch)),
+                SpecialOffsets.Latest
+            );
             source.Send<ListOffsetsResponse>(led.Key, request, source.Pool.Loop, (response, _) =>
             {
                 foreach (var (topic, result) in (response?.Topics ?? []).SelectMany(t => t.Partitions, (t, result) => (t.Name, result)))

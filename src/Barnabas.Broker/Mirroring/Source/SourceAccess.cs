@@ -19,7 +19,8 @@ internal sealed class SourceAccess
 {
     private SourceSecurity? _security;
     private TlsSource? _tls;
-    private volatile string? _tlsError, _tokenError;
+    private volatile string? _tlsError,
+        _tokenError;
 
     private SourceAccess(HostAndPort[] addresses, ITransport transport) => (Addresses, Transport) = (addresses, transport);
 
@@ -92,7 +93,8 @@ internal sealed class SourceAccess
             return;
         }
 
-        var tls = _tls = OpenSsl.LoadError is { } problem ? throw new StartupException(problem)
+        var tls = _tls = OpenSsl.LoadError is { } problem
+            ? throw new StartupException(problem)
             : new TlsSource($"the mirror '{mirror}' on broker {broker.Config.NodeId}", null, _ => settings, broker.Log);
         tls.Open(broker.Live.Broker, now);
         Transport = new TlsTransport(Transport, () => tls.Context, new CaUsageTracker(), (_, _, cause, _) => _tlsError = cause);
@@ -105,12 +107,16 @@ internal sealed class SourceAccess
             return;
         }
 
-        var loop = CryptoLibrary.GetError("SASL authentication needs") is { } problem ? throw new StartupException(problem)
+        var loop = CryptoLibrary.GetError("SASL authentication needs") is { } problem
+            ? throw new StartupException(problem)
             : new Loop("mirror-sasl", broker.Threads.Background, broker.Clock);
-        var token = security.Token is not { } config ? null : new NodeToken(
-            TokenSource.Create(config, broker.Clock), config, loop, new Randomness((ulong)broker.Config.NodeId),
-            error => _tokenError = error);
-        ISaslMechanism mechanism = token is not null ? new BearerMechanism(() => token.Text)
+        var token = security.Token is not { } config
+            ? null
+            : new NodeToken(TokenSource.Create(config, broker.Clock), config, loop, new Randomness((ulong)broker.Config.NodeId), error =>
+                _tokenError = error
+            );
+        ISaslMechanism mechanism =
+            token is not null ? new BearerMechanism(() => token.Text)
             : ScramHash.Find(name) is { } hash ? new ScramMechanism(hash, security.User, security.Password, SaslManager.CreateNonce)
             : new PlainMechanism(security.User, security.Password);
 

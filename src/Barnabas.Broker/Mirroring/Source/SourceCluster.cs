@@ -32,10 +32,8 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
     public SourceAccess Access => access;
 
     /// <summary>The state that the connections share.</summary>
-    public PeerConnectionPool Pool { get; } = new(access.Transport, loop, new Randomness((ulong)nodeId), clientId)
-    {
-        Authentication = access.Authentication,
-    };
+    public PeerConnectionPool Pool { get; } =
+        new(access.Transport, loop, new Randomness((ulong)nodeId), clientId) { Authentication = access.Authentication };
 
     /// <summary>Returns whether an address identifies a broker. Any other bootstrap address may be a second name of any broker.</summary>
     public static bool IsAdvertised(MetadataResponse metadata, HostAndPort address) =>
@@ -52,44 +50,65 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
     /// <summary>Sends a request to one broker. <paramref name="done"/> runs on <paramref name="replyTo"/>.</summary>
     /// <remarks>If the request is optional and the broker does not support it, there is neither a response nor a reason.</remarks>
     public void Send<TResponse>(
-        HostAndPort address, IMessage request, Loop replyTo, Action<TResponse?, string?> done, short minVersion = 0,
-        short maxVersion = short.MaxValue, bool isOptional = false)
-        where TResponse : class, IMessage<TResponse> => loop.Post(new ActionTask(() =>
-    {
-        void Reply(TResponse? response, string? error) => replyTo.Post(new ActionTask(() => done(response, error)));
-        if (_isClosed || access.Problem is not null)
-        {
-            Reply(null, access.Problem ?? "the connection settings have changed");
-            return;
-        }
+        HostAndPort address,
+        IMessage request,
+        Loop replyTo,
+        Action<TResponse?, string?> done,
+        short minVersion = 0,
+        short maxVersion = short.MaxValue,
+        bool isOptional = false
+    )
+        where TResponse : class, IMessage<TResponse> =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                void Reply(TResponse? response, string? error) => replyTo.Post(new ActionTask(() => done(response, error)));
+                if (_isClosed || access.Problem is not null)
+                {
+                    Reply(null, access.Problem ?? "the connection settings have changed");
+                    return;
+                }
 
-        var connection = Pool.GetConnection(address);
-        var call = new PeerCall<TResponse>(request, (response, failure) => Reply(
-            response,
-            response is not null || (isOptional && failure == PeerFailure.Unsupported) ? null : access.Explain(connection, failure)))
-        {
-            MinVersion = minVersion, MaxVersion = maxVersion,
-        };
-        connection.Send(call, TimeoutMs);
-    }));
+                var connection = Pool.GetConnection(address);
+                var call = new PeerCall<TResponse>(request, (response, failure) =>
+                    Reply(
+                        response,
+                        response is not null || (isOptional && failure == PeerFailure.Unsupported)
+                            ? null
+                            : access.Explain(connection, failure)
+                    )
+                )
+                {
+                    MinVersion = minVersion,
+                    MaxVersion = maxVersion,
+                };
+                connection.Send(call, TimeoutMs);
+            })
+        );
 
     /// <summary>
     /// Requests the metadata of some topics, or of all if <paramref name="topics"/> is null. Tries each known broker and then each
     /// bootstrap address. <paramref name="done"/> runs on <paramref name="replyTo"/>, and also receives the address that responded.
     /// </summary>
     public void GetMetadata(
-        IEnumerable<string>? topics, SourceRotation rotation, Loop replyTo, Action<MetadataResponse?, HostAndPort?, string?> done)
+        IEnumerable<string>? topics,
+        SourceRotation rotation,
+        Loop replyTo,
+        Action<MetadataResponse?, HostAndPort?, string?> done
+    )
     {
         var request = new MetadataRequest
         {
             Topics = topics?.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic }).ToList(),
             AllowAutoTopicCreation = false,
         };
-        loop.Post(new ActionTask(() =>
-        {
-            var first = _brokers.Length == 0 ? 0 : rotation.Next++ % _brokers.Length;
-            Attempt(new Queue<HostAndPort>(_brokers[first..].Union(_brokers).Union(access.Addresses)), null);
-        }));
+        loop.Post(
+            new ActionTask(() =>
+            {
+                var first = _brokers.Length == 0 ? 0 : rotation.Next++ % _brokers.Length;
+                Attempt(new Queue<HostAndPort>(_brokers[first..].Union(_brokers).Union(access.Addresses)), null);
+            })
+        );
 
         void Attempt(Queue<HostAndPort> addresses, string? firstError)
         {
@@ -99,19 +118,30 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
                 return;
             }
 
-            Send<MetadataResponse>(address, request, loop, (response, error) =>
-            {
-                if (response is not { ErrorCode: ErrorCode.None, Brokers.Count: > 0, ClusterId.Length: > 0 })
+            Send<MetadataResponse>(
+                address,
+                request,
+                loop,
+                (response, error) =>
                 {
-                    Attempt(addresses, firstError ?? error ?? $"{address} has no metadata yet");
-                    return;
-                }
+                    if (response is not { ErrorCode: ErrorCode.None, Brokers.Count: > 0, ClusterId.Length: > 0 })
+                    {
+                        Attempt(addresses, firstError ?? error ?? $"{address} has no metadata yet");
+                        return;
+                    }
 
-                access.OnResponse();
-                _brokers = [.. response.Brokers.OrderBy(broker => broker.NodeId)
-                    .Select(broker => ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>()];
-                replyTo.Post(new ActionTask(() => done(response, address, null)));
-            }, FirstMetadataVersionWithTopicIds);
+                    access.OnResponse();
+                    _brokers =
+                    [
+                        .. response
+                            .Brokers.OrderBy(broker => broker.NodeId)
+                            .Select(broker => ToAddress(broker.Host, broker.Port))
+                            .OfType<HostAndPort>(),
+                    ];
+                    replyTo.Post(new ActionTask(() => done(response, address, null)));
+                },
+                FirstMetadataVersionWithTopicIds
+            );
         }
     }
 
@@ -119,9 +149,12 @@ internal sealed class SourceCluster(SourceAccess access, Loop loop, string clien
     public void ForgetBrokers() => loop.Post(new ActionTask(() => _brokers = []));
 
     /// <summary>Closes the connections, and fails all pending and later requests.</summary>
-    public void Close() => loop.Post(new ActionTask(() =>
-    {
-        _isClosed = true;
-        Pool.Close();
-    }));
+    public void Close() =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isClosed = true;
+                Pool.Close();
+            })
+        );
 }

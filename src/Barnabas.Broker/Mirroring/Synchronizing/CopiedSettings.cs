@@ -16,14 +16,23 @@ internal static class CopiedSettings
 
     private static readonly string[] RecordKeys =
     [
-        "cleanup.policy", "min.compaction.lag.ms", "max.compaction.lag.ms", "delete.retention.ms", "max.message.bytes",
+        "cleanup.policy",
+        "min.compaction.lag.ms",
+        "max.compaction.lag.ms",
+        "delete.retention.ms",
+        "max.message.bytes",
         "message.timestamp.type",
     ];
 
     private static readonly string[] ScheduleKeys =
     [
-        ScheduleSettings.TargetKey, ScheduleSettings.DelayKey, ScheduleSettings.MaxDelayKey, ScheduleSettings.CheckTopicKey,
-        ScheduleSettings.CheckAfterKey, ScheduleSettings.CheckIntervalKey, ScheduleSettings.CheckAttemptsKey,
+        ScheduleSettings.TargetKey,
+        ScheduleSettings.DelayKey,
+        ScheduleSettings.MaxDelayKey,
+        ScheduleSettings.CheckTopicKey,
+        ScheduleSettings.CheckAfterKey,
+        ScheduleSettings.CheckIntervalKey,
+        ScheduleSettings.CheckAttemptsKey,
     ];
 
     /// <summary>The keys to read from the source.</summary>
@@ -34,11 +43,16 @@ internal static class CopiedSettings
     /// <param name="source">The source's effective values, without the keys that the responding broker does not know.</param>
     /// <param name="local">The overrides of the local topic, or null for a new topic.</param>
     public static Dictionary<string, string?> GetChanges(
-        MirrorConfig config, IReadOnlyDictionary<string, string?> source, PersistentMap<string, string>? local)
+        MirrorConfig config,
+        IReadOnlyDictionary<string, string?> source,
+        PersistentMap<string, string>? local
+    )
     {
         var isSchedule = source.GetValueOrDefault(ScheduleSettings.TargetKey) is [_, ..];
-        var wanted = RecordKeys.Concat(config.HasOwnRetention && !isSchedule ? [] : RetentionKeys)
-            .Where(key => source.GetValueOrDefault(key) is not null).ToDictionary(key => key, key => source[key]);
+        var wanted = RecordKeys
+            .Concat(config.HasOwnRetention && !isSchedule ? [] : RetentionKeys)
+            .Where(key => source.GetValueOrDefault(key) is not null)
+            .ToDictionary(key => key, key => source[key]);
         foreach (var key in ScheduleKeys.Where(source.ContainsKey))
         {
             wanted[key] = isSchedule && source[key] is [_, ..] value ? value : null;

@@ -16,19 +16,27 @@ namespace Barnabas.Broker.Mirroring.Synchronizing;
 /// </summary>
 internal sealed class MirrorSynchronizer
 {
-    private const long TransitionIntervalMs = 50, RetryMs = 250, ErrorRetryMs = 1_000, WarningIntervalMs = 600_000, WarningDelayMs = 10_000;
+    private const long TransitionIntervalMs = 50,
+        RetryMs = 250,
+        ErrorRetryMs = 1_000,
+        WarningIntervalMs = 600_000,
+        WarningDelayMs = 10_000;
 
     private readonly TargetCluster _local;
     private readonly TopicSynchronizer _topics = new();
     private readonly PromotionNotes _promotionNotes = new();
-    private readonly LoopTimer _syncTimer, _transitionTimer;
+    private readonly LoopTimer _syncTimer,
+        _transitionTimer;
     private GroupSynchronizer _groups;
     private MirrorConfig _config;
     private SourceCluster _source;
     private SyncResult _lastSync = new();
     private string? _transitionError;
-    private long _syncedUs = -1, _nextWarningUs = -1;
-    private bool _isSyncing, _isSyncDue, _isStopped;
+    private long _syncedUs = -1,
+        _nextWarningUs = -1;
+    private bool _isSyncing,
+        _isSyncDue,
+        _isStopped;
 
     public MirrorSynchronizer(TargetCluster local, MirrorConfig config, SourceCluster source)
     {
@@ -62,16 +70,17 @@ internal sealed class MirrorSynchronizer
     }
 
     /// <summary>Returns the mirror's status without its partitions.</summary>
-    public DescribeStatisticsResponse.Mirror Describe() => new()
-    {
-        Name = _config.Name,
-        IsSynchronizer = true,
-        SyncAgeMs = _syncedUs < 0 ? -1 : (_local.Loop.NowUs - _syncedUs) / 1000,
-        Error = _transitionError ?? _lastSync.Error ?? "",
-        SourceClusterId = _lastSync.SourceClusterId,
-        SourceTopics = _lastSync.SourceTopics,
-        Notes = [.. _lastSync.Notes, .. _promotionNotes.Texts.Select(text => new DescribeStatisticsResponse.Note { Text = text })],
-    };
+    public DescribeStatisticsResponse.Mirror Describe() =>
+        new()
+        {
+            Name = _config.Name,
+            IsSynchronizer = true,
+            SyncAgeMs = _syncedUs < 0 ? -1 : (_local.Loop.NowUs - _syncedUs) / 1000,
+            Error = _transitionError ?? _lastSync.Error ?? "",
+            SourceClusterId = _lastSync.SourceClusterId,
+            SourceTopics = _lastSync.SourceTopics,
+            Notes = [.. _lastSync.Notes, .. _promotionNotes.Texts.Select(text => new DescribeStatisticsResponse.Note { Text = text })],
+        };
 
     public void Stop()
     {
@@ -96,11 +105,15 @@ internal sealed class MirrorSynchronizer
 
         // An operator turns off the ACLs before fencing the source's producers, and an earlier round must not copy that.
         var (source, copiesAcls, startUs) = (_source, _config.CopiesAcls, _local.Loop.NowUs);
-        var context = new SyncContext(
-            _local, source, _config, () => !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls);
+        var context = new SyncContext(_local, source, _config, () =>
+            !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
+        );
         (_isSyncing, _isSyncDue) = (true, false);
-        _topics.Run(context, _groups, (address, confirmed) => _groups.Run(context, confirmed, () =>
-            AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))));
+        _topics.Run(context, _groups, (address, confirmed) =>
+            _groups.Run(context, confirmed, () =>
+                AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))
+            )
+        );
     }
 
     private void OnSynchronized(SyncResult result, long startUs)
@@ -110,8 +123,16 @@ internal sealed class MirrorSynchronizer
         if (!_isStopped)
         {
             WarnIfPersistent(result.Error);
-            _syncTimer.Set(_isSyncDue ? 0
-                : Math.Min(_config.SyncIntervalMs, result.IsIncomplete ? RetryMs : result.Error is null ? long.MaxValue : ErrorRetryMs));
+            _syncTimer.Set(
+                _isSyncDue
+                    ? 0
+                    : Math.Min(
+                        _config.SyncIntervalMs,
+                        result.IsIncomplete ? RetryMs
+                            : result.Error is null ? long.MaxValue
+                            : ErrorRetryMs
+                    )
+            );
         }
     }
 
@@ -123,15 +144,21 @@ internal sealed class MirrorSynchronizer
             _transitionError = context.Result.Error ?? context.Result.Notes.Select(note => $"{note.Topic}: {note.Text}").FirstOrDefault();
             if (!_isStopped)
             {
-                _transitionTimer.Set(!MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
-                    : _transitionError is null ? TransitionIntervalMs : RetryMs);
+                _transitionTimer.Set(
+                    !MirrorTopic.FindAll(_local.Image, _config.Name).Exists(IsInTransition) ? _config.SyncIntervalMs
+                    : _transitionError is null ? TransitionIntervalMs
+                    : RetryMs
+                );
             }
         });
     }
 
     private void WarnIfPersistent(string? error)
     {
-        _nextWarningUs = error is null ? -1 : _nextWarningUs < 0 ? _local.Loop.DueIn(WarningDelayMs) : _nextWarningUs;
+        _nextWarningUs =
+            error is null ? -1
+            : _nextWarningUs < 0 ? _local.Loop.DueIn(WarningDelayMs)
+            : _nextWarningUs;
         if (error is not null && _local.Loop.NowUs >= _nextWarningUs)
         {
             _nextWarningUs = _local.Loop.DueIn(WarningIntervalMs);

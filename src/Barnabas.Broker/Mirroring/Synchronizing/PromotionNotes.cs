@@ -17,7 +17,9 @@ internal sealed class PromotionNotes
     public void Set(string topic, IReadOnlyList<string> texts) => _byTopic[topic] = texts;
 
     /// <summary>Removes the notes of the topics that were deleted, or follow a source again.</summary>
-    public void RemoveOutdated(MetadataImage image) => _byTopic.Keys
-        .Where(topic => image.Configs.FindMirrorTopic(topic)?.State is not (MirrorState.Promoting or MirrorState.Promoted)).ToList()
-        .ForEach(topic => _byTopic.Remove(topic));
+    public void RemoveOutdated(MetadataImage image) =>
+        _byTopic
+            .Keys.Where(topic => image.Configs.FindMirrorTopic(topic)?.State is not (MirrorState.Promoting or MirrorState.Promoted))
+            .ToList()
+            .ForEach(topic => _byTopic.Remove(topic));
 }

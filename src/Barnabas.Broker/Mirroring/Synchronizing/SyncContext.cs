@@ -41,20 +41,25 @@ internal sealed record SyncContext(TargetCluster Local, SourceCluster Source, Mi
     }
 
     /// <summary>Sets a topic's state to failed.</summary>
-    public void Fail(MirrorTopic topic, string reason, Action done) => SetConfigs(
-        topic,
-        [
-            new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Failed)),
-            new(MirrorTopicSettings.ReasonKey, reason),
-        ],
-        isSet =>
-        {
-            if (isSet)
+    public void Fail(MirrorTopic topic, string reason, Action done) =>
+        SetConfigs(
+            topic,
+            [
+                new(MirrorTopicSettings.StateKey, MirrorTopicSettings.FormatState(MirrorState.Failed)),
+                new(MirrorTopicSettings.ReasonKey, reason),
+            ],
+            isSet =>
             {
-                Local.Broker.Log.Warn("mirror", $"The mirror '{Config.Name}' has stopped the topic '{topic.Name}': {reason}. "
-                    + "Its records are kept. Promote or resync the topic");
-            }
+                if (isSet)
+                {
+                    Local.Broker.Log.Warn(
+                        "mirror",
+                        $"The mirror '{Config.Name}' has stopped the topic '{topic.Name}': {reason}. "
+                            + "Its records are kept. Promote or resync the topic"
+                    );
+                }
 
-            done();
-        });
+                done();
+            }
+        );
 }

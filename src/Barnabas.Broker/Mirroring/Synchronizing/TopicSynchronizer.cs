@@ -56,17 +56,24 @@ internal sealed class TopicSynchronizer
     {
         context.Result.IsIncomplete = true;
         context.Local.SetConfigs(
-            ConfigResource.ClusterDefault, [new(MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId), clusterId)], error =>
+            ConfigResource.ClusterDefault,
+            [new(MirrorKeys.GetBrokerKey(context.Config.Name, MirrorKeys.ClusterId), clusterId)],
+            error =>
             {
                 context.Result.AddError("cannot store the source's cluster ID", error);
                 context.Result.IsIncomplete = error.IsNone;
                 done();
-            });
+            }
+        );
     }
 
     private void Compare(
-        SyncContext context, GroupSynchronizer groups, MetadataResponse metadata, HostAndPort address,
-        Action<HostAndPort?, List<MirrorTopic>> done)
+        SyncContext context,
+        GroupSynchronizer groups,
+        MetadataResponse metadata,
+        HostAndPort address,
+        Action<HostAndPort?, List<MirrorTopic>> done
+    )
     {
         var isExpectedCluster = metadata.ClusterId == context.Config.ClusterId;
         if (!isExpectedCluster)
@@ -75,24 +82,35 @@ internal sealed class TopicSynchronizer
             context.Result.AddError($"{address} belongs to the cluster {metadata.ClusterId}, but the source is {context.Config.ClusterId}");
         }
 
-        var sources = metadata.Topics.Where(topic => topic is { ErrorCode: ErrorCode.None, Name: not null })
-            .DistinctBy(topic => topic.Name).ToDictionary(topic => topic.Name!);
-        var topics = MirrorTopic.FindAll(context.Local.Image, context.Config.Name)
+        var sources = metadata
+            .Topics.Where(topic => topic is { ErrorCode: ErrorCode.None, Name: not null })
+            .DistinctBy(topic => topic.Name)
+            .ToDictionary(topic => topic.Name!);
+        var topics = MirrorTopic
+            .FindAll(context.Local.Image, context.Config.Name)
             .FindAll(topic => topic.Settings.State == MirrorState.Mirroring);
-        var confirmed = topics.FindAll(topic => topic.Settings.SourceClusterId == metadata.ClusterId
+        var confirmed = topics.FindAll(topic =>
+            topic.Settings.SourceClusterId == metadata.ClusterId
             && topic.Settings.SourceTopicId == sources.GetValueOrDefault(topic.Name)?.TopicId
-            && topic.Image.Partitions.Length <= sources[topic.Name].Partitions.Count);
+            && topic.Image.Partitions.Length <= sources[topic.Name].Partitions.Count
+        );
         var byName = confirmed.ToDictionary(topic => topic.Name);
         var matching = FindMatching(context.Config, sources.Values);
         (context.Result.SourceClusterId, context.Result.SourceTopics) = (metadata.ClusterId!, matching.ConvertAll(topic => topic.Name!));
-        var promoted = matching.Where(source => context.Local.Image.Configs.FindMirrorTopic(source.Name!) is { IsReadOnly: false } found
-            && found.Mirror == context.Config.Name).ToHashSet();
+        var promoted = matching
+            .Where(source =>
+                context.Local.Image.Configs.FindMirrorTopic(source.Name!) is { IsReadOnly: false } found
+                && found.Mirror == context.Config.Name
+            )
+            .ToHashSet();
         var existing = isExpectedCluster ? confirmed.Select(topic => sources[topic.Name]).Concat(promoted) : [];
         var added = isExpectedCluster ? FindNew(context, matching) : [];
         var admitted = new List<(SourceTopic Source, Settings Settings)>();
         CheckMissing(context, address, topics.FindAll(topic => !byName.ContainsKey(topic.Name)), () =>
             ReadSettings(context, address, existing, Update, () =>
-                ReadSettings(context, address, added, Admit, () => Create(() => done(isExpectedCluster ? address : null, confirmed)))));
+                ReadSettings(context, address, added, Admit, () => Create(() => done(isExpectedCluster ? address : null, confirmed)))
+            )
+        );
 
         void Admit(SourceTopic source, Settings settings, Action applied)
         {
@@ -111,9 +129,13 @@ internal sealed class TopicSynchronizer
 
         // The groups of a topic that is left out must not replace the configuration of local groups.
         void Create(Action created) =>
-            groups.Prepare(context, metadata, address, [.. admitted.Select(each => each.Source.Name!)], isPrepared => SyncContext.ForEach(
-                isPrepared && context.IsActive() ? admitted : [],
-                (each, next) => TopicUpdates.Create(context, each.Source, each.Settings, next), created));
+            groups.Prepare(context, metadata, address, [.. admitted.Select(each => each.Source.Name!)], isPrepared =>
+                SyncContext.ForEach(
+                    isPrepared && context.IsActive() ? admitted : [],
+                    (each, next) => TopicUpdates.Create(context, each.Source, each.Settings, next),
+                    created
+                )
+            );
 
         void Update(SourceTopic source, Settings settings, Action applied)
         {
@@ -146,8 +168,13 @@ internal sealed class TopicSynchronizer
         var (isIncluded, isExcluded) = (config.CreateMatcher(MirrorKeys.Topics), config.CreateMatcher(MirrorKeys.Exclude));
         return
         [
-            .. sources.Where(source => !source.IsInternal && !TopicNames.IsInternal(source.Name!)
-                && source.Name != TopicNames.ClusterMetadata && isIncluded(source.Name!) && !isExcluded(source.Name!)),
+            .. sources.Where(source =>
+                !source.IsInternal
+                && !TopicNames.IsInternal(source.Name!)
+                && source.Name != TopicNames.ClusterMetadata
+                && isIncluded(source.Name!)
+                && !isExcluded(source.Name!)
+            ),
         ];
     }
 
@@ -191,33 +218,40 @@ internal sealed class TopicSynchronizer
         context.Source.Send<MetadataResponse>(address, request, context.Local.Loop, (response, error) =>
         {
             context.Result.AddError(error);
-            SyncContext.ForEach(response is null ? [] : missing, (topic, next) =>
-            {
-                if (FindFailure(topic, response!) is not { } reason)
+            SyncContext.ForEach(
+                response is null ? [] : missing,
+                (topic, next) =>
                 {
-                    next();
-                    return;
-                }
+                    if (FindFailure(topic, response!) is not { } reason)
+                    {
+                        next();
+                        return;
+                    }
 
-                var (rounds, brokers) = before.GetValueOrDefault(topic.Image.Id, (0, []));
-                brokers.UnionWith(SourceCluster.IsAdvertised(response!, address) ? [address] : []);
-                _missing[topic.Image.Id] = (++rounds, brokers);
-                if (rounds < RoundsBeforeFailure)
-                {
-                    context.Result.IsIncomplete = true;
-                    next();
-                }
-                else if (brokers.Count > 1 || response!.Brokers.Count == 1 || response.ClusterId != topic.Settings.SourceClusterId)
-                {
-                    context.Result.IsIncomplete = true;
-                    context.Fail(topic, reason, next);
-                }
-                else
-                {
-                    context.Result.AddNote(topic.Name, $"{address} reports that {reason}, but no other broker of the source confirms that");
-                    next();
-                }
-            }, done);
+                    var (rounds, brokers) = before.GetValueOrDefault(topic.Image.Id, (0, []));
+                    brokers.UnionWith(SourceCluster.IsAdvertised(response!, address) ? [address] : []);
+                    _missing[topic.Image.Id] = (++rounds, brokers);
+                    if (rounds < RoundsBeforeFailure)
+                    {
+                        context.Result.IsIncomplete = true;
+                        next();
+                    }
+                    else if (brokers.Count > 1 || response!.Brokers.Count == 1 || response.ClusterId != topic.Settings.SourceClusterId)
+                    {
+                        context.Result.IsIncomplete = true;
+                        context.Fail(topic, reason, next);
+                    }
+                    else
+                    {
+                        context.Result.AddNote(
+                            topic.Name,
+                            $"{address} reports that {reason}, but no other broker of the source confirms that"
+                        );
+                        next();
+                    }
+                },
+                done
+            );
         });
     }
 
@@ -235,12 +269,20 @@ internal sealed class TopicSynchronizer
             };
 
     private static void ReadSettings(
-        SyncContext context, HostAndPort address, IEnumerable<SourceTopic> sources, Action<SourceTopic, Settings, Action> apply,
-        Action done) =>
-        SyncContext.ForEach(sources.Chunk(TopicsPerRequest), (chunk, next) => RequestSettings(context, address, chunk, apply, next), done);
+        SyncContext context,
+        HostAndPort address,
+        IEnumerable<SourceTopic> sources,
+        Action<SourceTopic, Settings, Action> apply,
+        Action done
+    ) => SyncContext.ForEach(sources.Chunk(TopicsPerRequest), (chunk, next) => RequestSettings(context, address, chunk, apply, next), done);
 
     private static void RequestSettings(
-        SyncContext context, HostAndPort address, SourceTopic[] sources, Action<SourceTopic, Settings, Action> apply, Action done)
+        SyncContext context,
+        HostAndPort address,
+        SourceTopic[] sources,
+        Action<SourceTopic, Settings, Action> apply,
+        Action done
+    )
     {
         var request = new DescribeConfigsRequest
         {
@@ -248,7 +290,8 @@ internal sealed class TopicSynchronizer
             [
                 .. sources.Select(source => new DescribeConfigsRequest.DescribeConfigsResource
                 {
-                    ResourceType = (sbyte)ConfigKind.Topic, ResourceName = source.Name!,
+                    ResourceType = (sbyte)ConfigKind.Topic,
+                    ResourceName = source.Name!,
                     ConfigurationKeys = [.. CopiedSettings.Keys, MirrorTopicSettings.SourceKey, MirrorTopicSettings.StateKey],
                 }),
             ],
@@ -256,28 +299,40 @@ internal sealed class TopicSynchronizer
         context.Source.Send<DescribeConfigsResponse>(address, request, context.Local.Loop, (response, error) =>
         {
             context.Result.AddError(error);
-            SyncContext.ForEach(response is null || !context.IsActive() ? [] : sources, (source, next) =>
-            {
-                var result = response!.Results.Find(result => result.ResourceName == source.Name);
-                if (result?.ErrorCode == ErrorCode.None)
+            SyncContext.ForEach(
+                response is null || !context.IsActive() ? [] : sources,
+                (source, next) =>
                 {
-                    apply(source, result.Configs.DistinctBy(config => config.Name)
-                        .ToDictionary(config => config.Name, config => config.Value), next);
-                    return;
-                }
+                    var result = response!.Results.Find(result => result.ResourceName == source.Name);
+                    if (result?.ErrorCode == ErrorCode.None)
+                    {
+                        apply(
+                            source,
+                            result.Configs.DistinctBy(config => config.Name).ToDictionary(config => config.Name, config => config.Value),
+                            next
+                        );
+                        return;
+                    }
 
-                if (result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
-                {
-                    context.Result.AddNote(source.Name!, "the mirror's principal needs the DescribeConfigs permission on the source topic");
-                }
-                else
-                {
-                    context.Result.AddError($"cannot read the settings of the source topic '{source.Name}': "
-                        + (result?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition).ProtocolName());
-                }
+                    if (result?.ErrorCode == ErrorCode.TopicAuthorizationFailed)
+                    {
+                        context.Result.AddNote(
+                            source.Name!,
+                            "the mirror's principal needs the DescribeConfigs permission on the source topic"
+                        );
+                    }
+                    else
+                    {
+                        context.Result.AddError(
+                            $"cannot read the settings of the source topic '{source.Name}': "
+                                + (result?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition).ProtocolName()
+                        );
+                    }
 
-                next();
-            }, done);
+                    next();
+                },
+                done
+            );
         });
     }
 }

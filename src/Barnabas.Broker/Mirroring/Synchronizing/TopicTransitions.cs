@@ -27,13 +27,18 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
     /// <summary>Takes at most one step for each topic.</summary>
     public void Run(Action done)
     {
-        var topics = MirrorTopic.FindAll(context.Local.Image, context.Config.Name).FindAll(topic => topic.Settings.State switch
-        {
-            MirrorState.Mirroring => !context.Config.IsPaused,
-            var state => state is MirrorState.Promoting or MirrorState.Truncating,
-        });
-        context.Local.DescribePartitions(context.Config.Name, topics, reports => SyncContext.ForEach(
-            topics, (topic, next) => Advance(topic, reports[topic.Image.Id], next), () => StoreEnds(done)));
+        var topics = MirrorTopic
+            .FindAll(context.Local.Image, context.Config.Name)
+            .FindAll(topic =>
+                topic.Settings.State switch
+                {
+                    MirrorState.Mirroring => !context.Config.IsPaused,
+                    var state => state is MirrorState.Promoting or MirrorState.Truncating,
+                }
+            );
+        context.Local.DescribePartitions(context.Config.Name, topics, reports =>
+            SyncContext.ForEach(topics, (topic, next) => Advance(topic, reports[topic.Image.Id], next), () => StoreEnds(done))
+        );
     }
 
     private void Advance(MirrorTopic topic, Mirrored?[] reports, Action done)
@@ -61,8 +66,11 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             _stopped.Add((topic, [.. current.Select(report => report.LogEndOffset)]));
             done();
         }
-        else if (isSettled && settings.State == MirrorState.Promoting
-            && current.TrueForAll(report => report.OpenTransactions.Count == 0 && report.LogEndOffset >= settings.GetEnd(report.Partition)))
+        else if (
+            isSettled
+            && settings.State == MirrorState.Promoting
+            && current.TrueForAll(report => report.OpenTransactions.Count == 0 && report.LogEndOffset >= settings.GetEnd(report.Partition))
+        )
         {
             SetState(topic, MirrorState.Promoted, FormatOffsets(PromotedEndsKey, current.Select(report => report.LogEndOffset))!, done);
         }
@@ -113,7 +121,10 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             context.Result.AddError(ready.Count == _stopped.Count ? null : $"the promotion waits for the group offsets: {error}");
             KeepNotes(ready.ConvertAll(stopped => stopped.Topic), sync.Result, error);
             SyncContext.ForEach(
-                ready, (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()), done);
+                ready,
+                (stopped, next) => context.SetConfigs(stopped.Topic, FormatOffsets(EndsKey, stopped.Ends)!, _ => next()),
+                done
+            );
         }
     }
 
@@ -128,14 +139,19 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
         {
             foreach (var group in groups.FindUncopied(topic))
             {
-                result.AddNote("", $"the group '{group}' may lack offsets of '{topic.Name}', and would then start at its reset position; "
-                    + "check it with 'barnabas group lag' before its consumers start");
+                result.AddNote(
+                    "",
+                    $"the group '{group}' may lack offsets of '{topic.Name}', and would then start at its reset position; "
+                        + "check it with 'barnabas group lag' before its consumers start"
+                );
             }
         }
 
-        var texts = result.Notes.Select(note => note.Text)
+        var texts = result
+            .Notes.Select(note => note.Text)
             .Concat(error is null ? [] : [$"the group offsets were not all synchronized: {error}"])
-            .Select(text => $"at the promotion, {text}").ToList();
+            .Select(text => $"at the promotion, {text}")
+            .ToList();
         topics.ForEach(topic => notes.Set(topic.Name, texts));
 
         // A restart loses the notes.
@@ -145,8 +161,13 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
     private void StoreCaughtUpTime(MirrorTopic topic, long timeMs, Action done)
     {
         var log = context.Local.Broker.Live.GetLogConfig(context.Local.Image, topic.Name);
-        if (topic.Settings.CaughtUpMs == 0 || (log.Cleanup.HasFlag(Log.CleanupPolicy.Compact)
-            && timeMs - topic.Settings.CaughtUpMs > Math.Max(MinCaughtUpIntervalMs, log.DeleteRetentionMs / 10)))
+        if (
+            topic.Settings.CaughtUpMs == 0
+            || (
+                log.Cleanup.HasFlag(Log.CleanupPolicy.Compact)
+                && timeMs - topic.Settings.CaughtUpMs > Math.Max(MinCaughtUpIntervalMs, log.DeleteRetentionMs / 10)
+            )
+        )
         {
             context.SetConfigs(topic, [new(CaughtUpKey, Math.Max(1, timeMs).ToString(CultureInfo.InvariantCulture))], _ => done());
         }
@@ -162,7 +183,9 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
             if (isSet)
             {
                 context.Local.Broker.Log.Info(
-                    "mirror", $"the topic '{topic.Name}' of the mirror '{context.Config.Name}' is {FormatState(state)}");
+                    "mirror",
+                    $"the topic '{topic.Name}' of the mirror '{context.Config.Name}' is {FormatState(state)}"
+                );
             }
 
             done();

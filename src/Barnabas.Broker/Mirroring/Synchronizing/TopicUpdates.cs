@@ -41,7 +41,9 @@ internal static class TopicUpdates
             if (destination is [_, ..] && !context.Result.SourceTopics.Contains(destination))
             {
                 context.Result.AddNote(
-                    "", $"the schedule topic '{topic.Name}' releases its records to '{destination}', which the mirror does not select");
+                    "",
+                    $"the schedule topic '{topic.Name}' releases its records to '{destination}', which the mirror does not select"
+                );
             }
         }
 
@@ -72,10 +74,13 @@ internal static class TopicUpdates
         configs[MirrorTopicSettings.StateKey] = MirrorTopicSettings.FormatState(MirrorState.Mirroring);
         return new CreateTopicsRequest.CreatableTopic
         {
-            Name = source.Name!, NumPartitions = source.Partitions.Count,
+            Name = source.Name!,
+            NumPartitions = source.Partitions.Count,
             ReplicationFactor = short.TryParse(keptFactor, CultureInfo.InvariantCulture, out var factor) ? factor : (short)-1,
             Configs =
-                [.. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value })],
+            [
+                .. configs.Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
+            ],
         };
     }
 
@@ -89,7 +94,16 @@ internal static class TopicUpdates
 
         var request = new CreatePartitionsRequest
         {
-            Topics = [new() { Name = topic.Name, Count = count, Assignments = null }], TimeoutMs = ControllerTimeoutMs,
+            Topics =
+            [
+                new()
+                {
+                    Name = topic.Name,
+                    Count = count,
+                    Assignments = null,
+                },
+            ],
+            TimeoutMs = ControllerTimeoutMs,
         };
         context.Local.SendToController<CreatePartitionsResponse>(request, (response, error) =>
         {

@@ -8,7 +8,9 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static partial class DescriptorReserve
 {
-    private const int MaxReserved = 64, LimitDivisor = 16, TableSize = 16_384;
+    private const int MaxReserved = 64,
+        LimitDivisor = 16,
+        TableSize = 16_384;
 
     private static readonly Lock Gate = new();
     private static readonly Stack<int> Held = new();
@@ -22,7 +24,8 @@ internal static partial class DescriptorReserve
     public static int DefaultMaxOpenFiles => Math.Max(1, Limit / 2);
 
     /// <summary>The advice for an operator whose process has run out of descriptors.</summary>
-    public static string Advice => $"this process is limited to {Limit} open files and connections; raise the limit "
+    public static string Advice =>
+        $"this process is limited to {Limit} open files and connections; raise the limit "
         + "(ulimit -n, LimitNOFILE= in systemd, --ulimit nofile= in Docker)";
 
     /// <summary>Creates the reserve if it does not exist yet. The first call can block for 10 ms on a busy host.</summary>
@@ -100,8 +103,10 @@ internal static partial class DescriptorReserve
 
     private static void Fill()
     {
-        while (Held.Count < _size
-            && Open("/dev/null", OperatingSystem.IsMacOS() ? 0x1000000 : SystemCalls.CloseOnExec) is var descriptor and >= 0)
+        while (
+            Held.Count < _size
+            && Open("/dev/null", OperatingSystem.IsMacOS() ? 0x1000000 : SystemCalls.CloseOnExec) is var descriptor and >= 0
+        )
         {
             Held.Push(descriptor);
         }

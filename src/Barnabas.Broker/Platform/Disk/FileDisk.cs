@@ -221,7 +221,8 @@ public sealed class FileDisk : IDisk
     }
 
     // The length and time cost one system call per entry, which a log directory with many partitions cannot afford.
-    private static DiskEntry ToEntry(ref FileSystemEntry entry) => entry.IsDirectory
-        ? new DiskEntry(entry.FileName.ToString(), true, 0, 0)
-        : new DiskEntry(entry.FileName.ToString(), false, entry.Length, entry.LastWriteTimeUtc.ToUnixTimeMilliseconds());
+    private static DiskEntry ToEntry(ref FileSystemEntry entry) =>
+        entry.IsDirectory
+            ? new DiskEntry(entry.FileName.ToString(), true, 0, 0)
+            : new DiskEntry(entry.FileName.ToString(), false, entry.Length, entry.LastWriteTimeUtc.ToUnixTimeMilliseconds());
 }

@@ -9,15 +9,31 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static unsafe partial class FileDiskNative
 {
-    internal const int ReadOnly = 0, ReadWrite = 2, Create = 0x40, TruncateOnOpen = 0x200, CloseOnExec = 0x80000;
-    private const int EndOfFile = 2, KeepSize = 1, SetLock = 6, NoAccessTime = 0x40000;
+    internal const int ReadOnly = 0,
+        ReadWrite = 2,
+        Create = 0x40,
+        TruncateOnOpen = 0x200,
+        CloseOnExec = 0x80000;
+    private const int EndOfFile = 2,
+        KeepSize = 1,
+        SetLock = 6,
+        NoAccessTime = 0x40000;
     private const short WriteLock = 1;
 
     /// <summary>EXDEV, which has this value on all Unix systems.</summary>
     internal const int CrossDevice = 18;
-    private const int NotPermitted = 1, NoEntry = 2, Interrupted = 4, TryAgain = 11, NoMemory = 12, NoAccess = 13,
+    private const int NotPermitted = 1,
+        NoEntry = 2,
+        Interrupted = 4,
+        TryAgain = 11,
+        NoMemory = 12,
+        NoAccess = 13,
         TooManyFilesInSystem = 23,
-        TooManyFiles = 24, NoSpace = 28, NotSupported = 95, QuotaExceeded = 122, QuotaExceededOnMacOS = 69;
+        TooManyFiles = 24,
+        NoSpace = 28,
+        NotSupported = 95,
+        QuotaExceeded = 122,
+        QuotaExceededOnMacOS = 69;
 
     /// <summary>The maximum number of buffers per pwritev call.</summary>
     internal const int MaxIoVectors = 512;
@@ -33,9 +49,12 @@ internal static unsafe partial class FileDiskNative
             {
                 descriptor = OpenFile(path, flags | CloseOnExec, 0x1A4);
             }
-        }
-        while (descriptor < 0 && (IsInterrupted()
-            || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyFilesInSystem && DescriptorReserve.TryRelease())));
+        } while (
+            descriptor < 0
+            && (
+                IsInterrupted() || (Marshal.GetLastPInvokeError() is TooManyFiles or TooManyFilesInSystem && DescriptorReserve.TryRelease())
+            )
+        );
 
         return descriptor >= 0 ? descriptor : throw CreateException("open", path);
     }
@@ -131,11 +150,9 @@ internal static unsafe partial class FileDiskNative
     internal static void Truncate(int descriptor, long length, string path) =>
         Retry(static (d, l) => FTruncate(d, l), descriptor, length, "ftruncate", path);
 
-    internal static void SyncData(int descriptor, string path) =>
-        Retry(static (d, _) => FDataSync(d), descriptor, 0, "fdatasync", path);
+    internal static void SyncData(int descriptor, string path) => Retry(static (d, _) => FDataSync(d), descriptor, 0, "fdatasync", path);
 
-    internal static void SyncAll(int descriptor, string path) =>
-        Retry(static (d, _) => FSync(d), descriptor, 0, "fsync", path);
+    internal static void SyncAll(int descriptor, string path) => Retry(static (d, _) => FSync(d), descriptor, 0, "fsync", path);
 
     /// <summary>Preallocates blocks without changing the length. Returns false if the file system does not support it.</summary>
     internal static bool Reserve(int descriptor, long length, string path)
@@ -205,24 +222,25 @@ internal static unsafe partial class FileDiskNative
     /// <summary>Returns the exception for a temporarily exhausted resource, or null for any other error.</summary>
     /// <param name="code">An errno, or an HRESULT on Windows.</param>
     /// <param name="text">The exception message.</param>
-    internal static ResourceExhaustedException? GetResourceException(int code, string text) => OperatingSystem.IsWindows()
-        ? (uint)code switch
-        {
-            // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL, ERROR_DISK_QUOTA_EXCEEDED
-            0x80070027 or 0x80070070 or 0x8007050F => new DiskFullException(text, code),
+    internal static ResourceExhaustedException? GetResourceException(int code, string text) =>
+        OperatingSystem.IsWindows()
+            ? (uint)code switch
+            {
+                // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL, ERROR_DISK_QUOTA_EXCEEDED
+                0x80070027 or 0x80070070 or 0x8007050F => new DiskFullException(text, code),
 
-            // ERROR_TOO_MANY_OPEN_FILES, ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY, ERROR_NO_SYSTEM_RESOURCES
-            0x80070004 or 0x80070008 or 0x8007000E or 0x800705AA => new ResourceExhaustedException(text, code),
-            _ => null,
-        }
-        : code switch
-        {
-            NoSpace => new DiskFullException(text, code),
-            QuotaExceeded when OperatingSystem.IsLinux() => new DiskFullException(text, code),
-            QuotaExceededOnMacOS when OperatingSystem.IsMacOS() => new DiskFullException(text, code),
-            NoMemory or TooManyFilesInSystem or TooManyFiles => new ResourceExhaustedException(text, code),
-            _ => null,
-        };
+                // ERROR_TOO_MANY_OPEN_FILES, ERROR_NOT_ENOUGH_MEMORY, ERROR_OUTOFMEMORY, ERROR_NO_SYSTEM_RESOURCES
+                0x80070004 or 0x80070008 or 0x8007000E or 0x800705AA => new ResourceExhaustedException(text, code),
+                _ => null,
+            }
+            : code switch
+            {
+                NoSpace => new DiskFullException(text, code),
+                QuotaExceeded when OperatingSystem.IsLinux() => new DiskFullException(text, code),
+                QuotaExceededOnMacOS when OperatingSystem.IsMacOS() => new DiskFullException(text, code),
+                NoMemory or TooManyFilesInSystem or TooManyFiles => new ResourceExhaustedException(text, code),
+                _ => null,
+            };
 
     private static void Retry(Func<int, long, int> call, int descriptor, long argument, string name, string path)
     {
@@ -237,30 +255,31 @@ internal static unsafe partial class FileDiskNative
 
     private static bool IsInterrupted() => Marshal.GetLastPInvokeError() == Interrupted;
 
-    private static string GetErrnoName(int errno) => errno switch
-    {
-        1 => "EPERM",
-        2 => "ENOENT",
-        5 => "EIO",
-        9 => "EBADF",
-        12 => "ENOMEM",
-        13 => "EACCES",
-        17 => "EEXIST",
-        18 => "EXDEV",
-        20 => "ENOTDIR",
-        21 => "EISDIR",
-        22 => "EINVAL",
-        23 => "ENFILE",
-        24 => "EMFILE",
-        27 => "EFBIG",
-        28 => "ENOSPC",
-        30 => "EROFS",
-        36 => "ENAMETOOLONG",
-        39 => "ENOTEMPTY",
-        116 => "ESTALE",
-        122 => "EDQUOT",
-        _ => $"errno {errno}",
-    };
+    private static string GetErrnoName(int errno) =>
+        errno switch
+        {
+            1 => "EPERM",
+            2 => "ENOENT",
+            5 => "EIO",
+            9 => "EBADF",
+            12 => "ENOMEM",
+            13 => "EACCES",
+            17 => "EEXIST",
+            18 => "EXDEV",
+            20 => "ENOTDIR",
+            21 => "EISDIR",
+            22 => "EINVAL",
+            23 => "ENFILE",
+            24 => "EMFILE",
+            27 => "EFBIG",
+            28 => "ENOSPC",
+            30 => "EROFS",
+            36 => "ENAMETOOLONG",
+            39 => "ENOTEMPTY",
+            116 => "ESTALE",
+            122 => "EDQUOT",
+            _ => $"errno {errno}",
+        };
 
     /// <summary>struct iovec.</summary>
     internal struct IoVector

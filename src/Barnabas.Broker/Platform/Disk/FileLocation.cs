@@ -10,7 +10,9 @@ namespace Barnabas.Broker.Platform.Disk;
 internal static unsafe partial class FileLocation
 {
     private const int MaxPathBytes = 4096; // The limit of realpath on every system.
-    private const int StatusBytes = 256, CurrentDirectory = -100, EmptyPath = 0x1000;
+    private const int StatusBytes = 256,
+        CurrentDirectory = -100,
+        EmptyPath = 0x1000;
     private const uint LinksAndInodeMask = 0x104;
 
     // The statx call number depends on the architecture. On other architectures, paths are compared as text.

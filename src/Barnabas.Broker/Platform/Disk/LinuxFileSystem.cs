@@ -6,7 +6,10 @@ namespace Barnabas.Broker.Platform.Disk;
 /// <summary>A file system that <c>syncfs</c> makes durable. Owned by the code that opened it.</summary>
 internal sealed unsafe partial class LinuxFileSystem : IFileSystem
 {
-    private const uint Ext4 = 0xEF53, Xfs = 0x58465342, Btrfs = 0x9123683E, Tmpfs = 0x01021994;
+    private const uint Ext4 = 0xEF53,
+        Xfs = 0x58465342,
+        Btrfs = 0x9123683E,
+        Tmpfs = 0x01021994;
     private const int BadDescriptor = 9;
 
     // syncfs reports write-back errors since Linux 5.8, and the errors of the file system's journal since 5.17.
@@ -24,9 +27,12 @@ internal sealed unsafe partial class LinuxFileSystem : IFileSystem
     {
         // The type is the first field of struct statfs. With an invalid descriptor, syncfs only shows whether a filter forbids the call.
         var status = stackalloc ulong[32];
-        return Environment.OSVersion.Version >= FirstReliableKernel
-            && StatFs(directory, status) == 0 && (uint)status[0] is Ext4 or Xfs or Btrfs or Tmpfs
-            && SyncFs(-1) != 0 && Marshal.GetLastPInvokeError() == BadDescriptor
+        return
+            Environment.OSVersion.Version >= FirstReliableKernel
+            && StatFs(directory, status) == 0
+            && (uint)status[0] is Ext4 or Xfs or Btrfs or Tmpfs
+            && SyncFs(-1) != 0
+            && Marshal.GetLastPInvokeError() == BadDescriptor
             ? new LinuxFileSystem(directory, FileDiskNative.Open(directory, FileDiskNative.ReadOnly))
             : null;
     }

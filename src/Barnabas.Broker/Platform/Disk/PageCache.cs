@@ -10,8 +10,16 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 internal static unsafe partial class PageCache
 {
-    private const int CacheStat = 451, DoNotCache = 0x80, ChunkBytes = 1 << 20, WillNeed = 3, PrefetchBytes = 128 << 10;
-    private const int NotPermitted = 1, Interrupted = 4, InvalidArgument = 22, NoSuchCall = 38, NotSupported = 95;
+    private const int CacheStat = 451,
+        DoNotCache = 0x80,
+        ChunkBytes = 1 << 20,
+        WillNeed = 3,
+        PrefetchBytes = 128 << 10;
+    private const int NotPermitted = 1,
+        Interrupted = 4,
+        InvalidArgument = 22,
+        NoSuchCall = 38,
+        NotSupported = 95;
     private static readonly int PageBytes = Environment.SystemPageSize;
 
     // Whether each device reports its cached pages correctly.
@@ -94,7 +102,8 @@ internal static unsafe partial class PageCache
             {
                 var piece = new FileDiskNative.IoVector
                 {
-                    Start = start + done, Length = (nuint)Math.Min(ChunkBytes, buffer.Length - done),
+                    Start = start + done,
+                    Length = (nuint)Math.Min(ChunkBytes, buffer.Length - done),
                 };
                 var read = ReadOnce(PReadV2, descriptor, &piece, 1, (nint)(position + done), 0, DoNotCache);
                 if (read == 0)
@@ -143,5 +152,12 @@ internal static unsafe partial class PageCache
     // The position is passed in two halves. On 64-bit CPUs, the first holds the whole value.
     [LibraryImport("libc", EntryPoint = "syscall", SetLastError = true)]
     private static partial nint ReadOnce(
-        nint number, nint descriptor, FileDiskNative.IoVector* vector, nint count, nint position, nint positionHigh, nint flags);
+        nint number,
+        nint descriptor,
+        FileDiskNative.IoVector* vector,
+        nint count,
+        nint position,
+        nint positionHigh,
+        nint flags
+    );
 }

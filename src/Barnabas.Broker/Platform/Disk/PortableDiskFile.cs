@@ -26,15 +26,16 @@ internal sealed class PortableDiskFile : IDiskFile
     {
         SafeFileHandle? handle = null;
         FileDisk.Guard("open", path, p => handle = File.OpenHandle(
-            p,
-            mode switch
-            {
-                FileOpen.OpenOrCreate => FileMode.OpenOrCreate,
-                FileOpen.CreateOrTruncate => FileMode.Create,
-                _ => FileMode.Open,
-            },
-            mode == FileOpen.Read ? FileAccess.Read : FileAccess.ReadWrite,
-            FileShare.ReadWrite | FileShare.Delete));
+                p,
+                mode switch
+                {
+                    FileOpen.OpenOrCreate => FileMode.OpenOrCreate,
+                    FileOpen.CreateOrTruncate => FileMode.Create,
+                    _ => FileMode.Open,
+                },
+                mode == FileOpen.Read ? FileAccess.Read : FileAccess.ReadWrite,
+                FileShare.ReadWrite | FileShare.Delete
+            ));
         return new PortableDiskFile(path, handle!);
     }
 
@@ -79,9 +80,7 @@ internal sealed class PortableDiskFile : IDiskFile
     public void Truncate(long length) => FileDisk.Guard("truncate", Path, _ => RandomAccess.SetLength(_handle, length));
 
     /// <summary>Does nothing, because .NET has no portable preallocation. A full disk is detected on write.</summary>
-    public void Reserve(long length)
-    {
-    }
+    public void Reserve(long length) { }
 
     public void Sync() => PortableSync.Data(_handle, Path);
 
@@ -98,11 +97,13 @@ internal sealed class PortableDiskFile : IDiskFile
 /// </summary>
 internal static partial class PortableSync
 {
-    private const int FullSync = 51, Interrupted = 4;
+    private const int FullSync = 51,
+        Interrupted = 4;
 
     internal static void Data(SafeFileHandle handle, string path)
     {
-        var failed = OperatingSystem.IsWindows() ? !FlushFileBuffers(handle)
+        var failed =
+            OperatingSystem.IsWindows() ? !FlushFileBuffers(handle)
             : OperatingSystem.IsMacOS() ? !FullSyncOrFallBack(() => FControl(handle, FullSync), () => FSync(handle))
             : !Retry(() => FSync(handle));
         if (failed)
@@ -118,7 +119,10 @@ internal static partial class PortableSync
     /// </summary>
     internal static bool FullSyncOrFallBack(Func<int> fullSync, Func<int> sync)
     {
-        const int InvalidArgument = 22, NoSuchCall = 25, NotSupported = 45, NotSupportedByProtocol = 102;
+        const int InvalidArgument = 22,
+            NoSuchCall = 25,
+            NotSupported = 45,
+            NotSupportedByProtocol = 102;
         return Retry(fullSync)
             || (Marshal.GetLastPInvokeError() is InvalidArgument or NoSuchCall or NotSupported or NotSupportedByProtocol && Retry(sync));
     }
@@ -129,8 +133,7 @@ internal static partial class PortableSync
         do
         {
             result = call();
-        }
-        while (result == -1 && Marshal.GetLastPInvokeError() == Interrupted);
+        } while (result == -1 && Marshal.GetLastPInvokeError() == Interrupted);
 
         return result != -1;
     }

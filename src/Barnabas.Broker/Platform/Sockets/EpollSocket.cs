@@ -10,7 +10,8 @@ namespace Barnabas.Broker.Platform.Sockets;
 /// while reading is off. Owned by its loop.
 /// </summary>
 internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop loop, ITransportAcceptor? acceptor)
-    : EpollItem, ITransportSocket
+    : EpollItem,
+        ITransportSocket
 {
     private const int LevelSocket = 1;
     private const int OptionError = 4;
@@ -48,7 +49,12 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         // The values of AddressFamily are those of Windows.
         var family = endPoint.AddressFamily == AddressFamily.InterNetworkV6 ? SystemCalls.FamilyIPv6 : SystemCalls.FamilyIPv4;
         var descriptor = SystemCalls.Socket(family, SystemCalls.Stream | SystemCalls.NonBlocking | SystemCalls.CloseOnExec, 0);
-        var socket = new EpollSocket(descriptor, endPoint, loop, null) { _events = events, _connecting = true, _writing = true };
+        var socket = new EpollSocket(descriptor, endPoint, loop, null)
+        {
+            _events = events,
+            _connecting = true,
+            _writing = true,
+        };
         var error = descriptor < 0 ? SystemCalls.LastError : socket.Connect();
         if (error is not (0 or SystemCalls.ErrorInProgress))
         {
@@ -77,7 +83,9 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         fixed (byte* bytes = buffer)
         {
             var count = SystemCalls.Receive(descriptor, bytes, (nuint)buffer.Length, 0);
-            return count >= 0 ? (int)count : IsTemporary() ? TransportResult.WouldBlock : TransportResult.Broken;
+            return count >= 0 ? (int)count
+                : IsTemporary() ? TransportResult.WouldBlock
+                : TransportResult.Broken;
         }
     }
 

@@ -13,7 +13,12 @@ public sealed class EpollTransport : ITransport
 
     /// <inheritdoc/>
     public ITransportListener Listen(
-        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
+        IPEndPoint endPoint,
+        int maxBacklog,
+        IReadOnlyList<Loop> loops,
+        ITransportAcceptor acceptor,
+        bool paused
+    )
     {
         var listener = new EpollListener(ListenSocket.Open(endPoint, maxBacklog), loops, acceptor, paused);
         loops[0].Post(new ActionTask(listener.Begin));

@@ -12,7 +12,10 @@ internal static class ListenSocket
     {
         // As in Java, a wildcard address covers both IPv4 and IPv6 if the system supports both.
         var isWildcard = endPoint.Address.Equals(IPAddress.Any) || endPoint.Address.Equals(IPAddress.IPv6Any);
-        var address = !isWildcard ? endPoint.Address : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        var address =
+            !isWildcard ? endPoint.Address
+            : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any
+            : IPAddress.Any;
         var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
         try
         {
@@ -68,11 +71,12 @@ internal static class ListenSocket
         }
     }
 
-    private static string Explain(SocketException failure) => failure.SocketErrorCode switch
-    {
-        SocketError.AddressAlreadyInUse => "the port is in use",
-        SocketError.AccessDenied => "permission denied",
-        SocketError.AddressNotAvailable => "the address does not belong to this host",
-        _ => failure.Message,
-    };
+    private static string Explain(SocketException failure) =>
+        failure.SocketErrorCode switch
+        {
+            SocketError.AddressAlreadyInUse => "the port is in use",
+            SocketError.AccessDenied => "permission denied",
+            SocketError.AddressNotAvailable => "the address does not belong to this host",
+            _ => failure.Message,
+        };
 }

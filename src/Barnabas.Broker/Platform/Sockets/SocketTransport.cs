@@ -16,7 +16,12 @@ public sealed class SocketTransport : ITransport
 
     /// <inheritdoc/>
     public ITransportListener Listen(
-        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused)
+        IPEndPoint endPoint,
+        int maxBacklog,
+        IReadOnlyList<Loop> loops,
+        ITransportAcceptor acceptor,
+        bool paused
+    )
     {
         var listener = new AsyncListener(ListenSocket.Open(endPoint, maxBacklog), loops, acceptor, paused);
         loops[0].Post(new ActionTask(listener.Begin));

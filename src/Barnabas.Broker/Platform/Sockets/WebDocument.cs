@@ -18,11 +18,12 @@ internal static class WebDocument
     /// Fetches a document asynchronously. <paramref name="done"/> runs on the thread pool with the bytes, or with null and an error.
     /// Redirects are not followed, because the operator chose the server.
     /// </summary>
-    public static void Fetch(WebDocumentRequest documentRequest, Action<byte[]?, string?> done) => Task.Run(async () =>
-    {
-        var (bytes, error) = await FetchAsync(documentRequest).ConfigureAwait(false);
-        done(bytes, error);
-    });
+    public static void Fetch(WebDocumentRequest documentRequest, Action<byte[]?, string?> done) =>
+        Task.Run(async () =>
+        {
+            var (bytes, error) = await FetchAsync(documentRequest).ConfigureAwait(false);
+            done(bytes, error);
+        });
 
     private static async Task<(byte[]? Bytes, string? Error)> FetchAsync(WebDocumentRequest documentRequest)
     {
@@ -45,8 +46,11 @@ internal static class WebDocument
                         : throw new AuthenticationException($"the server's certificate is rejected by {authorities}: {remainingErrors}");
             }
 
-            using var client = new HttpClient(
-                handler) { Timeout = TimeSpan.FromMilliseconds(documentRequest.TimeoutMs), MaxResponseContentBufferSize = MaxBytes };
+            using var client = new HttpClient(handler)
+            {
+                Timeout = TimeSpan.FromMilliseconds(documentRequest.TimeoutMs),
+                MaxResponseContentBufferSize = MaxBytes,
+            };
             using var request = CreateRequest(documentRequest);
             using var response = await client.SendAsync(request).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync().ConfigureAwait(false);
@@ -61,9 +65,11 @@ internal static class WebDocument
         catch (Exception exception)
             when (exception is HttpRequestException or IOException or UnauthorizedAccessException or CertificateStoreException)
         {
-            return (null,
+            return (
+                null,
                 $"cannot fetch {url}: {exception.Message}"
-                + (exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : ""));
+                    + (exception.InnerException is { } inner and not IOException ? $" ({inner.Message})" : "")
+            );
         }
     }
 
@@ -72,15 +78,19 @@ internal static class WebDocument
         var request = new HttpRequestMessage(documentRequest.Form is null ? HttpMethod.Get : HttpMethod.Post, documentRequest.Url);
         if (documentRequest.Form is { } form)
         {
-            request.Content =
-                new ByteArrayContent(Encoding.UTF8.GetBytes(form)) { Headers = { ContentType = new("application/x-www-form-urlencoded") } };
+            request.Content = new ByteArrayContent(Encoding.UTF8.GetBytes(form))
+            {
+                Headers = { ContentType = new("application/x-www-form-urlencoded") },
+            };
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue("application/json"));
         }
 
         if (documentRequest.Credentials is { } credentials)
         {
-            request.Headers.Authorization =
-                new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials)));
+            request.Headers.Authorization = new AuthenticationHeaderValue(
+                "Basic",
+                Convert.ToBase64String(Encoding.UTF8.GetBytes(credentials))
+            );
         }
 
         return request;
@@ -107,9 +117,12 @@ internal static class WebDocument
         try
         {
             using var json = JsonDocument.Parse(document);
-            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty(name, out var text)
+            return
+                json.RootElement.ValueKind == JsonValueKind.Object
+                && json.RootElement.TryGetProperty(name, out var text)
                 && text.ValueKind == JsonValueKind.String
-                ? text.GetString() : null;
+                ? text.GetString()
+                : null;
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
         {

@@ -11,7 +11,14 @@ namespace Barnabas.Broker.Security.Audit;
 /// <param name="Resource">The resource type; null for an authentication.</param>
 /// <param name="Name">The resource name; null for an authentication.</param>
 internal readonly record struct AuditEvent(
-    string Outcome, string Principal, string Host, string Api, string Operation, string? Resource, string? Name)
+    string Outcome,
+    string Principal,
+    string Host,
+    string Api,
+    string Operation,
+    string? Resource,
+    string? Name
+)
 {
     /// <summary>Writes the event's fields as JSON properties.</summary>
     public void Write(Utf8JsonWriter json, long times)
@@ -35,9 +42,10 @@ internal readonly record struct AuditEvent(
     }
 
     /// <summary>Formats the event for the log, for example <c>User:bob from 10.0.0.7: Write on Topic orders denied (Produce)</c>.</summary>
-    public override string ToString() => Resource is null
-        ? $"\"{Escape(Principal)}\" from {Host} failed to authenticate with {Api}: {Escape(Operation)}"
-        : $"{Escape(Principal)} from {Host}: {Operation} on {Resource} {Escape(Name!)} {Outcome} ({Api})";
+    public override string ToString() =>
+        Resource is null
+            ? $"\"{Escape(Principal)}\" from {Host} failed to authenticate with {Api}: {Escape(Operation)}"
+            : $"{Escape(Principal)} from {Host}: {Operation} on {Resource} {Escape(Name!)} {Outcome} ({Api})";
 
     // Names are untrusted input, and must not inject line breaks into the log.
     private static string Escape(string text) => JsonEncodedText.Encode(text).ToString();

@@ -29,8 +29,12 @@ internal sealed class AuditLog
     private readonly OperatorLog _log;
     private readonly Loop _loop;
     private readonly LoopTimer _timer;
-    private bool _isTimerSet, _hasFailed;
-    private long _dropped, _denied, _wouldBeDenied, _failedAuthentications;
+    private bool _isTimerSet,
+        _hasFailed;
+    private long _dropped,
+        _denied,
+        _wouldBeDenied,
+        _failedAuthentications;
 
     /// <summary>Creates an audit log.</summary>
     /// <param name="settings">The events to record, and their destination.</param>
@@ -67,9 +71,19 @@ internal sealed class AuditLog
 
         if (access.IsAllowed ? _settings.LogsAllowed : _settings.LogsDenied)
         {
-            Record(new AuditEvent(
-                access.IsAllowed ? "allowed" : access.IsShadow ? "would be denied" : "denied",
-                access.Caller.Name, access.Caller.Host, $"{access.Api}", $"{access.Operation}", $"{access.Kind}", access.Name));
+            Record(
+                new AuditEvent(
+                    access.IsAllowed ? "allowed"
+                        : access.IsShadow ? "would be denied"
+                        : "denied",
+                    access.Caller.Name,
+                    access.Caller.Host,
+                    $"{access.Api}",
+                    $"{access.Operation}",
+                    $"{access.Kind}",
+                    access.Name
+                )
+            );
         }
     }
 
@@ -88,12 +102,15 @@ internal sealed class AuditLog
     }
 
     /// <summary>Writes the pending repetition counts, stops the timer, and then calls <paramref name="onClosed"/>.</summary>
-    public void Close(Action onClosed) => _loop.Post(new ActionTask(() =>
-    {
-        FlushRepetitions();
-        _timer.Cancel();
-        onClosed();
-    }));
+    public void Close(Action onClosed) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                FlushRepetitions();
+                _timer.Cancel();
+                onClosed();
+            })
+        );
 
     private void Record(AuditEvent auditEvent)
     {
@@ -114,15 +131,17 @@ internal sealed class AuditLog
             _repetitions.Add(auditEvent, 0);
         }
 
-        _loop.Post(new ActionTask(() =>
-        {
-            Write([(auditEvent, 1)]);
-            if (!_isTimerSet)
+        _loop.Post(
+            new ActionTask(() =>
             {
-                _isTimerSet = true;
-                _timer.Set(AggregationIntervalMs);
-            }
-        }));
+                Write([(auditEvent, 1)]);
+                if (!_isTimerSet)
+                {
+                    _isTimerSet = true;
+                    _timer.Set(AggregationIntervalMs);
+                }
+            })
+        );
     }
 
     // Writes the count of each event that recurred, and keeps aggregating that event. Events that did not recur are forgotten.
@@ -163,9 +182,9 @@ internal sealed class AuditLog
         {
             foreach (var (auditEvent, times) in events)
             {
-                _log.Info(Source, times > 1
-                    ? $"{auditEvent}, {times} times"
-                    : auditEvent.ToString(), json => auditEvent.Write(json, times));
+                _log.Info(Source, times > 1 ? $"{auditEvent}, {times} times" : auditEvent.ToString(), json =>
+                    auditEvent.Write(json, times)
+                );
             }
 
             return;

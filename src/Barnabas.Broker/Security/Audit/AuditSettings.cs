@@ -17,8 +17,11 @@ internal sealed record AuditSettings(int NodeId, bool LogsDenied, bool LogsAllow
     public static AuditSettings FromConfig(BrokerConfig config)
     {
         var level = config.Text("barnabas.audit");
-        return new AuditSettings(config.NodeId, level != "none", level == "all", config.Text(FileKey) is { Length: > 0 } file
-            ? DirectoryPath.Normalize(file)
-            : null);
+        return new AuditSettings(
+            config.NodeId,
+            level != "none",
+            level == "all",
+            config.Text(FileKey) is { Length: > 0 } file ? DirectoryPath.Normalize(file) : null
+        );
     }
 }

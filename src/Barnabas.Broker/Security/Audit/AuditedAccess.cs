@@ -13,4 +13,11 @@ namespace Barnabas.Broker.Security.Audit;
 /// <param name="IsAllowed">Whether the ACLs allow the operation.</param>
 /// <param name="IsShadow">Whether the operation proceeds even if it is denied.</param>
 internal readonly record struct AuditedAccess(
-    Caller Caller, ApiKey Api, AclOperationCode Operation, ResourceKind Kind, string Name, bool IsAllowed, bool IsShadow);
+    Caller Caller,
+    ApiKey Api,
+    AclOperationCode Operation,
+    ResourceKind Kind,
+    string Name,
+    bool IsAllowed,
+    bool IsShadow
+);

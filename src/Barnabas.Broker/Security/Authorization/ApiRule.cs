@@ -26,7 +26,7 @@ internal sealed class ApiRule
     /// <summary>Creates a rule that the controller evaluates.</summary>
     public static ApiRule CreateForController<TRequest>(Func<Permissions, TRequest, RequestAuthorization> authorize)
         where TRequest : IMessage =>
-            new((permissions, request, _) => authorize(permissions, (TRequest)request)) { IsEvaluatedByController = true };
+        new((permissions, request, _) => authorize(permissions, (TRequest)request)) { IsEvaluatedByController = true };
 
     /// <summary>Authorizes a request.</summary>
     public RequestAuthorization Authorize(Permissions permissions, IMessage request, short version) =>

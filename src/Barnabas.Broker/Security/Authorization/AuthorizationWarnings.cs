@@ -15,11 +15,15 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>Warns at startup about security settings that lock out all clients or the node's own peers. Immutable.</summary>
 internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log, TlsManager? tls, SaslManager? sasl)
 {
-    private Principal ControllerPrincipal => sasl?.ToControllers is { } login ? login.Name
-        : tls?.GetControllerPrincipal(ListenerReader.GetControllerListener(config)) ?? Principal.Anonymous;
+    private Principal ControllerPrincipal =>
+        sasl?.ToControllers is { } login
+            ? login.Name
+            : tls?.GetControllerPrincipal(ListenerReader.GetControllerListener(config)) ?? Principal.Anonymous;
 
-    private Principal InterBrokerPrincipal => sasl?.ToBrokers is { } login ? login.Name
-        : tls?.GetInterBrokerPrincipal(ListenerReader.GetInterBrokerListener(config)) ?? Principal.Anonymous;
+    private Principal InterBrokerPrincipal =>
+        sasl?.ToBrokers is { } login
+            ? login.Name
+            : tls?.GetInterBrokerPrincipal(ListenerReader.GetInterBrokerListener(config)) ?? Principal.Anonymous;
 
     /// <summary>Warns if no client can authenticate to a single-node cluster, or if no principal is authorized for anything.</summary>
     public void WarnIfClientsAreLockedOut(MetadataNode node)
@@ -60,8 +64,10 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
         {
             var acls = AclAuthorizer.CreateEmpty(access.Settings).Update(image);
             HashSet<Principal> principals = config.HasBroker ? [ControllerPrincipal, InterBrokerPrincipal] : [ControllerPrincipal];
-            Warn(NodeAuthorizationCheck.CheckClusterAction(config, acls, principals, hasLoadedAcls: image.EndOffset > 0)
-                ?? NodeAuthorizationCheck.CheckControllerIsSuperUser(config, ControllerPrincipal));
+            Warn(
+                NodeAuthorizationCheck.CheckClusterAction(config, acls, principals, hasLoadedAcls: image.EndOffset > 0)
+                    ?? NodeAuthorizationCheck.CheckControllerIsSuperUser(config, ControllerPrincipal)
+            );
         }
     }
 

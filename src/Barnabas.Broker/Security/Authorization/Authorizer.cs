@@ -18,7 +18,12 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <param name="image">Returns the latest committed metadata.</param>
 /// <param name="config">Returns the node's current configuration.</param>
 internal sealed class Authorizer(
-    AuthorizerSettings settings, bool isShadow, AuditLog audit, Func<MetadataImage> image, Func<BrokerConfig> config) : IMetadataSubscriber
+    AuthorizerSettings settings,
+    bool isShadow,
+    AuditLog audit,
+    Func<MetadataImage> image,
+    Func<BrokerConfig> config
+) : IMetadataSubscriber
 {
     private readonly AclAuthorizer _superUsersOnly = AclAuthorizer.CreateEmpty(settings with { AllowsIfNoAclFound = false });
     private AclAuthorizer _acls = AclAuthorizer.CreateEmpty(settings);
@@ -49,8 +54,14 @@ internal sealed class Authorizer(
     public void OnMetadata(MetadataDelta delta) => Volatile.Write(ref _acls, _acls.Update(delta.After));
 
     /// <summary>Returns the permissions of a request's principal.</summary>
-    public Permissions GetPermissions(Request request) => new(
-        this, Acls, request.Connection.Caller, request.ApiKey, request.Connection.Listener.Handlers.Listener == ApiListeners.Controller);
+    public Permissions GetPermissions(Request request) =>
+        new(
+            this,
+            Acls,
+            request.Connection.Caller,
+            request.ApiKey,
+            request.Connection.Listener.Handlers.Listener == ApiListeners.Controller
+        );
 
     /// <summary>
     /// Removes the unauthorized parts of a request, and returns true if its handler may proceed. Otherwise, completes the request with an
@@ -81,6 +92,7 @@ internal sealed class Authorizer(
     {
         var api = (ApiKey)message.Schema.Key;
         return ApiRules.Get(api) is { IsEvaluatedByController: true } rule
-            ? rule.Authorize(new Permissions(this, Acls, caller, api, isController: true), message, version) : RequestAuthorization.Allowed;
+            ? rule.Authorize(new Permissions(this, Acls, caller, api, isController: true), message, version)
+            : RequestAuthorization.Allowed;
     }
 }

@@ -41,21 +41,23 @@ internal static class Denials
     }
 
     /// <summary>Returns the authorization error for a resource type.</summary>
-    public static ErrorCode GetErrorCode(ResourceKind kind) => kind switch
-    {
-        ResourceKind.Topic => ErrorCode.TopicAuthorizationFailed,
-        ResourceKind.Group => ErrorCode.GroupAuthorizationFailed,
-        ResourceKind.TransactionalId => ErrorCode.TransactionalIdAuthorizationFailed,
-        ResourceKind.DelegationToken => ErrorCode.DelegationTokenAuthorizationFailed,
-        _ => ErrorCode.ClusterAuthorizationFailed,
-    };
+    public static ErrorCode GetErrorCode(ResourceKind kind) =>
+        kind switch
+        {
+            ResourceKind.Topic => ErrorCode.TopicAuthorizationFailed,
+            ResourceKind.Group => ErrorCode.GroupAuthorizationFailed,
+            ResourceKind.TransactionalId => ErrorCode.TransactionalIdAuthorizationFailed,
+            ResourceKind.DelegationToken => ErrorCode.DelegationTokenAuthorizationFailed,
+            _ => ErrorCode.ClusterAuthorizationFailed,
+        };
 
     /// <summary>Returns Kafka's message for an authorization error.</summary>
-    public static string GetMessage(ErrorCode error) => error switch
-    {
-        ErrorCode.TopicAuthorizationFailed => "Topic authorization failed.",
-        ErrorCode.GroupAuthorizationFailed => "Group authorization failed.",
-        ErrorCode.TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
-        _ => "Cluster authorization failed.",
-    };
+    public static string GetMessage(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.TopicAuthorizationFailed => "Topic authorization failed.",
+            ErrorCode.GroupAuthorizationFailed => "Group authorization failed.",
+            ErrorCode.TransactionalIdAuthorizationFailed => "Transactional Id authorization failed.",
+            _ => "Cluster authorization failed.",
+        };
 }

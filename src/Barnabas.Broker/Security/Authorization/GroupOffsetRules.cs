@@ -8,7 +8,8 @@ namespace Barnabas.Broker.Security.Authorization;
 /// <summary>The authorization rules for committed offsets, which require a permission on the group and on each topic. Stateless.</summary>
 internal static class GroupOffsetRules
 {
-    private const ErrorCode ForbiddenGroup = ErrorCode.GroupAuthorizationFailed, ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
+    private const ErrorCode ForbiddenGroup = ErrorCode.GroupAuthorizationFailed,
+        ForbiddenTopic = ErrorCode.TopicAuthorizationFailed;
     private const short FirstFetchWithGroups = 8;
 
     public static RequestAuthorization Commit(Permissions permissions, OffsetCommitRequest request)
@@ -16,14 +17,18 @@ internal static class GroupOffsetRules
         if (!permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, request.GroupId))
         {
             return RequestAuthorization.Denied(
-                new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) });
+                new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)) }
+            );
         }
 
-        var denied = RemoveDenied(
-            permissions, AclOperationCode.Read, request.Topics, topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
-        return denied.Count == 0 ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<OffsetCommitResponse>(
-                response => response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic))));
+        var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic =>
+            GetTopicName(permissions.Image, topic.Name, topic.TopicId)
+        );
+        return denied.Count == 0
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<OffsetCommitResponse>(response =>
+                response.Topics.AddRange(denied.ConvertAll(topic => CreateTopicError(topic, ForbiddenTopic)))
+            );
     }
 
     /// <summary>A request for all of a group's offsets returns only the topics that the principal may describe.</summary>
@@ -39,21 +44,25 @@ internal static class GroupOffsetRules
         }
 
         var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
-        return denied.Count == 0 ? RequestAuthorization.Allowed : RequestAuthorization.WithAmendment<OffsetDeleteResponse>(response =>
-        {
-            if (response.ErrorCode == ErrorCode.None)
+        return denied.Count == 0
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<OffsetDeleteResponse>(response =>
             {
-                response.Topics.AddRange(denied.ConvertAll(topic => new OffsetDeleteResponse.OffsetDeleteResponseTopic
+                if (response.ErrorCode == ErrorCode.None)
                 {
-                    Name = topic.Name,
-                    Partitions = topic.Partitions.ConvertAll(partition =>
-                        new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                    response.Topics.AddRange(
+                        denied.ConvertAll(topic => new OffsetDeleteResponse.OffsetDeleteResponseTopic
                         {
-                            PartitionIndex = partition.PartitionIndex, ErrorCode = ForbiddenTopic,
-                        }),
-                }));
-            }
-        });
+                            Name = topic.Name,
+                            Partitions = topic.Partitions.ConvertAll(partition => new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                            {
+                                PartitionIndex = partition.PartitionIndex,
+                                ErrorCode = ForbiddenTopic,
+                            }),
+                        })
+                    );
+                }
+            });
     }
 
     /// <summary>Returns the name of a topic that a request identifies by name or ID, or null for an unknown ID.</summary>
@@ -64,24 +73,33 @@ internal static class GroupOffsetRules
         Denials.RemoveDenied(topics, topic => getName(topic) is not { } name || permissions.Authorize(operation, ResourceKind.Topic, name));
 
     private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(
-        OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
-    {
-        Name = topic.Name,
-        TopicId = topic.TopicId,
-        Partitions = topic.Partitions.ConvertAll(partition =>
-            new OffsetCommitResponse.OffsetCommitResponsePartition { PartitionIndex = partition.PartitionIndex, ErrorCode = error }),
-    };
+        OffsetCommitRequest.OffsetCommitRequestTopic topic,
+        ErrorCode error
+    ) =>
+        new()
+        {
+            Name = topic.Name,
+            TopicId = topic.TopicId,
+            Partitions = topic.Partitions.ConvertAll(partition => new OffsetCommitResponse.OffsetCommitResponsePartition
+            {
+                PartitionIndex = partition.PartitionIndex,
+                ErrorCode = error,
+            }),
+        };
 
     private static RequestAuthorization FetchMany(Permissions permissions, OffsetFetchRequest request)
     {
-        var groups = Denials.RemoveDenied(
-            request.Groups, group => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId));
+        var groups = Denials.RemoveDenied(request.Groups, group =>
+            permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)
+        );
         var topics = new Dictionary<string, List<OffsetFetchRequest.OffsetFetchRequestTopics>>(StringComparer.Ordinal);
         foreach (var group in request.Groups)
         {
-            topics[group.GroupId] = group.Topics is null ? []
-                : RemoveDenied(permissions, AclOperationCode.Describe, group.Topics,
-                    topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId));
+            topics[group.GroupId] = group.Topics is null
+                ? []
+                : RemoveDenied(permissions, AclOperationCode.Describe, group.Topics, topic =>
+                    GetTopicName(permissions.Image, topic.Name, topic.TopicId)
+                );
         }
 
         var listed = request.Groups.Where(group => group.Topics is null).Select(group => group.GroupId).ToHashSet(StringComparer.Ordinal);
@@ -91,26 +109,39 @@ internal static class GroupOffsetRules
             {
                 if (listed.Contains(group.GroupId))
                 {
-                    group.Topics.RemoveAll(topic => GetTopicName(permissions.Image, topic.Name, topic.TopicId) is not { } name
-                        || !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name));
+                    group.Topics.RemoveAll(topic =>
+                        GetTopicName(permissions.Image, topic.Name, topic.TopicId) is not { } name
+                        || !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Topic, name)
+                    );
                 }
 
-                group.Topics.AddRange(topics[group.GroupId].ConvertAll(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
-                {
-                    Name = topic.Name,
-                    TopicId = topic.TopicId,
-                    Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
-                    {
-                        PartitionIndex = partition, CommittedOffset = -1, CommittedLeaderEpoch = -1, Metadata = "",
-                        ErrorCode = ForbiddenTopic,
-                    }),
-                }));
+                group.Topics.AddRange(
+                    topics[group.GroupId]
+                        .ConvertAll(topic => new OffsetFetchResponse.OffsetFetchResponseTopics
+                        {
+                            Name = topic.Name,
+                            TopicId = topic.TopicId,
+                            Partitions = topic.PartitionIndexes.ConvertAll(
+                                partition => new OffsetFetchResponse.OffsetFetchResponsePartitions
+                                {
+                                    PartitionIndex = partition,
+                                    CommittedOffset = -1,
+                                    CommittedLeaderEpoch = -1,
+                                    Metadata = "",
+                                    ErrorCode = ForbiddenTopic,
+                                }
+                            ),
+                        })
+                );
             }
 
-            response.Groups.AddRange(groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
-            {
-                GroupId = group.GroupId, ErrorCode = ForbiddenGroup,
-            }));
+            response.Groups.AddRange(
+                groups.ConvertAll(group => new OffsetFetchResponse.OffsetFetchResponseGroup
+                {
+                    GroupId = group.GroupId,
+                    ErrorCode = ForbiddenGroup,
+                })
+            );
         });
     }
 
@@ -120,11 +151,14 @@ internal static class GroupOffsetRules
         if (!permissions.Authorize(AclOperationCode.Describe, ResourceKind.Group, request.GroupId))
         {
             // Before version 2, the response has no top-level error, so each partition carries the group's error.
-            return RequestAuthorization.Denied(new OffsetFetchResponse
-            {
-                ErrorCode = ForbiddenGroup,
-                Topics = version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
-            });
+            return RequestAuthorization.Denied(
+                new OffsetFetchResponse
+                {
+                    ErrorCode = ForbiddenGroup,
+                    Topics =
+                        version >= FirstWithGroupError ? [] : request.Topics!.ConvertAll(topic => CreateTopicError(topic, ForbiddenGroup)),
+                }
+            );
         }
 
         var isList = request.Topics is null;
@@ -144,12 +178,19 @@ internal static class GroupOffsetRules
     }
 
     private static OffsetFetchResponse.OffsetFetchResponseTopic CreateTopicError(
-        OffsetFetchRequest.OffsetFetchRequestTopic topic, ErrorCode error) => new()
-    {
-        Name = topic.Name,
-        Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartition
+        OffsetFetchRequest.OffsetFetchRequestTopic topic,
+        ErrorCode error
+    ) =>
+        new()
         {
-            PartitionIndex = partition, CommittedOffset = -1, CommittedLeaderEpoch = -1, Metadata = "", ErrorCode = error,
-        }),
-    };
+            Name = topic.Name,
+            Partitions = topic.PartitionIndexes.ConvertAll(partition => new OffsetFetchResponse.OffsetFetchResponsePartition
+            {
+                PartitionIndex = partition,
+                CommittedOffset = -1,
+                CommittedLeaderEpoch = -1,
+                Metadata = "",
+                ErrorCode = error,
+            }),
+        };
 }

@@ -10,7 +10,8 @@ internal static class GroupRules
     /// <summary>The message for a group that uses a topic which the principal may not describe.</summary>
     public const string HiddenTopics = "Access to a topic of this group is denied. Obtain the Describe permission on all of its topics.";
 
-    private const sbyte GroupKey = 0, TransactionKey = 1;
+    private const sbyte GroupKey = 0,
+        TransactionKey = 1;
     private const short FirstFindWithManyKeys = 4;
     private const ErrorCode Forbidden = ErrorCode.GroupAuthorizationFailed;
 
@@ -19,28 +20,47 @@ internal static class GroupRules
     {
         var kind = request.KeyType switch
         {
-            GroupKey => ResourceKind.Group, TransactionKey => ResourceKind.TransactionalId, _ => ResourceKind.Cluster,
+            GroupKey => ResourceKind.Group,
+            TransactionKey => ResourceKind.TransactionalId,
+            _ => ResourceKind.Cluster,
         };
-        bool Authorize(string key) => kind == ResourceKind.Cluster
-            ? permissions.Authorize(AclOperationCode.ClusterAction)
-            : permissions.Authorize(AclOperationCode.Describe, kind, key);
+        bool Authorize(string key) =>
+            kind == ResourceKind.Cluster
+                ? permissions.Authorize(AclOperationCode.ClusterAction)
+                : permissions.Authorize(AclOperationCode.Describe, kind, key);
         var error = Denials.GetErrorCode(kind);
         if (version < FirstFindWithManyKeys)
         {
-            return Authorize(request.Key) ? RequestAuthorization.Allowed : RequestAuthorization.Denied(new FindCoordinatorResponse
-            {
-                ErrorCode = error, ErrorMessage = Denials.GetMessage(error), NodeId = -1, Host = "", Port = -1,
-            });
+            return Authorize(request.Key)
+                ? RequestAuthorization.Allowed
+                : RequestAuthorization.Denied(
+                    new FindCoordinatorResponse
+                    {
+                        ErrorCode = error,
+                        ErrorMessage = Denials.GetMessage(error),
+                        NodeId = -1,
+                        Host = "",
+                        Port = -1,
+                    }
+                );
         }
 
         var denied = Denials.RemoveDenied(request.CoordinatorKeys, Authorize);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<FindCoordinatorResponse>(response => response.Coordinators.AddRange(
-            denied.ConvertAll(key => new FindCoordinatorResponse.Coordinator
-            {
-                Key = key, ErrorCode = error, ErrorMessage = "", NodeId = -1, Host = "", Port = -1,
-            })));
+            : RequestAuthorization.WithAmendment<FindCoordinatorResponse>(response =>
+                response.Coordinators.AddRange(
+                    denied.ConvertAll(key => new FindCoordinatorResponse.Coordinator
+                    {
+                        Key = key,
+                        ErrorCode = error,
+                        ErrorMessage = "",
+                        NodeId = -1,
+                        Host = "",
+                        Port = -1,
+                    })
+                )
+            );
     }
 
     public static RequestAuthorization Describe(Permissions permissions, DescribeGroupsRequest request)
@@ -57,7 +77,8 @@ internal static class GroupRules
             }
 
             response.Groups.AddRange(
-                denied.ConvertAll(group => new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
+                denied.ConvertAll(group => new DescribeGroupsResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden })
+            );
         });
     }
 
@@ -83,7 +104,8 @@ internal static class GroupRules
             }
 
             response.Groups.AddRange(
-                denied.ConvertAll(group => new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden }));
+                denied.ConvertAll(group => new ConsumerGroupDescribeResponse.DescribedGroup { GroupId = group, ErrorCode = Forbidden })
+            );
         });
     }
 
@@ -91,33 +113,48 @@ internal static class GroupRules
     /// A principal with Describe on the cluster sees all groups. Any other principal sees only the groups that it may describe.
     /// </summary>
     public static RequestAuthorization List(Permissions permissions, ListGroupsRequest request) =>
-        permissions.IsAllowed(AclOperationCode.Describe) ? RequestAuthorization.Allowed
-        : RequestAuthorization.WithAmendment<ListGroupsResponse>(response =>
-            response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId)));
+        permissions.IsAllowed(AclOperationCode.Describe)
+            ? RequestAuthorization.Allowed
+            : RequestAuthorization.WithAmendment<ListGroupsResponse>(response =>
+                response.Groups.RemoveAll(group => !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.Group, group.GroupId))
+            );
 
     public static RequestAuthorization Delete(Permissions permissions, DeleteGroupsRequest request)
     {
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.GroupsNames);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<DeleteGroupsResponse>(response => response.Results.AddRange(
-            denied.Distinct(StringComparer.Ordinal)
-                .Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })));
+            : RequestAuthorization.WithAmendment<DeleteGroupsResponse>(response =>
+                response.Results.AddRange(
+                    denied
+                        .Distinct(StringComparer.Ordinal)
+                        .Select(group => new DeleteGroupsResponse.DeletableGroupResult { GroupId = group, ErrorCode = Forbidden })
+                )
+            );
     }
 
     /// <summary>
     /// A heartbeat requires Read on the group and Describe on each named topic. A pattern matches only topics that the member may describe.
     /// </summary>
-    public static RequestAuthorization Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request) => AuthorizeMember(
-        permissions, request.GroupId, request.SubscribedTopicNames, error => new ConsumerGroupHeartbeatResponse { ErrorCode = error });
+    public static RequestAuthorization Heartbeat(Permissions permissions, ConsumerGroupHeartbeatRequest request) =>
+        AuthorizeMember(permissions, request.GroupId, request.SubscribedTopicNames, error => new ConsumerGroupHeartbeatResponse
+        {
+            ErrorCode = error,
+        });
 
     /// <summary>Authorizes a heartbeat of any protocol: Read on the group, and Describe on the topics that it names.</summary>
     public static RequestAuthorization AuthorizeMember(
-        Permissions permissions, string groupId, List<string>? topics, Func<ErrorCode, IMessage> createErrorResponse)
+        Permissions permissions,
+        string groupId,
+        List<string>? topics,
+        Func<ErrorCode, IMessage> createErrorResponse
+    )
     {
-        var error = !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, groupId) ? Forbidden
+        var error =
+            !permissions.Authorize(AclOperationCode.Read, ResourceKind.Group, groupId) ? Forbidden
             : topics?.TrueForAll(topic => permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, topic)) == false
-                ? ErrorCode.TopicAuthorizationFailed : ErrorCode.None;
+                ? ErrorCode.TopicAuthorizationFailed
+            : ErrorCode.None;
         return error == ErrorCode.None ? RequestAuthorization.Allowed : RequestAuthorization.Denied(createErrorResponse(error));
     }
 
@@ -129,7 +166,10 @@ internal static class GroupRules
     public static List<string> RemoveDenied(Permissions permissions, AclOperationCode operation, List<string> groups) =>
         Denials.RemoveDenied(groups, group => permissions.Authorize(operation, ResourceKind.Group, group));
 
-    private static IEnumerable<string> GetTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members.SelectMany(member =>
-        member.SubscribedTopicNames.Concat(
-            member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)));
+    private static IEnumerable<string> GetTopics(ConsumerGroupDescribeResponse.DescribedGroup group) =>
+        group.Members.SelectMany(member =>
+            member.SubscribedTopicNames.Concat(
+                member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions).Select(topic => topic.TopicName)
+            )
+        );
 }

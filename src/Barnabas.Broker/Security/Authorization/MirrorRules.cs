@@ -18,8 +18,13 @@ internal static class MirrorRules
     /// <param name="topic">The topic that is created or altered.</param>
     /// <param name="settings">The keys of the request, with null for a deletion.</param>
     public static string? AuthorizeSettings(Permissions permissions, string topic, IEnumerable<(string Key, string? Value)> settings) =>
-        settings.FirstOrDefault(setting => setting.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
-            && setting.Value != permissions.Image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), setting.Key)).Key is { } key
+        settings
+            .FirstOrDefault(setting =>
+                setting.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
+                && setting.Value != permissions.Image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), setting.Key)
+            )
+            .Key
+            is { } key
         && !permissions.Authorize(AclOperationCode.AlterConfigs)
             ? $"Changing {key} requires the AlterConfigs permission on the cluster."
             : null;

@@ -15,8 +15,9 @@ internal static class NodeAuthorizationCheck
     /// <param name="config">The configuration of a single-node cluster.</param>
     /// <param name="hasAcls">Whether the cluster has any ACLs.</param>
     public static string? FindLockout(BrokerConfig config, bool hasAcls) =>
-        hasAcls || config.Authorization is not { IsEnabled: true, IsShadow: false,
-            Settings: { SuperUsers.Count: 0, AllowsIfNoAclFound: false } } ? null
+        hasAcls
+        || config.Authorization is not { IsEnabled: true, IsShadow: false, Settings: { SuperUsers.Count: 0, AllowsIfNoAclFound: false } }
+            ? null
             : $"{config.GetOrigin(AuthorizationConfig.AuthorizerKey)}: every operation would be denied, including adding ACLs: "
                 + $"there are no ACLs and no super users; set {AuthorizationConfig.SuperUsersKey}=User:NAME";
 
@@ -26,11 +27,22 @@ internal static class NodeAuthorizationCheck
     /// <param name="principals">The principals as which this node connects to other nodes.</param>
     /// <param name="hasLoadedAcls">False if the node has not loaded the cluster's ACLs yet.</param>
     public static string? CheckClusterAction(
-        BrokerConfig config, AclAuthorizer acls, IEnumerable<Principal> principals, bool hasLoadedAcls = true)
+        BrokerConfig config,
+        AclAuthorizer acls,
+        IEnumerable<Principal> principals,
+        bool hasLoadedAcls = true
+    )
     {
-        var unauthorized = principals.Where(name =>
-            !acls.IsAllowed(new Caller(name, IPAddress.Loopback), AclOperationCode.ClusterAction, ResourceKind.Cluster,
-                ResourceKinds.ClusterName)).ToList();
+        var unauthorized = principals
+            .Where(name =>
+                !acls.IsAllowed(
+                    new Caller(name, IPAddress.Loopback),
+                    AclOperationCode.ClusterAction,
+                    ResourceKind.Cluster,
+                    ResourceKinds.ClusterName
+                )
+            )
+            .ToList();
         if (unauthorized.Count == 0)
         {
             return null;
@@ -53,7 +65,8 @@ internal static class NodeAuthorizationCheck
     /// <param name="config">This node's configuration.</param>
     /// <param name="principal">The principal as which this node connects to controllers.</param>
     public static string? CheckControllerIsSuperUser(BrokerConfig config, Principal principal) =>
-        !config.HasController || config.Authorization.Settings.SuperUsers.Contains($"{principal}") ? null
+        !config.HasController || config.Authorization.Settings.SuperUsers.Contains($"{principal}")
+            ? null
             : $"{config.GetOrigin(AuthorizationConfig.AuthorizerKey)}: this controller connects to the others as {principal}, which is "
                 + "not a super user. A starting controller accepts only super users until it has loaded the ACLs, "
                 + "so the quorum cannot elect a leader after most controllers restart. "

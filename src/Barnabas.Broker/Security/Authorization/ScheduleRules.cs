@@ -19,7 +19,10 @@ internal static class ScheduleRules
     /// <param name="existingTopic">The topic that is altered, or null if the request creates the topic.</param>
     /// <param name="settings">The keys and values that the request sets.</param>
     public static string? AuthorizeSettings(
-        Permissions permissions, string? existingTopic, IEnumerable<(string Key, string? Value)> settings)
+        Permissions permissions,
+        string? existingTopic,
+        IEnumerable<(string Key, string? Value)> settings
+    )
     {
         foreach (var (key, value) in settings)
         {
@@ -28,15 +31,19 @@ internal static class ScheduleRules
                 continue;
             }
 
-            if (!permissions.Authorize(AclOperationCode.AlterConfigs, ResourceKind.Topic, destination)
-                || !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, destination))
+            if (
+                !permissions.Authorize(AclOperationCode.AlterConfigs, ResourceKind.Topic, destination)
+                || !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, destination)
+            )
             {
                 return $"Setting {key} requires the AlterConfigs and Write permissions on the topic '{destination}'.";
             }
 
-            if (existingTopic is not null
+            if (
+                existingTopic is not null
                 && permissions.Image.Configs.Find(new ConfigResource(ConfigKind.Topic, existingTopic), key)?.Trim() != destination
-                && !permissions.Authorize(AclOperationCode.Read, ResourceKind.Topic, existingTopic))
+                && !permissions.Authorize(AclOperationCode.Read, ResourceKind.Topic, existingTopic)
+            )
             {
                 return $"Changing {key} requires the Read permission on the topic '{existingTopic}', because its records are copied.";
             }

@@ -13,18 +13,22 @@ internal static class StreamsGroupRules
     /// <summary>A heartbeat requires Read on the group and Describe on each topic of its topology. The handler authorizes Create.</summary>
     public static RequestAuthorization Heartbeat(Permissions permissions, StreamsGroupHeartbeatRequest request) =>
         GroupRules.AuthorizeMember(
-            permissions, request.GroupId, TopologyChecks.GetTopics(request),
-            error => new StreamsGroupHeartbeatResponse { ErrorCode = error });
+            permissions,
+            request.GroupId,
+            TopologyChecks.GetTopics(request),
+            error => new StreamsGroupHeartbeatResponse { ErrorCode = error }
+        );
 
     /// <summary>Describing requires Describe on the group and on each topic of its topology.</summary>
     public static RequestAuthorization Describe(Permissions permissions, StreamsGroupDescribeRequest request)
     {
         var denied = GroupRules.RemoveDenied(permissions, AclOperationCode.Describe, request.GroupIds);
-        return RequestAuthorization.WithAmendment<StreamsGroupDescribeResponse>(response => response.Groups =
-        [
-            .. response.Groups.Select(Filter),
-            .. denied.Select(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.GroupAuthorizationFailed }),
-        ]);
+        return RequestAuthorization.WithAmendment<StreamsGroupDescribeResponse>(response =>
+            response.Groups = [
+                .. response.Groups.Select(Filter),
+                .. denied.Select(id => new DescribedGroup { GroupId = id, ErrorCode = ErrorCode.GroupAuthorizationFailed }),
+            ]
+        );
 
         DescribedGroup Filter(DescribedGroup group)
         {
@@ -33,11 +37,18 @@ internal static class StreamsGroupRules
                 group.AuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Group, group.GroupId);
             }
 
-            var topics = (group.Topology?.Subtopologies ?? []).SelectMany(each => each.SourceTopics.Concat(each.RepartitionSinkTopics)
-                .Concat(each.RepartitionSourceTopics.Concat(each.StateChangelogTopics).Select(topic => topic.Name)));
-            return GroupRules.MayDescribe(permissions, topics) ? group
-                : new DescribedGroup { GroupId = group.GroupId, ErrorCode = ErrorCode.TopicAuthorizationFailed,
-                    ErrorMessage = GroupRules.HiddenTopics };
+            var topics = (group.Topology?.Subtopologies ?? []).SelectMany(each =>
+                each.SourceTopics.Concat(each.RepartitionSinkTopics)
+                    .Concat(each.RepartitionSourceTopics.Concat(each.StateChangelogTopics).Select(topic => topic.Name))
+            );
+            return GroupRules.MayDescribe(permissions, topics)
+                ? group
+                : new DescribedGroup
+                {
+                    GroupId = group.GroupId,
+                    ErrorCode = ErrorCode.TopicAuthorizationFailed,
+                    ErrorMessage = GroupRules.HiddenTopics,
+                };
         }
     }
 }

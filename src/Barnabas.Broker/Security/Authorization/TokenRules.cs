@@ -15,29 +15,38 @@ internal static class TokenRules
         var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != permissions.Caller.Principal;
         return !isForAnother || permissions.Authorize(AclOperationCode.CreateTokens, ResourceKind.User, $"{type}:{name}")
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.Denied(new CreateDelegationTokenResponse
-            {
-                ErrorCode = ErrorCode.DelegationTokenAuthorizationFailed,
-                PrincipalType = type!,
-                PrincipalName = name!,
-                TokenRequesterPrincipalType = permissions.Caller.Principal.Type,
-                TokenRequesterPrincipalName = permissions.Caller.Principal.Name,
-                IssueTimestampMs = -1,
-                ExpiryTimestampMs = -1,
-                MaxTimestampMs = -1,
-            });
+            : RequestAuthorization.Denied(
+                new CreateDelegationTokenResponse
+                {
+                    ErrorCode = ErrorCode.DelegationTokenAuthorizationFailed,
+                    PrincipalType = type!,
+                    PrincipalName = name!,
+                    TokenRequesterPrincipalType = permissions.Caller.Principal.Type,
+                    TokenRequesterPrincipalName = permissions.Caller.Principal.Name,
+                    IssueTimestampMs = -1,
+                    ExpiryTimestampMs = -1,
+                    MaxTimestampMs = -1,
+                }
+            );
     }
 
     /// <summary>
     /// A principal sees the tokens that it owns, requested or may renew. Other tokens require a permission on the token or its owner.
     /// </summary>
     public static RequestAuthorization Describe(Permissions permissions, DescribeDelegationTokenRequest request) =>
-        RequestAuthorization.WithAmendment<DescribeDelegationTokenResponse>(response => response.Tokens.RemoveAll(token =>
-            !IsCaller(permissions, token.PrincipalType, token.PrincipalName)
-            && !IsCaller(permissions, token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
-            && !token.Renewers.Exists(renewer => IsCaller(permissions, renewer.PrincipalType, renewer.PrincipalName))
-            && !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.DelegationToken, token.TokenId)
-            && !permissions.IsAllowed(AclOperationCode.DescribeTokens, ResourceKind.User, $"{token.PrincipalType}:{token.PrincipalName}")));
+        RequestAuthorization.WithAmendment<DescribeDelegationTokenResponse>(response =>
+            response.Tokens.RemoveAll(token =>
+                !IsCaller(permissions, token.PrincipalType, token.PrincipalName)
+                && !IsCaller(permissions, token.TokenRequesterPrincipalType, token.TokenRequesterPrincipalName)
+                && !token.Renewers.Exists(renewer => IsCaller(permissions, renewer.PrincipalType, renewer.PrincipalName))
+                && !permissions.IsAllowed(AclOperationCode.Describe, ResourceKind.DelegationToken, token.TokenId)
+                && !permissions.IsAllowed(
+                    AclOperationCode.DescribeTokens,
+                    ResourceKind.User,
+                    $"{token.PrincipalType}:{token.PrincipalName}"
+                )
+            )
+        );
 
     private static bool IsCaller(Permissions permissions, string type, string name) =>
         permissions.Caller.Principal == new Principal(type, name);

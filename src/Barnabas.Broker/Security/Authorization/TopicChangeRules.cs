@@ -21,26 +21,37 @@ internal static class TopicChangeRules
             ? []
             : TopicRules.RemoveDenied(permissions, AclOperationCode.Create, request.Topics, topic => topic.Name);
         var messages = denied.ConvertAll(topic => (Item: topic, Message: "Authorization failed."));
-        messages.AddRange(Denials.RemoveWithMessages(request.Topics,
-            topic => ScheduleRules.AuthorizeSettings(permissions, null, topic.Configs.Select(config => (config.Name, config.Value)))
-                ?? MirrorRules.AuthorizeSettings(permissions, topic.Name, topic.Configs.Select(config => (config.Name, config.Value)))));
+        messages.AddRange(
+            Denials.RemoveWithMessages(request.Topics, topic =>
+                ScheduleRules.AuthorizeSettings(permissions, null, topic.Configs.Select(config => (config.Name, config.Value)))
+                ?? MirrorRules.AuthorizeSettings(permissions, topic.Name, topic.Configs.Select(config => (config.Name, config.Value)))
+            )
+        );
         return RequestAuthorization.WithAmendment<CreateTopicsResponse>(response =>
         {
             foreach (var topic in response.Topics)
             {
-                if (topic.ErrorCode == ErrorCode.None
-                    && !permissions.IsAllowed(AclOperationCode.DescribeConfigs, ResourceKind.Topic, topic.Name))
+                if (
+                    topic.ErrorCode == ErrorCode.None
+                    && !permissions.IsAllowed(AclOperationCode.DescribeConfigs, ResourceKind.Topic, topic.Name)
+                )
                 {
                     topic.TopicConfigErrorCode = Forbidden;
                     (topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (-1, -1, []);
                 }
             }
 
-            response.Topics.AddRange(messages.DistinctBy(denial => denial.Item.Name).Select(denial =>
-                new CreateTopicsResponse.CreatableTopicResult
-                {
-                    Name = denial.Item.Name, ErrorCode = Forbidden, ErrorMessage = denial.Message, Configs = [],
-                }));
+            response.Topics.AddRange(
+                messages
+                    .DistinctBy(denial => denial.Item.Name)
+                    .Select(denial => new CreateTopicsResponse.CreatableTopicResult
+                    {
+                        Name = denial.Item.Name,
+                        ErrorCode = Forbidden,
+                        ErrorMessage = denial.Message,
+                        Configs = [],
+                    })
+            );
         });
     }
 
@@ -80,8 +91,11 @@ internal static class TopicChangeRules
                 return false;
             }
 
-            denied.Add(isVisible ? CreateTopicError(topic!.Name, topic.Id, Forbidden, Denials.GetMessage(Forbidden))
-                : CreateTopicError(name, id, Forbidden, Denials.GetMessage(Forbidden)));
+            denied.Add(
+                isVisible
+                    ? CreateTopicError(topic!.Name, topic.Id, Forbidden, Denials.GetMessage(Forbidden))
+                    : CreateTopicError(name, id, Forbidden, Denials.GetMessage(Forbidden))
+            );
             return true;
         }
     }
@@ -89,20 +103,36 @@ internal static class TopicChangeRules
     /// <summary>Adding partitions requires Alter on the topic.</summary>
     public static RequestAuthorization CreatePartitions(Permissions permissions, CreatePartitionsRequest request)
     {
-        var denied = TopicRules.RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name)
+        var denied = TopicRules
+            .RemoveDenied(permissions, AclOperationCode.Alter, request.Topics, topic => topic.Name)
             .ConvertAll(topic => (topic.Name, Message: (string?)null));
-        denied.AddRange(Denials
-            .RemoveWithMessages(request.Topics, topic => ScheduleRules.AuthorizeGrowth(permissions, topic.Name, topic.Count))
-            .Select(denial => (denial.Item.Name, (string?)denial.Message)));
+        denied.AddRange(
+            Denials
+                .RemoveWithMessages(request.Topics, topic => ScheduleRules.AuthorizeGrowth(permissions, topic.Name, topic.Count))
+                .Select(denial => (denial.Item.Name, (string?)denial.Message))
+        );
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<CreatePartitionsResponse>(response => response.Results.AddRange(
-            denied.DistinctBy(topic => topic.Name).Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
-            {
-                Name = topic.Name, ErrorCode = Forbidden, ErrorMessage = topic.Message,
-            })));
+            : RequestAuthorization.WithAmendment<CreatePartitionsResponse>(response =>
+                response.Results.AddRange(
+                    denied
+                        .DistinctBy(topic => topic.Name)
+                        .Select(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
+                        {
+                            Name = topic.Name,
+                            ErrorCode = Forbidden,
+                            ErrorMessage = topic.Message,
+                        })
+                )
+            );
     }
 
     private static DeleteTopicsResponse.DeletableTopicResult CreateTopicError(string? name, Uuid id, ErrorCode error, string message) =>
-        new() { Name = name, TopicId = id, ErrorCode = error, ErrorMessage = message };
+        new()
+        {
+            Name = name,
+            TopicId = id,
+            ErrorCode = error,
+            ErrorMessage = message,
+        };
 }

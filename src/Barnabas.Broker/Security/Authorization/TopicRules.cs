@@ -28,9 +28,11 @@ internal static class TopicRules
 
             if (request.IncludeTopicAuthorizedOperations)
             {
-                response.Topics.ForEach(topic => topic.TopicAuthorizedOperations = topic.Name is null
-                    ? 0
-                    : permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name));
+                response.Topics.ForEach(topic =>
+                    topic.TopicAuthorizedOperations = topic.Name is null
+                        ? 0
+                        : permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name)
+                );
             }
 
             if (request.IncludeClusterAuthorizedOperations)
@@ -49,9 +51,13 @@ internal static class TopicRules
     {
         // An empty list means all topics, so a request whose topics are all denied must not reach the handler.
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name)
-            .Select(topic =>
-                new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic { ErrorCode = Forbidden, Name = topic.Name })
-            .DistinctBy(topic => topic.Name).ToList();
+            .Select(topic => new DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic
+            {
+                ErrorCode = Forbidden,
+                Name = topic.Name,
+            })
+            .DistinctBy(topic => topic.Name)
+            .ToList();
         if (denied.Count > 0 && request.Topics.Count == 0)
         {
             return RequestAuthorization.Denied(new DescribeTopicPartitionsResponse { Topics = denied });
@@ -59,8 +65,9 @@ internal static class TopicRules
 
         return RequestAuthorization.WithAmendment<DescribeTopicPartitionsResponse>(response =>
         {
-            response.Topics.ForEach(
-                topic => topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!));
+            response.Topics.ForEach(topic =>
+                topic.TopicAuthorizedOperations = permissions.GetAuthorizedOperations(ResourceKind.Topic, topic.Name!)
+            );
             response.Topics.AddRange(denied);
         });
     }
@@ -71,16 +78,19 @@ internal static class TopicRules
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Name);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<ListOffsetsResponse>(response => response.Topics.AddRange(
-            denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
-            {
-                Name = topic.Name,
-                Partitions = topic.Partitions.ConvertAll(partition =>
-                    new ListOffsetsResponse.ListOffsetsPartitionResponse
+            : RequestAuthorization.WithAmendment<ListOffsetsResponse>(response =>
+                response.Topics.AddRange(
+                    denied.ConvertAll(topic => new ListOffsetsResponse.ListOffsetsTopicResponse
                     {
-                        PartitionIndex = partition.PartitionIndex, ErrorCode = Forbidden,
-                    }),
-            })));
+                        Name = topic.Name,
+                        Partitions = topic.Partitions.ConvertAll(partition => new ListOffsetsResponse.ListOffsetsPartitionResponse
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            ErrorCode = Forbidden,
+                        }),
+                    })
+                )
+            );
     }
 
     /// <summary>Followers have ClusterAction, and need no permission on individual topics.</summary>
@@ -94,13 +104,19 @@ internal static class TopicRules
         var denied = RemoveDenied(permissions, AclOperationCode.Describe, request.Topics, topic => topic.Topic);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<OffsetForLeaderEpochResponse>(response => response.Topics.AddRange(
-            denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
-            {
-                Topic = topic.Topic,
-                Partitions = topic.Partitions.ConvertAll(partition =>
-                    new OffsetForLeaderEpochResponse.EpochEndOffset { Partition = partition.Partition, ErrorCode = Forbidden }),
-            })));
+            : RequestAuthorization.WithAmendment<OffsetForLeaderEpochResponse>(response =>
+                response.Topics.AddRange(
+                    denied.ConvertAll(topic => new OffsetForLeaderEpochResponse.OffsetForLeaderTopicResult
+                    {
+                        Topic = topic.Topic,
+                        Partitions = topic.Partitions.ConvertAll(partition => new OffsetForLeaderEpochResponse.EpochEndOffset
+                        {
+                            Partition = partition.Partition,
+                            ErrorCode = Forbidden,
+                        }),
+                    })
+                )
+            );
     }
 
     /// <summary>Deleting records requires Delete on the topic.</summary>
@@ -109,15 +125,20 @@ internal static class TopicRules
         var denied = RemoveDenied(permissions, AclOperationCode.Delete, request.Topics, topic => topic.Name);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<DeleteRecordsResponse>(response => response.Topics.AddRange(
-            denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
-            {
-                Name = topic.Name,
-                Partitions = topic.Partitions.ConvertAll(partition => new DeleteRecordsResponse.DeleteRecordsPartitionResult
-                {
-                    PartitionIndex = partition.PartitionIndex, LowWatermark = -1, ErrorCode = Forbidden,
-                }),
-            })));
+            : RequestAuthorization.WithAmendment<DeleteRecordsResponse>(response =>
+                response.Topics.AddRange(
+                    denied.ConvertAll(topic => new DeleteRecordsResponse.DeleteRecordsTopicResult
+                    {
+                        Name = topic.Name,
+                        Partitions = topic.Partitions.ConvertAll(partition => new DeleteRecordsResponse.DeleteRecordsPartitionResult
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            LowWatermark = -1,
+                            ErrorCode = Forbidden,
+                        }),
+                    })
+                )
+            );
     }
 
     /// <summary>Describing producers requires Read on the topic.</summary>
@@ -126,16 +147,20 @@ internal static class TopicRules
         var denied = RemoveDenied(permissions, AclOperationCode.Read, request.Topics, topic => topic.Name);
         return denied.Count == 0
             ? RequestAuthorization.Allowed
-            : RequestAuthorization.WithAmendment<DescribeProducersResponse>(response => response.Topics.AddRange(
-            denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
-            {
-                Name = topic.Name,
-                Partitions = topic.PartitionIndexes.ConvertAll(partition =>
-                    new DescribeProducersResponse.PartitionResponse
+            : RequestAuthorization.WithAmendment<DescribeProducersResponse>(response =>
+                response.Topics.AddRange(
+                    denied.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
                     {
-                        PartitionIndex = partition, ErrorCode = Forbidden, ErrorMessage = Denials.GetMessage(Forbidden),
-                    }),
-            })));
+                        Name = topic.Name,
+                        Partitions = topic.PartitionIndexes.ConvertAll(partition => new DescribeProducersResponse.PartitionResponse
+                        {
+                            PartitionIndex = partition,
+                            ErrorCode = Forbidden,
+                            ErrorMessage = Denials.GetMessage(Forbidden),
+                        }),
+                    })
+                )
+            );
     }
 
     /// <summary>Removes the unauthorized topics from a request, and returns them.</summary>
@@ -143,13 +168,17 @@ internal static class TopicRules
         Denials.RemoveDenied(topics, topic => permissions.Authorize(operation, ResourceKind.Topic, getName(topic)));
 
     private static bool IsDenied(
-        Permissions permissions, MetadataRequest request, MetadataRequest.MetadataRequestTopic topic,
-        List<MetadataResponse.MetadataResponseTopic> denied)
+        Permissions permissions,
+        MetadataRequest request,
+        MetadataRequest.MetadataRequestTopic topic,
+        List<MetadataResponse.MetadataResponseTopic> denied
+    )
     {
         var isById = topic.TopicId != Uuid.Zero;
-        var found = isById
-            ? permissions.Image.Topics.Find(topic.TopicId)
-            : topic.Name is null ? null : permissions.Image.Topics.Find(topic.Name);
+        var found =
+            isById ? permissions.Image.Topics.Find(topic.TopicId)
+            : topic.Name is null ? null
+            : permissions.Image.Topics.Find(topic.Name);
         if ((found?.Name ?? topic.Name) is not { } name)
         {
             // Unknown IDs reveal nothing, and the handler rejects a topic without a name.
@@ -158,15 +187,32 @@ internal static class TopicRules
 
         if (!permissions.Authorize(AclOperationCode.Describe, ResourceKind.Topic, name))
         {
-            denied.Add(new() { ErrorCode = Forbidden, Name = isById ? null : name, TopicId = isById ? topic.TopicId : Uuid.Zero });
+            denied.Add(
+                new()
+                {
+                    ErrorCode = Forbidden,
+                    Name = isById ? null : name,
+                    TopicId = isById ? topic.TopicId : Uuid.Zero,
+                }
+            );
             return true;
         }
 
         var isCreated = found is null && request.AllowAutoTopicCreation && permissions.AutoCreatesTopics;
-        if (isCreated && !permissions.IsAllowed(AclOperationCode.Create)
-            && !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name))
+        if (
+            isCreated
+            && !permissions.IsAllowed(AclOperationCode.Create)
+            && !permissions.Authorize(AclOperationCode.Create, ResourceKind.Topic, name)
+        )
         {
-            denied.Add(new() { ErrorCode = Forbidden, Name = name, IsInternal = TopicNames.IsInternal(name) });
+            denied.Add(
+                new()
+                {
+                    ErrorCode = Forbidden,
+                    Name = name,
+                    IsInternal = TopicNames.IsInternal(name),
+                }
+            );
             return true;
         }
 

@@ -37,8 +37,10 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
         var isMatch = IsSame(password, expected ?? "") | IsSame(password, AsJavaReadsIt(expected ?? ""));
         if (!(isMatch & isKnown))
         {
-            return new SaslResult.Rejected(
-                isKnown ? "the password is wrong" : "the user does not exist") { ClientMessage = InvalidCredentialsMessage };
+            return new SaslResult.Rejected(isKnown ? "the password is wrong" : "the user does not exist")
+            {
+                ClientMessage = InvalidCredentialsMessage,
+            };
         }
 
         return authorizationId.Length == 0 || authorizationId == user

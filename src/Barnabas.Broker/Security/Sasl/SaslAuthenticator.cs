@@ -56,8 +56,13 @@ internal sealed class SaslAuthenticator : TimerEntry
             return null;
         }
 
-        return !_hasSucceeded ? api == ApiKey.ApiVersions ? null : $"the client sent {api} before authenticating"
-            : _connection.Loop.NowUs < _sessionEndUs ? null : "the client's session expired without reauthentication";
+        return !_hasSucceeded
+            ? api == ApiKey.ApiVersions
+                ? null
+                : $"the client sent {api} before authenticating"
+            : _connection.Loop.NowUs < _sessionEndUs
+                ? null
+                : "the client's session expired without reauthentication";
     }
 
     /// <summary>
@@ -69,9 +74,13 @@ internal sealed class SaslAuthenticator : TimerEntry
         if (chosen is null || (_hasSucceeded && chosen.Name != _mechanism!.Name))
         {
             _options.OnFailure(
-                null, _connection.RemoteEndPoint.Address, mechanism, chosen is null
+                null,
+                _connection.RemoteEndPoint.Address,
+                mechanism,
+                chosen is null
                     ? "the mechanism is not enabled on this listener"
-                    : "the client previously authenticated with another mechanism");
+                    : "the client previously authenticated with another mechanism"
+            );
             return false;
         }
 
@@ -84,10 +93,13 @@ internal sealed class SaslAuthenticator : TimerEntry
     {
         if (_server is null)
         {
-            request.Complete(new SaslAuthenticateResponse
-            {
-                ErrorCode = ErrorCode.IllegalSaslState, ErrorMessage = "SaslAuthenticate request received after successful authentication",
-            });
+            request.Complete(
+                new SaslAuthenticateResponse
+                {
+                    ErrorCode = ErrorCode.IllegalSaslState,
+                    ErrorMessage = "SaslAuthenticate request received after successful authentication",
+                }
+            );
             return;
         }
 
@@ -120,23 +132,29 @@ internal sealed class SaslAuthenticator : TimerEntry
                 Accept(request, accepted);
                 break;
             case SaslResult.Accepted accepted:
-                Reject(request, server, new SaslResult.Rejected($"{_connection.Principal} tried to reauthenticate as another principal")
-                {
-                    ClientMessage = $"This connection belongs to {_connection.Principal}. Open a new one for {accepted.Principal}.",
-                });
+                Reject(
+                    request,
+                    server,
+                    new SaslResult.Rejected($"{_connection.Principal} tried to reauthenticate as another principal")
+                    {
+                        ClientMessage = $"This connection belongs to {_connection.Principal}. Open a new one for {accepted.Principal}.",
+                    }
+                );
                 break;
             case var result:
-                Reject(request, server,
-                    result as SaslResult.Rejected ?? new SaslResult.Rejected("the credentials cannot be verified at the moment"));
+                Reject(
+                    request,
+                    server,
+                    result as SaslResult.Rejected ?? new SaslResult.Rejected("the credentials cannot be verified at the moment")
+                );
                 break;
         }
     }
 
     private void Accept(Request request, SaslResult.Accepted accepted)
     {
-        var validMs = accepted.ExpiresAtMs == long.MaxValue
-            ? long.MaxValue
-            : Math.Max(accepted.ExpiresAtMs - _connection.Loop.NowWallMs, 1);
+        var validMs =
+            accepted.ExpiresAtMs == long.MaxValue ? long.MaxValue : Math.Max(accepted.ExpiresAtMs - _connection.Loop.NowWallMs, 1);
         var sessionMs = Math.Min(validMs, _mechanism!.MaxSessionMs > 0 ? _mechanism.MaxSessionMs : long.MaxValue);
         _sessionEndUs = _connection.Loop.DueIn(sessionMs);
         _connection.Principal = accepted.Principal;
@@ -149,9 +167,12 @@ internal sealed class SaslAuthenticator : TimerEntry
 
     private void Reject(Request request, ISaslServer server, SaslResult.Rejected rejected)
     {
-        _options.OnFailure(server.ClaimedUser.Length > 0
-            ? server.ClaimedUser
-            : null, _connection.RemoteEndPoint.Address, _mechanism!.Name, rejected.Reason);
+        _options.OnFailure(
+            server.ClaimedUser.Length > 0 ? server.ClaimedUser : null,
+            _connection.RemoteEndPoint.Address,
+            _mechanism!.Name,
+            rejected.Reason
+        );
         var phase = _hasSucceeded ? "re-authentication" : "authentication";
         var errorMessage = rejected.ClientMessage
             ?? $"Authentication failed: invalid credentials with SASL mechanism {_mechanism.Name}. Check them and retry {phase}.";
@@ -167,7 +188,8 @@ internal sealed class SaslAuthenticator : TimerEntry
             else
             {
                 request.Complete(
-                    new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = errorMessage });
+                    new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = errorMessage }
+                );
             }
         }).Set(_options.FailureDelayMs);
     }
@@ -181,7 +203,14 @@ internal sealed class SaslAuthenticator : TimerEntry
         }
         else
         {
-            request.Complete(new SaslAuthenticateResponse { ErrorMessage = "", AuthBytes = message, SessionLifetimeMs = lifetimeMs });
+            request.Complete(
+                new SaslAuthenticateResponse
+                {
+                    ErrorMessage = "",
+                    AuthBytes = message,
+                    SessionLifetimeMs = lifetimeMs,
+                }
+            );
         }
     }
 }

@@ -23,7 +23,8 @@ namespace Barnabas.Broker.Security.Sasl;
 internal sealed class SaslManager
 {
     private const int NonceBytes = 24;
-    private const string Source = "login", ControllerKey = "sasl.mechanism.controller.protocol";
+    private const string Source = "login",
+        ControllerKey = "sasl.mechanism.controller.protocol";
 
     private readonly IClock _clock;
     private readonly OperatorLog _log;
@@ -34,8 +35,15 @@ internal sealed class SaslManager
     private readonly Dictionary<NodeTokenConfig, NodeToken> _tokens = [];
     private Dictionary<string, SaslListenerOptions> _listeners = [];
 
-    private SaslManager(BrokerConfig config, PeerListener brokers, PeerListener controllers, Loop background, IClock clock, OperatorLog log,
-        AuthenticationFailedHandler failed)
+    private SaslManager(
+        BrokerConfig config,
+        PeerListener brokers,
+        PeerListener controllers,
+        Loop background,
+        IClock clock,
+        OperatorLog log,
+        AuthenticationFailedHandler failed
+    )
     {
         (_clock, _log, _failed, _background) = (clock, log, failed, background);
         _users = new ScramUsers(() => Metadata?.Image.Security ?? SecurityImage.Empty, () => ClusterId, config.Tokens?.Keys, background);
@@ -44,9 +52,11 @@ internal sealed class SaslManager
         ToControllers = config.Attempt(() => CreateCredentials(controllers, ControllerKey));
         if (config is { HasController: true, HasPeers: true } && ToControllers?.Mechanism is ScramMechanism scram)
         {
-            throw new StartupException($"{config.GetOrigin(ControllerKey)}: {ControllerKey} is {scram.Name}, "
-                + $"which controllers cannot use to authenticate to each other: its credentials "
-                + "are stored in the metadata log, which needs a quorum first; use PLAIN with SASL_SSL, or SSL with client certificates");
+            throw new StartupException(
+                $"{config.GetOrigin(ControllerKey)}: {ControllerKey} is {scram.Name}, "
+                    + $"which controllers cannot use to authenticate to each other: its credentials "
+                    + "are stored in the metadata log, which needs a quorum first; use PLAIN with SASL_SSL, or SSL with client certificates"
+            );
         }
 
         // A single node has no peers to authenticate to, and needs no credentials until others join.
@@ -92,7 +102,12 @@ internal sealed class SaslManager
     /// <param name="failed">Called when a client fails to authenticate.</param>
     /// <exception cref="StartupException">A setting is missing or invalid.</exception>
     public static SaslManager? Open(
-        BrokerConfig config, ILoopHost background, IClock clock, OperatorLog log, AuthenticationFailedHandler failed)
+        BrokerConfig config,
+        ILoopHost background,
+        IClock clock,
+        OperatorLog log,
+        AuthenticationFailedHandler failed
+    )
     {
         var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
         if (!brokers.UsesSasl && !controllers.UsesSasl && !config.Listeners.Any(listener => listener.UsesSasl))
@@ -150,17 +165,27 @@ internal sealed class SaslManager
         foreach (var listener in config.Listeners.Where(listener => listener.UsesSasl))
         {
             var settings = SaslConfigReader.Read(config, listener.Name);
-            if (listener.Protocol == SecurityProtocol.SaslPlaintext && !IPAddress.IsLoopback(listener.Bind.Address)
-                && settings.Mechanisms.FirstOrDefault(offered => ScramHash.Find(offered.Mechanism) is null) is { } unprotected)
+            if (
+                listener.Protocol == SecurityProtocol.SaslPlaintext
+                && !IPAddress.IsLoopback(listener.Bind.Address)
+                && settings.Mechanisms.FirstOrDefault(offered => ScramHash.Find(offered.Mechanism) is null) is { } unprotected
+            )
             {
-                _log.Warn(Source, $"listener {listener.Name} accepts {unprotected.Mechanism} without TLS: "
-                    + $"anyone on the network path can read passwords and tokens; use SASL_SSL");
+                _log.Warn(
+                    Source,
+                    $"listener {listener.Name} accepts {unprotected.Mechanism} without TLS: "
+                        + $"anyone on the network path can read passwords and tokens; use SASL_SSL"
+                );
             }
 
-            listeners.Add(listener.Name, new SaslListenerOptions([.. settings.Mechanisms.Select(CreateMechanism)], _failed)
-            {
-                MaxFrameBytes = settings.MaxFrameBytes, FailureDelayMs = settings.FailureDelayMs,
-            });
+            listeners.Add(
+                listener.Name,
+                new SaslListenerOptions([.. settings.Mechanisms.Select(CreateMechanism)], _failed)
+                {
+                    MaxFrameBytes = settings.MaxFrameBytes,
+                    FailureDelayMs = settings.FailureDelayMs,
+                }
+            );
         }
 
         return listeners;
@@ -185,9 +210,15 @@ internal sealed class SaslManager
     }
 
     // An issuer's cached keys survive changes of unrelated settings.
-    private SigningKeys GetSigningKeys(BearerConfig bearer, WebDocumentRequest request) => _issuers.GetOrAdd(
-        (request, bearer.RefreshMs, bearer.RetryMs),
-        _ => new SigningKeys(done => WebDocument.Fetch(request, done), _background, _clock, bearer.RefreshMs, bearer.RetryMs, Warn));
+    private SigningKeys GetSigningKeys(BearerConfig bearer, WebDocumentRequest request) =>
+        _issuers.GetOrAdd((request, bearer.RefreshMs, bearer.RetryMs), _ => new SigningKeys(
+            done => WebDocument.Fetch(request, done),
+            _background,
+            _clock,
+            bearer.RefreshMs,
+            bearer.RetryMs,
+            Warn
+        ));
 
     /// <summary>Returns this node's OAuth token, which brokers and controllers share if their token settings are equal.</summary>
     private NodeToken GetToken(NodeTokenConfig config, Loop loop)
@@ -196,8 +227,10 @@ internal sealed class SaslManager
         {
             if (config.Endpoint is { Scheme: "http", IsLoopback: false })
             {
-                Warn($"this node fetches its token from {config} without TLS: "
-                    + $"anyone on the network path can read the client secret; use https");
+                Warn(
+                    $"this node fetches its token from {config} without TLS: "
+                        + $"anyone on the network path can read the client secret; use https"
+                );
             }
 
             var randomness = new Randomness(BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong))));

@@ -26,8 +26,9 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     {
         // Rendezvous hashing picks the shape, so that a user name keeps its shape when other shapes are added or removed.
         var seed = DeriveSeed($"user {hash.Name} {name}");
-        var shape = GetShapes(image)[hash.Type].MaxBy(
-            entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long)))) ?? DefaultShape;
+        var shape = GetShapes(image)[hash.Type]
+            .MaxBy(entry => BinaryPrimitives.ReadInt64BigEndian(DeriveBytes(seed, $"lot {entry}", sizeof(long))))
+            ?? DefaultShape;
         return (DeriveSalt(seed, shape), shape.Iterations);
     }
 
@@ -44,10 +45,18 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
     {
         if (_cache is not { } cache || cache.Image != image)
         {
-            _cache = cache = new ShapeCache(image, image.ScramCredentials
-                .Select(user => (user.Mechanism,
-                    Shape: new Shape(user.Iterations, user.Salt.Length, !user.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits))))
-                .Distinct().ToLookup(entry => entry.Mechanism, entry => entry.Shape));
+            _cache = cache = new ShapeCache(
+                image,
+                image
+                    .ScramCredentials.Select(user =>
+                        (
+                            user.Mechanism,
+                            Shape: new Shape(user.Iterations, user.Salt.Length, !user.Salt.AsSpan().ContainsAnyExcept(ScramHash.SaltDigits))
+                        )
+                    )
+                    .Distinct()
+                    .ToLookup(entry => entry.Mechanism, entry => entry.Shape)
+            );
         }
 
         return cache.Shapes;
@@ -60,8 +69,12 @@ internal sealed class ScramDecoys(Func<string> clusterId, TokenKeys? tokens)
         {
             // Imitates the salts of Kafka's tools, which are 130-bit numbers in base 36. A salt that needs one extra digit starts with a
             // value from "10" to "1o".
-            var digit = (salt.Length - ScramHash.SaltBytes, i) switch { (1, 0) => 1, (1, 1) => salt[i] % 25, _ =>
-                salt[i] % ScramHash.SaltDigits.Length };
+            var digit = (salt.Length - ScramHash.SaltBytes, i) switch
+            {
+                (1, 0) => 1,
+                (1, 1) => salt[i] % 25,
+                _ => salt[i] % ScramHash.SaltDigits.Length,
+            };
             salt[i] = ScramHash.SaltDigits[digit];
         }
 

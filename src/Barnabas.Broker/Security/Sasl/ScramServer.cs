@@ -18,7 +18,10 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
     // This is "n,," in Base64, which means no channel binding. The Java client sends it regardless of its actual GS2 header.
     private const string NoChannelBinding = "biws";
 
-    private string _header = "", _first = "", _challenge = "", _clientNonce = "";
+    private string _header = "",
+        _first = "",
+        _challenge = "",
+        _clientNonce = "";
     private ScramSecret? _secret;
     private bool _isDelegationToken;
 
@@ -36,16 +39,22 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         var end = text.IndexOf(',', Math.Min(2, text.Length));
         if (end < 0 || text[0] is not ('n' or 'y') || text[1] != ',')
         {
-            return new SaslResult.Rejected(text.StartsWith("p=", StringComparison.Ordinal)
-                ? "the client requested channel binding, which is not supported"
-                : MalformedMessage);
+            return new SaslResult.Rejected(
+                text.StartsWith("p=", StringComparison.Ordinal)
+                    ? "the client requested channel binding, which is not supported"
+                    : MalformedMessage
+            );
         }
 
         (_header, _first) = (text[..(end + 1)], text[(end + 1)..]);
         var authorizationId = ScramText.Field(_header[2..], "a") ?? "";
-        if (!_first.StartsWith("n=", StringComparison.Ordinal) || !ScramText.TryUnescapeName(ScramText.Field(_first, "n")!, out var name)
+        if (
+            !_first.StartsWith("n=", StringComparison.Ordinal)
+            || !ScramText.TryUnescapeName(ScramText.Field(_first, "n")!, out var name)
             || !ScramText.TryUnescapeName(authorizationId, out var authorizationName)
-            || ScramText.Field(_first, "r") is not { Length: > 0 } clientNonce || name.Length == 0)
+            || ScramText.Field(_first, "r") is not { Length: > 0 } clientNonce
+            || name.Length == 0
+        )
         {
             return new SaslResult.Rejected(MalformedMessage);
         }
@@ -88,8 +97,11 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         // Before version 2.6.1, librdkafka sends its client nonce twice. Accepting that is safe, because the proof covers the whole message
         // and the challenge.
         var combinedNonce = _clientNonce + nonce;
-        if (ScramText.Field(withoutProof, "r") is var receivedNonce && receivedNonce != combinedNonce
-            && receivedNonce != _clientNonce + combinedNonce)
+        if (
+            ScramText.Field(withoutProof, "r") is var receivedNonce
+            && receivedNonce != combinedNonce
+            && receivedNonce != _clientNonce + combinedNonce
+        )
         {
             return new SaslResult.Rejected("the nonce does not match the challenge");
         }
@@ -98,9 +110,12 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
         var clientKey = ScramHash.Xor(proof, hash.Sign(secret.StoredKey, authMessage));
         return CryptographicOperations.FixedTimeEquals(hash.StoredKey(clientKey), secret.StoredKey) && secret.Principal is { } principal
             ? new SaslResult.Accepted(
-                Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(hash.Sign(secret.ServerKey, authMessage))}"), principal)
+                Encoding.UTF8.GetBytes($"v={Convert.ToBase64String(hash.Sign(secret.ServerKey, authMessage))}"),
+                principal
+            )
             {
-                ExpiresAtMs = secret.ExpiresAtMs, IsDelegationToken = _isDelegationToken,
+                ExpiresAtMs = secret.ExpiresAtMs,
+                IsDelegationToken = _isDelegationToken,
             }
             : new SaslResult.Rejected(secret.Error ?? "the password is wrong");
     }

@@ -28,7 +28,8 @@ internal sealed class ScramUsers(Func<SecurityImage> getImage, Func<string> clus
         // The decoy is computed for every user, so that timing does not reveal which users exist.
         var image = getImage();
         var (salt, iterations) = _decoys.ForUser(hash, name, image);
-        return image.FindScramCredential(name, hash.Type) is not { } found ? CreateDecoy(hash, salt, iterations, "the user does not exist")
+        return image.FindScramCredential(name, hash.Type) is not { } found
+            ? CreateDecoy(hash, salt, iterations, "the user does not exist")
             : new ScramSecret(new Principal(Principal.UserType, name), found.Salt, found.StoredKey, found.ServerKey, found.Iterations);
     }
 
@@ -38,9 +39,13 @@ internal sealed class ScramUsers(Func<SecurityImage> getImage, Func<string> clus
         var image = getImage();
         if (tokens is null || image.FindToken(id) is not { } token)
         {
-            return CreateTokenDecoy(hash, id, tokens is null
-                ? "delegation tokens are disabled, because delegation.token.secret.key is not set"
-                : "the token does not exist");
+            return CreateTokenDecoy(
+                hash,
+                id,
+                tokens is null
+                    ? "delegation tokens are disabled, because delegation.token.secret.key is not set"
+                    : "the token does not exist"
+            );
         }
 
         return DelegationTokens.IsExpired(token, nowMs) ? CreateTokenDecoy(hash, id, "the token has expired")
@@ -49,20 +54,28 @@ internal sealed class ScramUsers(Func<SecurityImage> getImage, Func<string> clus
     }
 
     /// <summary>Computes and caches a delegation token's SCRAM credential on the background loop.</summary>
-    public void PrepareToken(ScramHash hash, string id, Action done) => backgroundLoop.Post(new ActionTask(() =>
-    {
-        // The cache avoids repeated hashing, but must not grow without bound.
-        if (_prepared.Count >= MaxPrepared)
-        {
-            _prepared.Clear();
-        }
+    public void PrepareToken(ScramHash hash, string id, Action done) =>
+        backgroundLoop.Post(
+            new ActionTask(() =>
+            {
+                // The cache avoids repeated hashing, but must not grow without bound.
+                if (_prepared.Count >= MaxPrepared)
+                {
+                    _prepared.Clear();
+                }
 
-        var salt = _decoys.ForToken(hash, id);
-        var salted = hash.SaltPassword(Convert.ToBase64String(tokens!.ComputeHmac(id)), salt, ScramHash.MinIterations);
-        _prepared[(id, hash.Type)] =
-            new ScramSecret(null, salt, hash.StoredKey(hash.ClientKey(salted)), hash.ServerKey(salted), ScramHash.MinIterations);
-        done();
-    }));
+                var salt = _decoys.ForToken(hash, id);
+                var salted = hash.SaltPassword(Convert.ToBase64String(tokens!.ComputeHmac(id)), salt, ScramHash.MinIterations);
+                _prepared[(id, hash.Type)] = new ScramSecret(
+                    null,
+                    salt,
+                    hash.StoredKey(hash.ClientKey(salted)),
+                    hash.ServerKey(salted),
+                    ScramHash.MinIterations
+                );
+                done();
+            })
+        );
 
     private ScramSecret CreateTokenDecoy(ScramHash hash, string id, string error) =>
         CreateDecoy(hash, _decoys.ForToken(hash, id), ScramHash.MinIterations, error);

@@ -52,14 +52,18 @@ internal sealed class CaUsageTracker
     {
         lock (_lock)
         {
-            return [.. _all.SelectMany(
-                authority => authority.Value.Select(pair => (authority.Key, pair.Key, pair.Value.Open > 0 ? nowMs : pair.Value.LastMs)))];
+            return
+            [
+                .. _all.SelectMany(authority =>
+                    authority.Value.Select(pair => (authority.Key, pair.Key, pair.Value.Open > 0 ? nowMs : pair.Value.LastMs))
+                ),
+            ];
         }
     }
 
     private static bool TryEvictOldest(Dictionary<string, Usage> subjects) =>
         subjects.Keys.Where(subject => subjects[subject].Open == 0).MinBy(subject => subjects[subject].LastMs) is { } oldest
-            && subjects.Remove(oldest);
+        && subjects.Remove(oldest);
 
     /// <summary>The connections of one subject. Guarded by its owner's lock.</summary>
     internal sealed class Usage

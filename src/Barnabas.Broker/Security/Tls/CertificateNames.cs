@@ -19,7 +19,8 @@ public sealed class CertificateNames
     /// <exception cref="ArgumentException">The rules are invalid, or a listener must be specified.</exception>
     public static CertificateNames FromSettings(IEnumerable<KeyValuePair<string, string>> settings, string? listener, string origin)
     {
-        var rules = settings.Where(setting => setting.Key.EndsWith(PrincipalMapping.Key, StringComparison.Ordinal))
+        var rules = settings
+            .Where(setting => setting.Key.EndsWith(PrincipalMapping.Key, StringComparison.Ordinal))
             .GroupBy(setting => setting.Key)
             .ToDictionary(group => group.Key, group => group.Last().Value, StringComparer.Ordinal);
         if (listener is null && rules.Keys.FirstOrDefault(key => key != PrincipalMapping.Key) is { } listenerKey)
@@ -29,9 +30,14 @@ public sealed class CertificateNames
 
         try
         {
-            return new CertificateNames(PrincipalMapping.Read(
-                (listener is null ? null : rules.GetValueOrDefault(ConfigLoader.GetListenerPrefix(listener) + PrincipalMapping.Key))
-                ?? rules.GetValueOrDefault(PrincipalMapping.Key) ?? PrincipalMapping.Default, origin));
+            return new CertificateNames(
+                PrincipalMapping.Read(
+                    (listener is null ? null : rules.GetValueOrDefault(ConfigLoader.GetListenerPrefix(listener) + PrincipalMapping.Key))
+                        ?? rules.GetValueOrDefault(PrincipalMapping.Key)
+                        ?? PrincipalMapping.Default,
+                    origin
+                )
+            );
         }
         catch (StartupException exception)
         {

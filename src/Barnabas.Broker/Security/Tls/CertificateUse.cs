@@ -6,7 +6,9 @@ namespace Barnabas.Broker.Security.Tls;
 /// <summary>Checks whether a node's certificate suits its purpose. Stateless.</summary>
 public static class CertificateUse
 {
-    private const string AnyUsageOid = "2.5.29.37.0", ServerAuthOid = "1.3.6.1.5.5.7.3.1", ClientAuthOid = "1.3.6.1.5.5.7.3.2";
+    private const string AnyUsageOid = "2.5.29.37.0",
+        ServerAuthOid = "1.3.6.1.5.5.7.3.1",
+        ClientAuthOid = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>Returns the reason why peers will reject the certificate, or null.</summary>
     /// <param name="certificate">The node's certificate.</param>
@@ -21,11 +23,15 @@ public static class CertificateUse
                     + "set barnabas.ssl.client.keystore.location to a keystore with a client certificate"
                 : "the certificate is not valid for server authentication, so clients will reject it"
             : host is not null && !certificate.MatchesHostname(host)
-                ? $"the certificate does not include the advertised host {host}, so clients will reject it" : null;
+                ? $"the certificate does not include the advertised host {host}, so clients will reject it"
+                : null;
     }
 
     /// <summary>Returns the DNS names and IP addresses among a certificate's subject alternative names.</summary>
     public static HashSet<string> GetAlternativeNames(X509Certificate2 certificate) =>
-        [.. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
-        .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())))];
+        [
+            .. certificate
+                .Extensions.OfType<X509SubjectAlternativeNameExtension>()
+                .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString()))),
+        ];
 }

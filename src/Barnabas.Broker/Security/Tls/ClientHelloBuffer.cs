@@ -9,7 +9,8 @@ namespace Barnabas.Broker.Security.Tls;
 /// </summary>
 internal sealed class ClientHelloBuffer
 {
-    private const int HeaderBytes = 5, ReadBytes = 2048;
+    private const int HeaderBytes = 5,
+        ReadBytes = 2048;
 
     // This is the maximum size of a TLS record. A larger announced length is not buffered, and OpenSSL rejects it.
     private const int MaxRecordBytes = (16 * 1024) + 256;
@@ -22,9 +23,16 @@ internal sealed class ClientHelloBuffer
     public bool HasBegun => _bytes.Length > 0;
 
     /// <summary>Whether enough has arrived for OpenSSL to process or reject the record.</summary>
-    public bool IsComplete => HasBegun && (_bytes[0] != Handshake || (_bytes.Length >= HeaderBytes
-        && BinaryPrimitives.ReadUInt16BigEndian(_bytes.AsSpan(3)) is var announced
-        && (announced > MaxRecordBytes || _bytes.Length - HeaderBytes >= announced)));
+    public bool IsComplete =>
+        HasBegun
+        && (
+            _bytes[0] != Handshake
+            || (
+                _bytes.Length >= HeaderBytes
+                && BinaryPrimitives.ReadUInt16BigEndian(_bytes.AsSpan(3)) is var announced
+                && (announced > MaxRecordBytes || _bytes.Length - HeaderBytes >= announced)
+            )
+        );
 
     /// <summary>Reads the available bytes. Returns false if the peer has disconnected.</summary>
     public bool Receive(ITransportSocket socket)

@@ -11,23 +11,43 @@ namespace Barnabas.Broker.Security.Tls;
 /// </summary>
 internal static unsafe partial class OpenSsl
 {
-    public const int ErrorSsl = 1, ErrorWantRead = 2, ErrorWantWrite = 3, ErrorZeroReturn = 6;
-    public const int Tls10 = 0x0301, Tls11 = 0x0302, Tls12 = 0x0303, Tls13 = 0x0304;
-    public const int ControlMode = 33, ControlReadAhead = 41, ControlSessionCache = 44, ControlHostName = 55, ControlChain = 89,
-        ControlMinVersion = 123, ControlMaxVersion = 124;
+    public const int ErrorSsl = 1,
+        ErrorWantRead = 2,
+        ErrorWantWrite = 3,
+        ErrorZeroReturn = 6;
+    public const int Tls10 = 0x0301,
+        Tls11 = 0x0302,
+        Tls12 = 0x0303,
+        Tls13 = 0x0304;
+    public const int ControlMode = 33,
+        ControlReadAhead = 41,
+        ControlSessionCache = 44,
+        ControlHostName = 55,
+        ControlChain = 89,
+        ControlMinVersion = 123,
+        ControlMaxVersion = 124;
 
     /// <summary>
     /// These modes send records one at a time from a buffer that may move, and release OpenSSL's buffers between records.
     /// </summary>
-    public const int ModePartialWrite = 1, ModeMovingBuffer = 2, ModeReleaseBuffers = 16, ModeChainAsGiven = 8;
-    public const ulong OptionNoTicket = 0x4000, OptionNoCompression = 0x20000, OptionServerPreference = 0x400000,
+    public const int ModePartialWrite = 1,
+        ModeMovingBuffer = 2,
+        ModeReleaseBuffers = 16,
+        ModeChainAsGiven = 8;
+    public const ulong OptionNoTicket = 0x4000,
+        OptionNoCompression = 0x20000,
+        OptionServerPreference = 0x400000,
         OptionNoRenegotiation = 0x40000000;
-    public const int VerifyPeer = 1, VerifyNeedsCertificate = 2;
+    public const int VerifyPeer = 1,
+        VerifyNeedsCertificate = 2;
     public const ulong VerifyPartialChain = 0x80000;
-    public const int RetryRead = 0x9, RetryWrite = 0xA, RetryFlags = 0xF;
+    public const int RetryRead = 0x9,
+        RetryWrite = 0xA,
+        RetryFlags = 0xF;
     public const int ControlFlush = 11;
 
-    private const string Ssl = "barnabas-ssl", Crypto = "barnabas-crypto";
+    private const string Ssl = "barnabas-ssl",
+        Crypto = "barnabas-crypto";
     private const ulong NoExitHandler = 0x80000;
 
     private static readonly Lazy<string?> LoadResult = new(Load);
@@ -228,11 +248,11 @@ internal static unsafe partial class OpenSsl
         }
 
         NativeLibrary.SetDllImportResolver(Assembly.GetExecutingAssembly(), (name, _, _) => name switch
-        {
-            Ssl => libraries.Ssl,
-            Crypto => libraries.Crypto,
-            _ => 0,
-        });
+            {
+                Ssl => libraries.Ssl,
+                Crypto => libraries.Crypto,
+                _ => 0,
+            });
 
         // OpenSSL's exit handler would free its state while other threads are still using it.
         return Initialize(NoExitHandler, 0) == 1 ? null : $"TLS needs OpenSSL 3, which failed to initialize: {TakeError()}";
@@ -242,8 +262,10 @@ internal static unsafe partial class OpenSsl
     {
         foreach (var name in Names())
         {
-            if (NativeLibrary.TryLoad(string.Format(null, name, "ssl"), out var ssl)
-                && NativeLibrary.TryLoad(string.Format(null, name, "crypto"), out var crypto))
+            if (
+                NativeLibrary.TryLoad(string.Format(null, name, "ssl"), out var ssl)
+                && NativeLibrary.TryLoad(string.Format(null, name, "crypto"), out var crypto)
+            )
             {
                 return (ssl, crypto);
             }

@@ -16,7 +16,8 @@ internal sealed class PrincipalMappingException(string message) : Exception(mess
 internal sealed class PrincipalMapping
 {
     /// <summary>The configuration key and its default.</summary>
-    public const string Key = "ssl.principal.mapping.rules", Default = "DEFAULT";
+    public const string Key = "ssl.principal.mapping.rules",
+        Default = "DEFAULT";
 
     private const string RuleStart = "RULE:";
     private static readonly TimeSpan MatchTimeout = TimeSpan.FromMilliseconds(100);
@@ -54,8 +55,11 @@ internal sealed class PrincipalMapping
                 rules.Add(new Rule(null, "", ' '));
                 remaining = remaining[Default.Length..];
             }
-            else if (remaining.StartsWith(RuleStart) && TryReadPart(remaining[RuleStart.Length..], out var pattern, out var after)
-                && TryReadPart(after, out var replacement, out after))
+            else if (
+                remaining.StartsWith(RuleStart)
+                && TryReadPart(remaining[RuleStart.Length..], out var pattern, out var after)
+                && TryReadPart(after, out var replacement, out after)
+            )
             {
                 var letter = after is ['L' or 'U', ..] ? after[0] : ' ';
                 remaining = letter == ' ' ? after : after[1..];
@@ -90,12 +94,15 @@ internal sealed class PrincipalMapping
         catch (FormatException exception)
         {
             throw new PrincipalMappingException(
-                $"the rule of {Key} that matches the certificate subject {subject} is invalid: {exception.Message}");
+                $"the rule of {Key} that matches the certificate subject {subject} is invalid: {exception.Message}"
+            );
         }
         catch (RegexMatchTimeoutException)
         {
-            throw new PrincipalMappingException($"a rule of {Key} took more than {MatchTimeout.TotalMilliseconds} ms to match the "
-                + $"certificate subject {subject}; simplify the rule");
+            throw new PrincipalMappingException(
+                $"a rule of {Key} took more than {MatchTimeout.TotalMilliseconds} ms to match the "
+                    + $"certificate subject {subject}; simplify the rule"
+            );
         }
     }
 
@@ -111,7 +118,12 @@ internal sealed class PrincipalMapping
             if (rule.Pattern.Matches(subject))
             {
                 var name = rule.Pattern.ReplaceAll(subject, rule.Replacement);
-                return rule.Case switch { 'L' => JavaCasing.ToLower(name), 'U' => JavaCasing.ToUpper(name), _ => name };
+                return rule.Case switch
+                {
+                    'L' => JavaCasing.ToLower(name),
+                    'U' => JavaCasing.ToUpper(name),
+                    _ => name,
+                };
             }
         }
 
@@ -172,6 +184,8 @@ internal sealed class PrincipalMapping
     }
 
     private static StartupException InvalidRule(string origin, string remaining) =>
-        new($"{origin}: {Key}: '{remaining}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, "
-            + $"separated by commas");
+        new(
+            $"{origin}: {Key}: '{remaining}' is not a valid rule; use DEFAULT or RULE:pattern/replacement/ with an optional L or U, "
+                + $"separated by commas"
+        );
 }

@@ -72,7 +72,11 @@ public static class SubjectName
         for (var i = 0; i < value.Length; i++)
         {
             var isEdge = i < first || i >= last;
-            text.Append(value[i] == '\0' ? "\\00" : isEdge || Escaped.Contains(value[i]) ? $"\\{value[i]}" : $"{value[i]}");
+            text.Append(
+                value[i] == '\0' ? "\\00"
+                : isEdge || Escaped.Contains(value[i]) ? $"\\{value[i]}"
+                : $"{value[i]}"
+            );
         }
     }
 
@@ -84,9 +88,15 @@ public static class SubjectName
         var content = encoded.Slice(start, length);
 
         // Java decodes every string type as UTF-8, regardless of its actual encoding.
-        return (UniversalTagNumber)tag.TagValue is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString
-            or UniversalTagNumber.IA5String
-            or UniversalTagNumber.GeneralString or UniversalTagNumber.TeletexString or UniversalTagNumber.BMPString
-            ? Encoding.UTF8.GetString(content) : null;
+        return
+            (UniversalTagNumber)tag.TagValue
+                is UniversalTagNumber.UTF8String
+                    or UniversalTagNumber.PrintableString
+                    or UniversalTagNumber.IA5String
+                    or UniversalTagNumber.GeneralString
+                    or UniversalTagNumber.TeletexString
+                    or UniversalTagNumber.BMPString
+            ? Encoding.UTF8.GetString(content)
+            : null;
     }
 }

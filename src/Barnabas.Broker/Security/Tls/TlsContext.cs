@@ -45,8 +45,10 @@ internal sealed unsafe class TlsContext : SafeHandle
             // Disable session tickets, because a resumed session would skip verification even if the client's CA has been removed.
             OpenSsl.SetTickets(handle, 0);
             OpenSsl.SetVerify(
-                handle, OpenSsl.VerifyPeer | (settings.ClientCertificate == ClientAuthMode.Required ? OpenSsl.VerifyNeedsCertificate : 0),
-                0);
+                handle,
+                OpenSsl.VerifyPeer | (settings.ClientCertificate == ClientAuthMode.Required ? OpenSsl.VerifyNeedsCertificate : 0),
+                0
+            );
             foreach (var authority in trusted!.Certificates)
             {
                 // Clients with several certificates select one by these CA names.
@@ -85,13 +87,21 @@ internal sealed unsafe class TlsContext : SafeHandle
         var context = new TlsContext(OpenSsl.NewContext(OpenSsl.TlsMethod()))
         {
             VerifiesHostName = settings.VerifiesHostName,
-            Trusted = [.. (trusted?.Certificates ?? []).Select(
-                certificate => (certificate.RawData, TrustedAuthority.FromCertificate(certificate)))],
+            Trusted =
+            [
+                .. (trusted?.Certificates ?? []).Select(certificate =>
+                    (certificate.RawData, TrustedAuthority.FromCertificate(certificate))
+                ),
+            ],
         };
         var handle = context.handle;
         OpenSsl.SetOptions(handle, OpenSsl.OptionNoCompression | OpenSsl.OptionNoRenegotiation);
-        OpenSsl.Control(handle, OpenSsl.ControlMode, OpenSsl.ModePartialWrite | OpenSsl.ModeMovingBuffer | OpenSsl.ModeReleaseBuffers
-            | OpenSsl.ModeChainAsGiven, 0);
+        OpenSsl.Control(
+            handle,
+            OpenSsl.ControlMode,
+            OpenSsl.ModePartialWrite | OpenSsl.ModeMovingBuffer | OpenSsl.ModeReleaseBuffers | OpenSsl.ModeChainAsGiven,
+            0
+        );
         OpenSsl.Control(handle, OpenSsl.ControlSessionCache, 0, 0);
         OpenSsl.Control(handle, OpenSsl.ControlReadAhead, 1, 0);
         OpenSsl.SetReadBuffer(handle, ReadBufferBytes);
@@ -113,25 +123,34 @@ internal sealed unsafe class TlsContext : SafeHandle
     private static void SetVersions(nint context, string[] versions, string[] ciphers)
     {
         // As in Kafka, an empty list selects the default versions.
-        var numbers = (versions.Length > 0 ? versions : ["TLSv1.2", "TLSv1.3"]).Select(version => version switch
-        {
-            "TLSv1" => OpenSsl.Tls10,
-            "TLSv1.1" => OpenSsl.Tls11,
-            "TLSv1.2" => OpenSsl.Tls12,
-            "TLSv1.3" => OpenSsl.Tls13,
-            _ => throw new CertificateStoreException($"ssl.enabled.protocols contains the unknown version {version}; use TLSv1.2,TLSv1.3"),
-        }).ToList();
+        var numbers = (versions.Length > 0 ? versions : ["TLSv1.2", "TLSv1.3"])
+            .Select(version =>
+                version switch
+                {
+                    "TLSv1" => OpenSsl.Tls10,
+                    "TLSv1.1" => OpenSsl.Tls11,
+                    "TLSv1.2" => OpenSsl.Tls12,
+                    "TLSv1.3" => OpenSsl.Tls13,
+                    _ => throw new CertificateStoreException(
+                        $"ssl.enabled.protocols contains the unknown version {version}; use TLSv1.2,TLSv1.3"
+                    ),
+                }
+            )
+            .ToList();
         var (minVersion, maxVersion) = (numbers.Min(), numbers.Max());
         if (ciphers.Length > 0)
         {
             var tls13Suites = ciphers.Where(Suites13.Split(' ').Contains).ToList();
             var tls12Suites = ciphers.Except(tls13Suites).Select(OpenSslName).ToList();
-            (minVersion, maxVersion) = (tls12Suites.Count == 0
-                ? Math.Max(minVersion, OpenSsl.Tls13)
-                : minVersion, tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion);
-            Check((tls13Suites.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', tls13Suites)) == 1)
-                && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1),
-                "ssl.cipher.suites contains no usable cipher suite");
+            (minVersion, maxVersion) = (
+                tls12Suites.Count == 0 ? Math.Max(minVersion, OpenSsl.Tls13) : minVersion,
+                tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion
+            );
+            Check(
+                (tls13Suites.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', tls13Suites)) == 1)
+                    && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1),
+                "ssl.cipher.suites contains no usable cipher suite"
+            );
         }
 
         OpenSsl.Control(context, OpenSsl.ControlMinVersion, minVersion, 0);
@@ -141,7 +160,8 @@ internal sealed unsafe class TlsContext : SafeHandle
 
     private static string OpenSslName(string cipher) =>
         Marshal.PtrToStringUTF8(OpenSsl.GetCipherName(cipher)) is { } name && name != "(NONE)"
-        ? name : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
+            ? name
+            : throw new CertificateStoreException($"ssl.cipher.suites contains {cipher}, which the installed OpenSSL does not support");
 
     private static void Check(bool condition, string problem)
     {

@@ -16,8 +16,11 @@ internal sealed class TlsHandshakes
 
     private readonly NetworkServer _server;
     private readonly Loop _loop;
-    private readonly LinkedList<PendingHandshake> _pending = new(), _queued = new(), _inProgress = new();
-    private readonly LoopTimer _next, _deadline;
+    private readonly LinkedList<PendingHandshake> _pending = new(),
+        _queued = new(),
+        _inProgress = new();
+    private readonly LoopTimer _next,
+        _deadline;
 
     public TlsHandshakes(NetworkServer server, Loop loop)
     {

@@ -28,11 +28,18 @@ internal sealed class TlsManager
     private readonly List<TlsSource> _sources = [];
     private readonly Dictionary<string, ListenerTls> _listeners = [];
     private readonly HandshakeFailureLog _handshakeFailures;
-    private readonly TlsSource? _toBrokers, _toControllers;
+    private readonly TlsSource? _toBrokers,
+        _toControllers;
     private BrokerConfig _config;
 
     private TlsManager(
-        BrokerConfig config, PeerListener brokers, PeerListener controllers, ILoopHost background, IClock clock, OperatorLog log)
+        BrokerConfig config,
+        PeerListener brokers,
+        PeerListener controllers,
+        ILoopHost background,
+        IClock clock,
+        OperatorLog log
+    )
     {
         (_config, _log) = (config, log);
         _loop = new Loop("tls", background, clock);
@@ -41,10 +48,16 @@ internal sealed class TlsManager
         var now = DateTimeOffset.FromUnixTimeMilliseconds(clock.WallMs);
         foreach (var listener in config.Listeners.Where(listener => listener.UsesTls))
         {
-            var source =
-                Open($"listener {listener.Name}", listener.Advertised.Host, settings => TlsSettings.ForListener(settings, listener), now);
-            var mapping = listener.Protocol == SecurityProtocol.Ssl
-                ? config.Attempt(() => PrincipalMapping.ForListener(config, listener.Name)) : null;
+            var source = Open(
+                $"listener {listener.Name}",
+                listener.Advertised.Host,
+                settings => TlsSettings.ForListener(settings, listener),
+                now
+            );
+            var mapping =
+                listener.Protocol == SecurityProtocol.Ssl
+                    ? config.Attempt(() => PrincipalMapping.ForListener(config, listener.Name))
+                    : null;
             _listeners.Add(listener.Name, new ListenerTls(source, mapping, CaUsage));
         }
 
@@ -68,7 +81,8 @@ internal sealed class TlsManager
         }
 
         return OpenSsl.LoadError is { } problem
-            ? throw new StartupException(problem) : new TlsManager(config, brokers, controllers, background, clock, log);
+            ? throw new StartupException(problem)
+            : new TlsManager(config, brokers, controllers, background, clock, log);
     }
 
     /// <summary>Returns a listener's TLS settings, or null for plaintext.</summary>
@@ -89,25 +103,37 @@ internal sealed class TlsManager
     /// <summary>
     /// Applies a configuration change. Settings whose files are unusable keep their previous value. Any thread may call it.
     /// </summary>
-    public void Reconfigure(BrokerConfig config) => _loop.Post(new ActionTask(() =>
-    {
-        _config = config;
-        Reload();
-    }));
+    public void Reconfigure(BrokerConfig config) =>
+        _loop.Post(
+            new ActionTask(() =>
+            {
+                _config = config;
+                Reload();
+            })
+        );
 
     /// <summary>
     /// Validates a configuration without applying it. The callback receives the first problem, or null, on this object's loop. Any thread
     /// may call it.
     /// </summary>
-    public void Validate(BrokerConfig config, Action<string?> done) => _loop.Post(new ActionTask(() =>
-        done(_sources.Select(source => source.Validate(config)).FirstOrDefault(problem => problem is not null))));
+    public void Validate(BrokerConfig config, Action<string?> done) =>
+        _loop.Post(
+            new ActionTask(() => done(_sources.Select(source => source.Validate(config)).FirstOrDefault(problem => problem is not null)))
+        );
 
     /// <summary>Stops checking for changes. Any thread may call it.</summary>
     public void Stop() => _loop.Post(new ActionTask(_timer.Cancel));
 
     private ITransport Wrap(ITransport transport, TlsSource? source) =>
-        source is null ? transport : new TlsTransport(transport, () => source.Context, CaUsage, (host, endPoint, cause, nowUs) =>
-        _handshakeFailures.Add($"connection to {host}:{endPoint.Port}", endPoint.Address, cause, nowUs));
+        source is null
+            ? transport
+            : new TlsTransport(
+                transport,
+                () => source.Context,
+                CaUsage,
+                (host, endPoint, cause, nowUs) =>
+                    _handshakeFailures.Add($"connection to {host}:{endPoint.Port}", endPoint.Address, cause, nowUs)
+            );
 
     // This assumes that the peers use the same principal mapping rules as this node.
     private Principal GetPrincipal(PeerListener peers, TlsSource? source)
@@ -119,8 +145,12 @@ internal sealed class TlsManager
 
         try
         {
-            return source.LocalCertificate is { } certificate ? new Principal(Principal.UserType, PrincipalMapping.ForListener(
-                _config, peers.Name).GetPrincipalName(SubjectName.FromCertificate(certificate))) : Principal.Anonymous;
+            return source.LocalCertificate is { } certificate
+                ? new Principal(
+                    Principal.UserType,
+                    PrincipalMapping.ForListener(_config, peers.Name).GetPrincipalName(SubjectName.FromCertificate(certificate))
+                )
+                : Principal.Anonymous;
         }
         catch (PrincipalMappingException exception)
         {
@@ -129,8 +159,10 @@ internal sealed class TlsManager
         }
     }
 
-    private TlsSource? OpenClientSource(PeerListener peers, DateTimeOffset now) => !peers.UsesTls ? null
-        : Open($"connections to {peers.Name}", null, settings => TlsSettings.ForPeerConnections(settings, peers.Name), now);
+    private TlsSource? OpenClientSource(PeerListener peers, DateTimeOffset now) =>
+        !peers.UsesTls
+            ? null
+            : Open($"connections to {peers.Name}", null, settings => TlsSettings.ForPeerConnections(settings, peers.Name), now);
 
     private TlsSource Open(string description, string? host, Func<BrokerConfig, TlsSettings> getSettings, DateTimeOffset now)
     {

@@ -37,8 +37,13 @@ internal sealed unsafe class TlsSession
     private readonly ITransportSocket _socket;
     private readonly ClientHelloBuffer? _first;
     private nint _session;
-    private int _waitingBytes, _sentAhead;
-    private bool _hasMore, _isFull, _hasFailed, _hasEnded, _readNeedsWrite;
+    private int _waitingBytes,
+        _sentAhead;
+    private bool _hasMore,
+        _isFull,
+        _hasFailed,
+        _hasEnded,
+        _readNeedsWrite;
 
     /// <summary>Creates a session.</summary>
     /// <param name="context">The key, trusted CAs and TLS versions.</param>
@@ -122,8 +127,7 @@ internal sealed unsafe class TlsSession
 
             total += count;
             HasMore = OpenSsl.HasPending(_session) == 1;
-        }
-        while (HasMore && total < buffer.Length);
+        } while (HasMore && total < buffer.Length);
         return total;
     }
 
@@ -259,8 +263,10 @@ internal sealed unsafe class TlsSession
         OpenSsl.ClearBioFlags(bio, OpenSsl.RetryFlags);
         var session = _current!;
         var buffer = new Span<byte>(into, bytes);
-        var count = session._first?.Take(buffer) is > 0 and var first ? first
-            : session.ReadsSocket ? session._socket.Receive(buffer) : TransportResult.WouldBlock;
+        var count =
+            session._first?.Take(buffer) is > 0 and var first ? first
+            : session.ReadsSocket ? session._socket.Receive(buffer)
+            : TransportResult.WouldBlock;
         if (count == TransportResult.WouldBlock)
         {
             OpenSsl.SetBioFlags(bio, OpenSsl.RetryRead);
@@ -340,28 +346,38 @@ internal sealed unsafe class TlsSession
 
         if (isChecked)
         {
-            Check.That((isAddress
-                ? OpenSsl.ExpectAddress(OpenSsl.GetVerifyParameters(_session), address!.ToString())
-                : OpenSsl.ExpectHost(_session, host)) == 1);
+            Check.That(
+                (
+                    isAddress
+                        ? OpenSsl.ExpectAddress(OpenSsl.GetVerifyParameters(_session), address!.ToString())
+                        : OpenSsl.ExpectHost(_session, host)
+                ) == 1
+            );
         }
     }
 
     /// <summary>Translates common OpenSSL errors into messages that an operator can act on.</summary>
-    private string DescribeError(string error) => error switch
-    {
-        // The verification result is checked first, because a failed verification may queue unrelated errors, for example for an invalid
-        // signature.
-        _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult =>
-            $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
-        "peer did not return a certificate" => "the peer sent no certificate, but one is required",
-        "wrong version number" or "http request" or "https proxy request" or "packet length too long" or "record layer failure"
-            or "bad record type" or "unknown protocol" => "the peer is not using TLS",
-        "unsupported protocol" or "no protocols available" or "no shared cipher" or "no suitable key share" or "unknown ssl version" =>
-            $"the peer has no TLS version or cipher suite in common with this node ({error})",
-        _ when error.Contains("alert", StringComparison.Ordinal) => error.Contains("certificate", StringComparison.Ordinal)
+    private string DescribeError(string error) =>
+        error switch
+        {
+            // The verification result is checked first, because a failed verification may queue unrelated errors, for example for an
+            // invalid signature.
+            _ when OpenSsl.GetVerifyResult(_session) is not 0 and var verifyResult =>
+                $"the peer's certificate was rejected: {Marshal.PtrToStringUTF8(OpenSsl.GetVerifyErrorString(verifyResult))}",
+            "peer did not return a certificate" => "the peer sent no certificate, but one is required",
+            "wrong version number"
+            or "http request"
+            or "https proxy request"
+            or "packet length too long"
+            or "record layer failure"
+            or "bad record type"
+            or "unknown protocol" => "the peer is not using TLS",
+            "unsupported protocol" or "no protocols available" or "no shared cipher" or "no suitable key share" or "unknown ssl version" =>
+                $"the peer has no TLS version or cipher suite in common with this node ({error})",
+            _ when error.Contains("alert", StringComparison.Ordinal) => error.Contains("certificate", StringComparison.Ordinal)
             || error.Contains("unknown ca", StringComparison.Ordinal)
                 ? $"the peer rejected this node's certificate ({error}); check the peer's truststore and the certificate's host names"
                 : $"the peer aborted the handshake ({error})",
-        _ => error,
-    };
+            _ => error,
+        };
 }

@@ -37,20 +37,27 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
     public bool AllowsOtherNames { get; init; }
 
     /// <summary>Returns the settings for a listener's incoming connections.</summary>
-    public static TlsSettings ForListener(BrokerConfig config, ListenerConfig listener) => Read(config, listener.Name) with
-    {
-        ClientCertificate = ClientCertificates.GetMode(config, listener.Name, listener.Protocol),
-    };
+    public static TlsSettings ForListener(BrokerConfig config, ListenerConfig listener) =>
+        Read(config, listener.Name) with
+        {
+            ClientCertificate = ClientCertificates.GetMode(config, listener.Name, listener.Protocol),
+        };
 
     /// <summary>Returns the settings for connections to a listener of other nodes, which may use a separate client keystore.</summary>
     public static TlsSettings ForPeerConnections(BrokerConfig config, string listener)
     {
         var settings = Read(config, listener);
-        return config.Text(ClientKeys + "keystore.location") is not { Length: > 0 } location ? settings : settings with
-        {
-            Keystore = new StoreSettings(
-                location, null, config.Text(ClientKeys + "keystore.password"), config.Text(ClientKeys + "key.password")),
-        };
+        return config.Text(ClientKeys + "keystore.location") is not { Length: > 0 } location
+            ? settings
+            : settings with
+            {
+                Keystore = new StoreSettings(
+                    location,
+                    null,
+                    config.Text(ClientKeys + "keystore.password"),
+                    config.Text(ClientKeys + "key.password")
+                ),
+            };
     }
 
     /// <summary>Reads the keys that clients have too. <paramref name="find"/> returns a key's value, or null if it is empty.</summary>
@@ -60,7 +67,9 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
         return new TlsSettings(
             Store(find("ssl.keystore.location"), inline, find("ssl.keystore.password"), find("ssl.key.password")),
             Store(find("ssl.truststore.location"), find("ssl.truststore.certificates"), find("ssl.truststore.password"), null),
-            find("ssl.enabled.protocols") ?? "", find("ssl.cipher.suites") ?? "")
+            find("ssl.enabled.protocols") ?? "",
+            find("ssl.cipher.suites") ?? ""
+        )
         {
             VerifiesHostName = find("ssl.endpoint.identification.algorithm") is not null,
         };

@@ -36,7 +36,8 @@ internal interface ITlsHandshakeEvents
 /// <param name="context">Returns the current TLS context; called when the handshake begins.</param>
 /// <param name="host">The server's host name on the client side; null on the server side.</param>
 internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, Func<TlsContext> context, string? host)
-    : ITransportSocket, ITransportEvents
+    : ITransportSocket,
+        ITransportEvents
 {
     private const int DrainBytes = 4096;
 

@@ -17,16 +17,19 @@ namespace Barnabas.Broker.Security.Tls;
 /// <param name="log">Receives reloads, certificate problems and expiry warnings.</param>
 internal sealed class TlsSource(string description, string? host, Func<BrokerConfig, TlsSettings> getSettings, OperatorLog log)
 {
-    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30), ExpiryWarningInterval = TimeSpan.FromDays(1);
+    private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30),
+        ExpiryWarningInterval = TimeSpan.FromDays(1);
 
     private readonly bool _isServer = host is not null;
     private TlsContext? _context;
-    private CertificateStore? _keystore, _truststore;
+    private CertificateStore? _keystore,
+        _truststore;
     private StoreSettings? _keystoreSettings; // The source of _keystore.
     private TlsSettings? _settings; // The last settings that were tried, even if they were rejected.
     private byte[] _contentHash = [];
     private string? _problem;
-    private DateTimeOffset _expiresAt, _warnedAt;
+    private DateTimeOffset _expiresAt,
+        _warnedAt;
 
     /// <summary>The context for new connections.</summary>
     public TlsContext Context => Volatile.Read(ref _context)!;
@@ -56,10 +59,12 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         }
         catch (CertificateStoreException exception)
         {
-            config.Reject(new StartupException($"{description}: {exception.Message}", exception)
-            {
-                DependsOnHost = exception.InnerException is IOException or UnauthorizedAccessException,
-            });
+            config.Reject(
+                new StartupException($"{description}: {exception.Message}", exception)
+                {
+                    DependsOnHost = exception.InnerException is IOException or UnauthorizedAccessException,
+                }
+            );
         }
     }
 
@@ -70,8 +75,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         {
             if (Load(getSettings(config)))
             {
-                log.Info("tls", $"{description}: loaded new certificates; the node's certificate is valid until {_expiresAt:yyyy-MM-dd}, "
-                    + $"and existing connections stay open");
+                log.Info(
+                    "tls",
+                    $"{description}: loaded new certificates; the node's certificate is valid until {_expiresAt:yyyy-MM-dd}, "
+                        + $"and existing connections stay open"
+                );
             }
         }
         catch (CertificateStoreException exception)
@@ -133,18 +141,26 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
     /// <summary>Validates both stores, and creates a context from them.</summary>
     private (TlsContext Context, CertificateStore? Keystore, CertificateStore? Truststore) CreateContext(
-        TlsSettings settings, byte[] keystoreBytes, byte[] trustedBytes)
+        TlsSettings settings,
+        byte[] keystoreBytes,
+        byte[] trustedBytes
+    )
     {
-        var (keystore, trusted) =
-            (Read(settings.Keystore, keystoreBytes, requiresKey: true), Read(settings.Truststore, trustedBytes, requiresKey: false));
+        var (keystore, trusted) = (
+            Read(settings.Keystore, keystoreBytes, requiresKey: true),
+            Read(settings.Truststore, trustedBytes, requiresKey: false)
+        );
         Check(settings, keystore);
         CheckNames(settings, keystore);
-        return (_isServer
-            ? TlsContext.ForServer(settings, keystore!, trusted)
-            : TlsContext.ForClient(settings, keystore, trusted), keystore, trusted);
+        return (
+            _isServer ? TlsContext.ForServer(settings, keystore!, trusted) : TlsContext.ForClient(settings, keystore, trusted),
+            keystore,
+            trusted
+        );
     }
 
-    private string? FindMissingStore(TlsSettings settings) => !_isServer ? null
+    private string? FindMissingStore(TlsSettings settings) =>
+        !_isServer ? null
         : settings.Keystore is null ? "no certificate is configured; set ssl.keystore.location"
         : settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null
             ? "client certificates are enabled, but no truststore is configured; set ssl.truststore.location"
@@ -177,14 +193,17 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         var (old, next) = (_keystore.Certificates[0], keystore.Certificates[0]);
         if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
-            throw new CertificateStoreException($"{settings.Keystore} has the subject {next.Subject} instead of {old.Subject}; "
-                + $"set ssl.allow.dn.changes=true to allow this");
+            throw new CertificateStoreException(
+                $"{settings.Keystore} has the subject {next.Subject} instead of {old.Subject}; "
+                    + $"set ssl.allow.dn.changes=true to allow this"
+            );
         }
 
         if (!settings.AllowsOtherNames && !CertificateUse.GetAlternativeNames(old).IsSubsetOf(CertificateUse.GetAlternativeNames(next)))
         {
             throw new CertificateStoreException(
-                $"{settings.Keystore} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this");
+                $"{settings.Keystore} lacks host names of the previous certificate; set ssl.allow.san.changes=true to allow this"
+            );
         }
     }
 
@@ -222,9 +241,12 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         if (_expiresAt - now < ExpiryWarningPeriod && now - _warnedAt >= ExpiryWarningInterval)
         {
             _warnedAt = now;
-            log.Warn("tls", _expiresAt < now
-                ? $"{description}: the node's certificate expired on {_expiresAt:yyyy-MM-dd}, and peers reject it; renew it"
-                : $"{description}: the node's certificate expires on {_expiresAt:yyyy-MM-dd}; renew it before then");
+            log.Warn(
+                "tls",
+                _expiresAt < now
+                    ? $"{description}: the node's certificate expired on {_expiresAt:yyyy-MM-dd}, and peers reject it; renew it"
+                    : $"{description}: the node's certificate expires on {_expiresAt:yyyy-MM-dd}; renew it before then"
+            );
         }
     }
 }

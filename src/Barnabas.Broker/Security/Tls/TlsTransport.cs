@@ -15,12 +15,20 @@ namespace Barnabas.Broker.Security.Tls;
 /// <param name="onFailure">Called on the connection's loop when a handshake fails, with the peer, the reason and the monotonic time in
 /// microseconds.</param>
 internal sealed class TlsTransport(
-    ITransport transport, Func<TlsContext> context, CaUsageTracker caUsage, Action<string, IPEndPoint, string, long> onFailure) : ITransport
+    ITransport transport,
+    Func<TlsContext> context,
+    CaUsageTracker caUsage,
+    Action<string, IPEndPoint, string, long> onFailure
+) : ITransport
 {
     /// <inheritdoc/>
     public ITransportListener Listen(
-        IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) =>
-        transport.Listen(endPoint, maxBacklog, loops, acceptor, paused);
+        IPEndPoint endPoint,
+        int maxBacklog,
+        IReadOnlyList<Loop> loops,
+        ITransportAcceptor acceptor,
+        bool paused
+    ) => transport.Listen(endPoint, maxBacklog, loops, acceptor, paused);
 
     /// <inheritdoc/>
     public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events)
@@ -34,8 +42,13 @@ internal sealed class TlsTransport(
     public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => transport.Resolve(host, loop, done);
 
     /// <summary>Forwards handshake events to the owner of one connection. Immutable.</summary>
-    private sealed class HandshakeEvents(string host, ITransportEvents owner, CaUsageTracker caUsage,
-        Action<string, IPEndPoint, string, long> onFailure, Loop loop) : ITlsHandshakeEvents
+    private sealed class HandshakeEvents(
+        string host,
+        ITransportEvents owner,
+        CaUsageTracker caUsage,
+        Action<string, IPEndPoint, string, long> onFailure,
+        Loop loop
+    ) : ITlsHandshakeEvents
     {
         public void OnClientHello(TlsSocket socket)
         {

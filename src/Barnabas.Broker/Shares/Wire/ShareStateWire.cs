@@ -14,19 +14,25 @@ internal abstract class ShareStateWire
     public abstract ApiKey Api { get; }
 
     /// <summary>Returns the converter of a share state API.</summary>
-    public static ShareStateWire Get(ApiKey api) => api switch
-    {
-        ApiKey.InitializeShareGroupState => new InitializeStateWire(),
-        ApiKey.ReadShareGroupState => new ReadStateWire(),
-        ApiKey.WriteShareGroupState => new WriteStateWire(),
-        ApiKey.DeleteShareGroupState => new DeleteStateWire(),
-        _ => new ReadSummaryWire(),
-    };
+    public static ShareStateWire Get(ApiKey api) =>
+        api switch
+        {
+            ApiKey.InitializeShareGroupState => new InitializeStateWire(),
+            ApiKey.ReadShareGroupState => new ReadStateWire(),
+            ApiKey.WriteShareGroupState => new WriteStateWire(),
+            ApiKey.DeleteShareGroupState => new DeleteStateWire(),
+            _ => new ReadSummaryWire(),
+        };
 
     /// <summary>Sends one group's requests as one message. <paramref name="done"/> receives no results if there is no response.</summary>
     public abstract void Send(
-        BrokerConnections brokers, int brokerId, string groupId, IEnumerable<ShareStateRequest> requests, int timeoutMs,
-        Action<IEnumerable<SharePartitionResult>> done);
+        BrokerConnections brokers,
+        int brokerId,
+        string groupId,
+        IEnumerable<ShareStateRequest> requests,
+        int timeoutMs,
+        Action<IEnumerable<SharePartitionResult>> done
+    );
 }
 
 /// <inheritdoc/>
@@ -36,10 +42,16 @@ internal abstract class ShareStateWire<TRequest, TResponse> : ShareStateWire
 {
     /// <inheritdoc/>
     public sealed override void Send(
-        BrokerConnections brokers, int brokerId, string groupId, IEnumerable<ShareStateRequest> requests, int timeoutMs,
-        Action<IEnumerable<SharePartitionResult>> done) => brokers.Send<TResponse>(
-            brokerId, CreateRequest(groupId, requests.GroupBy(request => request.Key.TopicId)), timeoutMs,
-            response => done(response is null ? [] : ReadResults(response)));
+        BrokerConnections brokers,
+        int brokerId,
+        string groupId,
+        IEnumerable<ShareStateRequest> requests,
+        int timeoutMs,
+        Action<IEnumerable<SharePartitionResult>> done
+    ) =>
+        brokers.Send<TResponse>(brokerId, CreateRequest(groupId, requests.GroupBy(request => request.Key.TopicId)), timeoutMs, response =>
+            done(response is null ? [] : ReadResults(response))
+        );
 
     /// <summary>Returns the requests in a message, with one list for each of its topics.</summary>
     public abstract List<List<ShareStateRequest>> ReadRequests(TRequest message);
@@ -47,8 +59,11 @@ internal abstract class ShareStateWire<TRequest, TResponse> : ShareStateWire
     public TResponse CreateResponse(IEnumerable<SharePartitionResult> results) => CreateResponse(results.GroupBy(result => result.TopicId));
 
     /// <summary>Creates the response that fails every partition of a request.</summary>
-    public TResponse CreateErrorResponse(TRequest message, ShareStateResult error) => CreateResponse(ReadRequests(message)
-        .SelectMany(topic => topic, (_, request) => new SharePartitionResult(request.Key.TopicId, request.Key.Partition, error)));
+    public TResponse CreateErrorResponse(TRequest message, ShareStateResult error) =>
+        CreateResponse(
+            ReadRequests(message)
+                .SelectMany(topic => topic, (_, request) => new SharePartitionResult(request.Key.TopicId, request.Key.Partition, error))
+        );
 
     public abstract TRequest CreateRequest(string groupId, IEnumerable<IGrouping<Uuid, ShareStateRequest>> topics);
 

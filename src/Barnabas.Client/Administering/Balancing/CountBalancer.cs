@@ -64,13 +64,15 @@ internal static class CountBalancer
     private static Placement Choose(Distribution distribution, int from, int to)
     {
         var (placements, cost) = (distribution.GetPlacements(from), distribution.GetLowestCost(from, to));
-        var idealBytes = (distribution.GetBytes(from) - distribution.GetBytes(to))
+        var idealBytes =
+            (distribution.GetBytes(from) - distribution.GetBytes(to))
             / Math.Max(placements.Count - distribution.GetPlacements(to).Count, 2);
         var above = ~placements.BinarySearch(new Placement(-1, 0, idealBytes, [], []), Placement.BySize);
         var (below, found) = (above - 1, new List<Placement>());
         while (found.Count < Candidates && (below >= 0 || above < placements.Count))
         {
-            var isBelowNearer = above == placements.Count
+            var isBelowNearer =
+                above == placements.Count
                 || (below >= 0 && idealBytes - placements[below].SizeBytes < placements[above].SizeBytes - idealBytes);
             var placement = placements[isBelowNearer ? below-- : above++];
             if (placement.GetCost(from, to) == cost && distribution.CanMove(placement, from, to))

@@ -42,7 +42,10 @@ internal sealed class Distribution
 
     /// <summary>Returns the lowest cost of a move between two brokers, or null if no placement can move.</summary>
     public int? GetLowestCost(int from, int to) =>
-        _possibleMoves[from, to, 0] > 0 ? -1 : _possibleMoves[from, to, 1] > 0 ? 0 : _possibleMoves[from, to, 2] > 0 ? 1 : null;
+        _possibleMoves[from, to, 0] > 0 ? -1
+        : _possibleMoves[from, to, 1] > 0 ? 0
+        : _possibleMoves[from, to, 2] > 0 ? 1
+        : null;
 
     public void Move(Placement placement, int from, int to)
     {

@@ -65,16 +65,27 @@ internal sealed class ReplicaPlanner(IReadOnlyList<PlannedBroker> brokers, Balan
 
         var distribution = new Distribution(brokers.Count, replicas, IsAllowed);
         CountBalancer.Run(distribution);
-        SizeBalancer.Run(distribution, goal switch
-        {
-            BalanceGoal.EvenBytes => int.MaxValue,
-            BalanceGoal.EvenCounts => replicas.Sum(placement => placement.MoveCount) * ExtraMovesPercent / 100,
-            _ => 0,
-        });
+        SizeBalancer.Run(
+            distribution,
+            goal switch
+            {
+                BalanceGoal.EvenBytes => int.MaxValue,
+                BalanceGoal.EvenCounts => replicas.Sum(placement => placement.MoveCount) * ExtraMovesPercent / 100,
+                _ => 0,
+            }
+        );
         var leaders = ChooseLeaders(partitions, replicas);
-        return [.. replicas.Select((placement, i) =>
-            placement.Brokers.OrderBy(broker => broker != leaders[i].Brokers[0]).ThenBy(broker => GetPosition(placement, broker))
-                .Select(broker => brokers[broker].Id).ToArray())];
+        return
+        [
+            .. replicas.Select(
+                (placement, i) =>
+                    placement
+                        .Brokers.OrderBy(broker => broker != leaders[i].Brokers[0])
+                        .ThenBy(broker => GetPosition(placement, broker))
+                        .Select(broker => brokers[broker].Id)
+                        .ToArray()
+            ),
+        ];
     }
 
     private static int GetPosition(Placement placement, int broker) =>
@@ -107,18 +118,25 @@ internal sealed class ReplicaPlanner(IReadOnlyList<PlannedBroker> brokers, Balan
     // A move never makes the spread over the racks worse.
     private bool IsAllowed(Placement placement, int from, int to) =>
         (goal != BalanceGoal.RequiredMoves || !placement.IsOriginal(from) || (placement.IsOriginal(to) && from != placement.Original[0]))
-        && CanHold(placement, to) && (_racks[from] == _racks[to] || CountInRack(placement, to) < CountInRack(placement, from));
+        && CanHold(placement, to)
+        && (_racks[from] == _racks[to] || CountInRack(placement, to) < CountInRack(placement, from));
 
     // Gives one partition its replication factor and its spread over the racks, with the fewest moves.
     private void Repair(Placement placement, int factor, int[] counts)
     {
-        int FindBestAddition() => Enumerable.Range(0, brokers.Count)
-            .Where(broker => !placement.Brokers.Contains(broker) && CanHold(placement, broker))
-            .OrderBy(broker => (CountInRack(placement, broker), !placement.IsOriginal(broker), counts[broker])).FirstOrDefault(-1);
+        int FindBestAddition() =>
+            Enumerable
+                .Range(0, brokers.Count)
+                .Where(broker => !placement.Brokers.Contains(broker) && CanHold(placement, broker))
+                .OrderBy(broker => (CountInRack(placement, broker), !placement.IsOriginal(broker), counts[broker]))
+                .FirstOrDefault(-1);
         int FindBestRemoval() =>
             placement.Brokers.MaxBy(broker => (CountInRack(placement, broker), GetPosition(placement, broker) > 0, counts[broker]));
-        bool IsConcentrated() => goal != BalanceGoal.RequiredMoves && CountInRack(placement, FindBestRemoval()) is > 1 and var most
-            && FindBestAddition() is >= 0 and var free && most > CountInRack(placement, free) + 1;
+        bool IsConcentrated() =>
+            goal != BalanceGoal.RequiredMoves
+            && CountInRack(placement, FindBestRemoval()) is > 1 and var most
+            && FindBestAddition() is >= 0 and var free
+            && most > CountInRack(placement, free) + 1;
 
         while (placement.Brokers.Count != factor || IsConcentrated())
         {
@@ -154,8 +172,11 @@ internal sealed class ReplicaPlanner(IReadOnlyList<PlannedBroker> brokers, Balan
             counts[leader.Brokers[0]]++;
         }
 
-        CountBalancer.Run(new Distribution(brokers.Count, leaders, (leader, from, to) =>
-            (goal != BalanceGoal.RequiredMoves || !leader.IsOriginal(from)) && candidates[leader.Index].Contains(to)));
+        CountBalancer.Run(
+            new Distribution(brokers.Count, leaders, (leader, from, to) =>
+                (goal != BalanceGoal.RequiredMoves || !leader.IsOriginal(from)) && candidates[leader.Index].Contains(to)
+            )
+        );
         return leaders;
     }
 }

@@ -29,11 +29,13 @@ internal static class SizeBalancer
         bool IsUneven(int heavy, int light) =>
             distribution.GetBytes(heavy) - distribution.GetBytes(light) > Math.Max(tolerance, MinGapBytes)
             && (distribution.GetBytes(heavy) > average + tolerance || distribution.GetBytes(light) < average - tolerance);
-        for (var hasChanged = true; hasChanged;)
+        for (var hasChanged = true; hasChanged; )
         {
             hasChanged = false;
-            var pairs = brokers.SelectMany(_ => brokers, (heavy, light) => (Heavy: heavy, Light: light))
-                .OrderByDescending(pair => distribution.GetBytes(pair.Heavy) - distribution.GetBytes(pair.Light)).ToList();
+            var pairs = brokers
+                .SelectMany(_ => brokers, (heavy, light) => (Heavy: heavy, Light: light))
+                .OrderByDescending(pair => distribution.GetBytes(pair.Heavy) - distribution.GetBytes(pair.Light))
+                .ToList();
             foreach (var (heavy, light) in pairs)
             {
                 while (IsUneven(heavy, light) && FindSwap(distribution, heavy, light, extraMoves) is var (large, small))
@@ -58,7 +60,7 @@ internal static class SizeBalancer
         {
             foreach (var (_, smalls) in smallByCost.Where(group => largeCost + group.Cost <= extraMoves))
             {
-                for (int i = 0, j = 0; i < larges.Count && j < smalls.Count;)
+                for (int i = 0, j = 0; i < larges.Count && j < smalls.Count; )
                 {
                     var newGap = gap - (2 * (larges[i].SizeBytes - smalls[j].SizeBytes));
                     if (Math.Abs(newGap) < bestGap)
@@ -75,7 +77,14 @@ internal static class SizeBalancer
     }
 
     private static List<(int Cost, List<Placement> Placements)> GroupByCost(Distribution distribution, int from, int to) =>
-        distribution.GetLowestCost(from, to) is null ? []
-        : [.. distribution.GetPlacements(from).Where(placement => distribution.CanMove(placement, from, to))
-            .GroupBy(placement => placement.GetCost(from, to)).Select(group => (group.Key, group.ToList()))];
+        distribution.GetLowestCost(from, to) is null
+            ? []
+            :
+            [
+                .. distribution
+                    .GetPlacements(from)
+                    .Where(placement => distribution.CanMove(placement, from, to))
+                    .GroupBy(placement => placement.GetCost(from, to))
+                    .Select(group => (group.Key, group.ToList())),
+            ];
 }

@@ -42,13 +42,21 @@ internal sealed record CopyMirrors(IReadOnlyList<CopyReport> Reports, IReadOnlyL
     private static async Task<IEnumerable<TopicInfo>> ListStateTopicsAsync(Admin admin, CancellationToken cancellationToken)
     {
         var topics = (await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false))
-            .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal)).ToList();
-        var states = topics.Count == 0 ? [] : await admin.Configs
-            .GetTopicValuesAsync(topics.Select(topic => topic.Name), [MirrorTopicSettings.StateKey], cancellationToken)
-            .ConfigureAwait(false);
-        return topics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Where(topic =>
-            MirrorTopicSettings.ParseState(states.GetValueOrDefault((topic.Name, MirrorTopicSettings.StateKey))) is null
-                or MirrorState.Promoted);
+            .Where(topic => topic.Name.StartsWith(StateTopicPrefix, StringComparison.Ordinal))
+            .ToList();
+        var states =
+            topics.Count == 0
+                ? []
+                : await admin
+                    .Configs.GetTopicValuesAsync(topics.Select(topic => topic.Name), [MirrorTopicSettings.StateKey], cancellationToken)
+                    .ConfigureAwait(false);
+        return topics
+            .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+            .Where(topic =>
+                MirrorTopicSettings.ParseState(states.GetValueOrDefault((topic.Name, MirrorTopicSettings.StateKey)))
+                    is null
+                        or MirrorState.Promoted
+            );
     }
 
     private static async Task<MirrorStatus> ReadStatusAsync(Admin admin, TopicInfo topic, CancellationToken cancellationToken)
@@ -81,7 +89,10 @@ internal sealed record CopyMirrors(IReadOnlyList<CopyReport> Reports, IReadOnlyL
 
 /// <summary>Reads the status entry of a state topic. Stateless.</summary>
 [JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, RespectNullableAnnotations = true,
-    GenerationMode = JsonSourceGenerationMode.Metadata)]
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    RespectNullableAnnotations = true,
+    GenerationMode = JsonSourceGenerationMode.Metadata
+)]
 [JsonSerializable(typeof(MirrorStatus))]
 internal sealed partial class StatusJson : JsonSerializerContext;

@@ -13,16 +13,17 @@ internal record CopyReport(string Name, MirrorStatus Stored, int Instances)
     /// The stored status, with the phase corrected by the number of instances. A killed instance cannot store that it has stopped, and a
     /// new one has not stored a status yet.
     /// </summary>
-    public MirrorStatus Status => Stored with
-    {
-        Phase = (Instances, Stored.Phase) switch
+    public MirrorStatus Status =>
+        Stored with
         {
-            (0, MirrorPhase.Failed) => MirrorPhase.Failed,
-            (0, _) => MirrorPhase.Stopped,
-            (_, MirrorPhase.Stopped or MirrorPhase.Failed) => MirrorPhase.Starting,
-            _ => Stored.Phase,
-        },
-    };
+            Phase = (Instances, Stored.Phase) switch
+            {
+                (0, MirrorPhase.Failed) => MirrorPhase.Failed,
+                (0, _) => MirrorPhase.Stopped,
+                (_, MirrorPhase.Stopped or MirrorPhase.Failed) => MirrorPhase.Starting,
+                _ => Stored.Phase,
+            },
+        };
 
     /// <summary>Returns the name of a phase in the status, in <c>/health</c> and in the metrics.</summary>
     public static string GetName(MirrorPhase phase) => phase.ToString().ToLowerInvariant();
@@ -50,7 +51,8 @@ internal record CopyReport(string Name, MirrorStatus Stored, int Instances)
 
         yield return Describe(
             GetName(status.Phase),
-            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, {Plural.Format(Instances, "instance")} running");
+            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, {Plural.Format(Instances, "instance")} running"
+        );
         if (status.GroupsSyncedMs is { } syncedMs)
         {
             yield return Describe(MirrorStatusLine.Remark, $"group offsets were translated {FormatAge(syncedMs)} ago");

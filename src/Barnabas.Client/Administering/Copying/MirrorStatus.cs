@@ -25,7 +25,13 @@ internal enum MirrorPhase
 /// <param name="BehindMs">The time since the mirror last had every record of the source, or null if it never had.</param>
 /// <param name="Note">Why the topic does not advance, or what is not copied.</param>
 internal sealed record TopicStatus(
-    string Name, string Target, MirrorPhase Phase, long? Lag = null, long? BehindMs = null, string? Note = null);
+    string Name,
+    string Target,
+    MirrorPhase Phase,
+    long? Lag = null,
+    long? BehindMs = null,
+    string? Note = null
+);
 
 /// <summary>Totals since the process started. They include only what the target has committed.</summary>
 /// <param name="Records">The copied records.</param>
@@ -80,10 +86,20 @@ internal sealed record MirrorStatus
     public IEnumerable<TopicStatus> GetTopics(long nowMs, long staleMs = 30_000) =>
         Math.Max(0, nowMs - MeasuredMs) is var ageMs && Phase == MirrorPhase.Mirroring && ageMs < staleMs
             ? Topics
-            : Topics.Select(topic => topic with
-            {
-                Phase = topic.Phase == MirrorPhase.Failed ? topic.Phase
-                    : Phase switch { MirrorPhase.Mirroring => MirrorPhase.Retrying, MirrorPhase.Failed => MirrorPhase.Stopped, _ => Phase },
-                Lag = null, BehindMs = topic.BehindMs + ageMs,
-            });
+            : Topics.Select(topic =>
+                topic with
+                {
+                    Phase =
+                        topic.Phase == MirrorPhase.Failed
+                            ? topic.Phase
+                            : Phase switch
+                            {
+                                MirrorPhase.Mirroring => MirrorPhase.Retrying,
+                                MirrorPhase.Failed => MirrorPhase.Stopped,
+                                _ => Phase,
+                            },
+                    Lag = null,
+                    BehindMs = topic.BehindMs + ageMs,
+                }
+            );
 }

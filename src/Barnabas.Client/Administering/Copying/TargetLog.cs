@@ -9,18 +9,26 @@ namespace Barnabas.Client.Administering.Copying;
 internal sealed class TargetLog(Admin admin, TopicInfo topic) : IDisposable
 {
     // A record is assumed to have about this size, so that a short range needs only a small fetch.
-    private const int BytesPerOffset = 1024, MinFetchBytes = 16 << 10, MaxFetchBytes = 256 << 10;
+    private const int BytesPerOffset = 1024,
+        MinFetchBytes = 16 << 10,
+        MaxFetchBytes = 256 << 10;
 
     private const int FirstSearchOffsets = 100;
 
     private readonly TopicReader _reader = new(admin, topic, readsCommitted: true, TimeSpan.FromSeconds(30));
-    private readonly BatchDecoder _decoder = new((partition, offset, reason) => throw new BarnabasException(
-        ErrorCode.CorruptMessage, $"{topic.Name}-{partition}: the batch at offset {offset} is unreadable: {reason}"));
+    private readonly BatchDecoder _decoder = new(
+        (partition, offset, reason) =>
+            throw new BarnabasException(
+                ErrorCode.CorruptMessage,
+                $"{topic.Name}-{partition}: the batch at offset {offset} is unreadable: {reason}"
+            )
+    );
 
     /// <summary>Returns the log start and the last stable offset of every partition, in the order of the partitions.</summary>
     public async Task<List<OffsetRange>> GetRangesAsync(CancellationToken cancellationToken) =>
         await _reader.GetRangesAsync([.. Enumerable.Range(0, topic.Partitions.Count)], cancellationToken).ConfigureAwait(false)
-            is var ranges && ranges.Count == topic.Partitions.Count
+            is var ranges
+        && ranges.Count == topic.Partitions.Count
             ? ranges
             : throw new BarnabasException(ErrorCode.LeaderNotAvailable, $"a leader of {topic.Name} does not respond");
 
@@ -32,7 +40,9 @@ internal sealed class TargetLog(Admin admin, TopicInfo topic) : IDisposable
         return fetched.Result.Error == ErrorCode.None && _decoder.Read(fetched, range, visit) is var position && position > range.Start
             ? position
             : throw new BarnabasException(
-                ErrorCode.OffsetNotAvailable, $"{topic.Name}-{range.Partition} no longer has the offset {range.Start}");
+                ErrorCode.OffsetNotAvailable,
+                $"{topic.Name}-{range.Partition} no longer has the offset {range.Start}"
+            );
     }
 
     /// <summary>

@@ -23,8 +23,11 @@ internal static class CopyMirrorDiagnosis
         var lastError = status.LastError is { } error ? $" (last error: {error.ReplaceLineEndings(" ").TrimEnd('.')})" : "";
         if (mirror.Instances == 0)
         {
-            yield return new(About, $"mirror {name} has no running instance{lastError}: start one with 'barnabas mirror run FILE', or "
-                + $"remove the mirror with {new ShellCommand("topic delete", CopyMirrors.StateTopicPrefix + name)}");
+            yield return new(
+                About,
+                $"mirror {name} has no running instance{lastError}: start one with 'barnabas mirror run FILE', or "
+                    + $"remove the mirror with {new ShellCommand("topic delete", CopyMirrors.StateTopicPrefix + name)}"
+            );
             yield break;
         }
 
@@ -40,8 +43,11 @@ internal static class CopyMirrorDiagnosis
         }
         else if (topics.FindAll(topic => topic.Phase == MirrorPhase.Retrying) is [var first, ..] stalled)
         {
-            yield return new(About, $"mirror {name} does not know the lag of {Wording.List(stalled.Select(topic => topic.Name))} "
-                + $"({first.Note ?? "its status is outdated"}): check its source {status.Source}, and its log");
+            yield return new(
+                About,
+                $"mirror {name} does not know the lag of {Wording.List(stalled.Select(topic => topic.Name))} "
+                    + $"({first.Note ?? "its status is outdated"}): check its source {status.Source}, and its log"
+            );
         }
         else if (status.Phase == MirrorPhase.Starting)
         {

@@ -25,9 +25,9 @@ internal static class FailureDiagnosis
         return
         [
             .. responses.SelectMany(broker => broker.Value.Failures.Select(failure => Describe(broker.Key, failure))),
-
             // Apache Kafka and earlier versions keep no such list.
-            .. coverage.Missing.Where(broker => broker.Reason != UnknownReason.NotSupported)
+            .. coverage
+                .Missing.Where(broker => broker.Reason != UnknownReason.NotSupported)
                 .Select(broker => Finding.Unknown(About, $"broker {broker.NodeId} has not reported its failures: {broker.Message}")),
         ];
     }
@@ -42,13 +42,20 @@ internal static class FailureDiagnosis
             FailureKind.Read => new(About, $"reading {subject} failed on broker {broker} {cause}: {check}", isRecent),
             FailureKind.Replica => new(About, $"{subject} is offline on broker {broker} ({failure.Message}): {check}. Then start it again"),
             FailureKind.Creation => new(
-                About, $"creating {subject} failed on broker {broker} {cause}", IsProblem: failure.AgeMs < RecentCreationMs),
+                About,
+                $"creating {subject} failed on broker {broker} {cause}",
+                IsProblem: failure.AgeMs < RecentCreationMs
+            ),
             FailureKind.Coordinator => new(
-                About, $"the coordinator of {subject} failed on broker {broker} {cause}: {check}. If that finds nothing, report a bug",
-                isRecent),
+                About,
+                $"the coordinator of {subject} failed on broker {broker} {cause}: {check}. If that finds nothing, report a bug",
+                isRecent
+            ),
             FailureKind.DeadLetter => new(
-                About, $"the dead letters of {subject} are waiting on broker {broker} {cause}: repair that topic, or give the group "
-                    + "another errors.deadletterqueue.topic.name. Their records stay unfinished until then"),
+                About,
+                $"the dead letters of {subject} are waiting on broker {broker} {cause}: repair that topic, or give the group "
+                    + "another errors.deadletterqueue.topic.name. Their records stay unfinished until then"
+            ),
             _ => new(About, $"a request failed on broker {broker} in {subject} {cause}: report a bug with the broker's log", isRecent),
         };
     }

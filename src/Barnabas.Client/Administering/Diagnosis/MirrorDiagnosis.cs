@@ -25,11 +25,15 @@ internal static class MirrorDiagnosis
         {
             // Topics that still follow the source prove nothing, because the mirror adds each topic that is created after the promotion.
             var excludeKey = MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude);
-            yield return new(About, $"mirror {name} has not followed {Wording.List(separated.Select(topic => topic.Name))} since the "
-                + $"promotion at {first.PromotionTime}, and the source accepts records too: to make this cluster the standby again, run "
-                + $"'barnabas mirror failback {name}' after a switch back, or 'barnabas mirror demote {name}' if the clients have stayed "
-                + $"in the source; otherwise fail back in the source, or end the migration with 'barnabas mirror delete {name} --detach'"
-                + (active.Count == 0 ? "" : $". A migration in steps lists its finished topics in {excludeKey}"));
+            yield return new(
+                About,
+                $"mirror {name} has not followed {Wording.List(separated.Select(topic => topic.Name))} since the "
+                    + $"promotion at {first.PromotionTime}, and the source accepts records too: to make this cluster the standby again, "
+                    + $"run 'barnabas mirror failback {name}' after a switch back, or 'barnabas mirror demote {name}' if the clients have "
+                    + "stayed in the source; otherwise fail back in the source, "
+                    + $"or end the migration with 'barnabas mirror delete {name} --detach'"
+                    + (active.Count == 0 ? "" : $". A migration in steps lists its finished topics in {excludeKey}")
+            );
         }
 
         if (mirror.Topics.Count > 0 && active.Count == 0)
@@ -40,15 +44,21 @@ internal static class MirrorDiagnosis
 
         foreach (var topic in active.Where(topic => topic.State == MirrorState.Failed))
         {
-            yield return new(About, $"mirror topic {topic.Name} has failed, because {topic.Problem}: keep its records with "
-                + $"'barnabas mirror promote {name} --topics {topic.Name} --force', "
-                + $"or copy it again with 'barnabas mirror resync {name} {topic.Name}'");
+            yield return new(
+                About,
+                $"mirror topic {topic.Name} has failed, because {topic.Problem}: keep its records with "
+                    + $"'barnabas mirror promote {name} --topics {topic.Name} --force', "
+                    + $"or copy it again with 'barnabas mirror resync {name} {topic.Name}'"
+            );
         }
 
         if (active.FindAll(topic => topic.State is MirrorState.Paused or MirrorState.Truncating) is [_, ..] returning)
         {
-            yield return new(About, $"the failback of {Wording.List(returning.Select(topic => topic.Name))} is not complete: "
-                + $"if 'barnabas mirror failback {name}' or 'barnabas mirror demote {name}' was interrupted, run it again");
+            yield return new(
+                About,
+                $"the failback of {Wording.List(returning.Select(topic => topic.Name))} is not complete: "
+                    + $"if 'barnabas mirror failback {name}' or 'barnabas mirror demote {name}' was interrupted, run it again"
+            );
         }
         else if (mirror.Definition.IsPaused)
         {
@@ -57,8 +67,11 @@ internal static class MirrorDiagnosis
 
         foreach (var node in mirror.Missing.Where(node => node.Reason == UnknownReason.NotSupported))
         {
-            yield return new(About, $"broker {node.NodeId} runs Apache Kafka or an earlier version, so it would accept writes to the "
-                + $"topics of mirror {name} as their leader: upgrade or decommission it");
+            yield return new(
+                About,
+                $"broker {node.NodeId} runs Apache Kafka or an earlier version, so it would accept writes to the "
+                    + $"topics of mirror {name} as their leader: upgrade or decommission it"
+            );
         }
 
         var stalled = active.Find(topic => mirror.GetState(topic) == MirrorStatusLine.Retrying);

@@ -7,7 +7,8 @@ internal static class QuorumDiagnosis
 {
     public const string About = "controllers";
 
-    public const string NoController = "there is no active controller, so leaders and topics cannot change, and the state of brokers and "
+    public const string NoController =
+        "there is no active controller, so leaders and topics cannot change, and the state of brokers and "
         + "partitions is unknown: start the controllers that are down, and check their logs";
 
     /// <summary>The time for several elections.</summary>
@@ -73,14 +74,24 @@ internal static class QuorumDiagnosis
             if (QuorumChecks.FindObserver(quorum, voter.Id) is { } successor && !(successor.LastFetched < voter.LastFetched))
             {
                 var add = new ShellCommand("cluster quorum add", [$"{voter.Id}", .. quorum.Endpoints[voter.Id].Select(each => each.Url)]);
-                findings.Add(new(About, $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
-                    + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, "
-                    + $"or run 'barnabas cluster quorum remove {voter.Id}' and then {add}"));
+                findings.Add(
+                    new(
+                        About,
+                        $"controller {voter.Id} has lost its metadata directory {voter.DirectoryId} and only observes the "
+                            + "quorum, so it has no vote: restart it with controller.quorum.auto.join.enable=true, "
+                            + $"or run 'barnabas cluster quorum remove {voter.Id}' and then {add}"
+                    )
+                );
             }
             else if (!quorum.IsAvailable(voter))
             {
-                findings.Add(new(About, $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
-                    + "check its log if it is running"));
+                findings.Add(
+                    new(
+                        About,
+                        $"controller {voter.Id} is a voter but does not replicate the metadata, so {risk}: start it, or "
+                            + "check its log if it is running"
+                    )
+                );
             }
         }
 

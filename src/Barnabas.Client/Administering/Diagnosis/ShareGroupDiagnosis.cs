@@ -8,23 +8,33 @@ namespace Barnabas.Client.Administering.Diagnosis;
 /// </summary>
 internal static class ShareGroupDiagnosis
 {
-    private const string TopicKey = "errors.deadletterqueue.topic.name", EnableKey = "errors.deadletterqueue.group.enable",
-        PrefixKey = "errors.deadletterqueue.topic.name.prefix", AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
+    private const string TopicKey = "errors.deadletterqueue.topic.name",
+        EnableKey = "errors.deadletterqueue.group.enable",
+        PrefixKey = "errors.deadletterqueue.topic.name.prefix",
+        AutoCreateKey = "errors.deadletterqueue.auto.create.topics.enable";
 
     /// <summary>Returns a finding if start offsets of the group are beyond the ends of their partitions.</summary>
     public static IEnumerable<Finding> CheckOffsets(string group, IEnumerable<GroupLag> lags) =>
         lags.Where(lag => lag.Committed > lag.End).ToList() is [var first, ..] ahead
-            ? [new("groups", $"share group {group} starts beyond the end of {Wording.Count(ahead.Count, "partition")}, such as "
-                + $"{first.Partition} (offset {first.Committed}, end {first.End}), so the log has lost records: start a member of the "
-                + "group. Its first fetch lets a Barnabas leader discard that state")]
+            ?
+            [
+                new(
+                    "groups",
+                    $"share group {group} starts beyond the end of {Wording.Count(ahead.Count, "partition")}, such as "
+                        + $"{first.Partition} (offset {first.Committed}, end {first.End}), so the log has lost records: start a member of "
+                        + "the group. Its first fetch lets a Barnabas leader discard that state"
+                ),
+            ]
             : [];
 
     /// <summary>Returns a finding for each group whose dead letters cannot be written, and one if some cannot be checked.</summary>
     public static async Task<List<Finding>> CheckAsync(Admin admin, IEnumerable<string> groups, CancellationToken cancellationToken)
     {
         var configs = await admin.Configs.TryDescribeAsync(ConfigKind.Group, groups, cancellationToken).ConfigureAwait(false);
-        var targets = configs.Select(each => (Group: each.Key, Topic: Find(each.Value.Value!, TopicKey) ?? ""))
-            .Where(each => each.Topic.Length > 0).ToList();
+        var targets = configs
+            .Select(each => (Group: each.Key, Topic: Find(each.Value.Value!, TopicKey) ?? ""))
+            .Where(each => each.Topic.Length > 0)
+            .ToList();
         var denied = configs.Where(each => each.Value.Failure is not null).Select(each => each.Key).ToList();
         var findings = new List<Finding>();
         if (targets.Count > 0)
@@ -32,7 +42,8 @@ internal static class ShareGroupDiagnosis
             var features = await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false);
             var brokers = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
             var broker = await admin.Configs.DescribeAsync(ConfigResource.Broker(brokers[0]), cancellationToken).ConfigureAwait(false);
-            var topics = await admin.Configs.TryDescribeAsync(ConfigKind.Topic, targets.Select(each => each.Topic), cancellationToken)
+            var topics = await admin
+                .Configs.TryDescribeAsync(ConfigKind.Topic, targets.Select(each => each.Topic), cancellationToken)
                 .ConfigureAwait(false);
 
             // A single broker appends its dead letters without a request.
@@ -50,25 +61,38 @@ internal static class ShareGroupDiagnosis
                 }
                 else if (FindDeniedBroker(acls, broker, topic) is { } principal)
                 {
-                    findings.Add(new("groups", $"share group {group} cannot write its dead letters, because the brokers' principal lacks "
-                        + $"Write on the topic: run {new ShellCommand("acl add", principal, "Write", $"topic:{topic}")}, and remove any "
-                        + "ACL that denies it"));
+                    findings.Add(
+                        new(
+                            "groups",
+                            $"share group {group} cannot write its dead letters, because the brokers' principal lacks "
+                                + $"Write on the topic: run {new ShellCommand("acl add", principal, "Write", $"topic:{topic}")}, and "
+                                + "remove any ACL that denies it"
+                        )
+                    );
                 }
             }
         }
 
         if (denied.Count > 0)
         {
-            findings.Add(Finding.Unknown(
-                "groups", $"checking the dead letters of share group {Wording.List(denied)} needs DescribeConfigs on the group and on its "
-                    + "dead-letter topic"));
+            findings.Add(
+                Finding.Unknown(
+                    "groups",
+                    $"checking the dead letters of share group {Wording.List(denied)} needs DescribeConfigs on the group and on its "
+                        + "dead-letter topic"
+                )
+            );
         }
 
         return findings;
     }
 
     private static string? FindProblem(
-        string topic, ItemResult<IReadOnlyList<ConfigEntry>> config, IReadOnlyList<FeatureInfo> features, IReadOnlyList<ConfigEntry> broker)
+        string topic,
+        ItemResult<IReadOnlyList<ConfigEntry>> config,
+        IReadOnlyList<FeatureInfo> features,
+        IReadOnlyList<ConfigEntry> broker
+    )
     {
         if (!features.Any(feature => feature is { Name: "share.version", Level: >= 2 }))
         {
@@ -90,26 +114,32 @@ internal static class ShareGroupDiagnosis
             return $"topic {topic} is compacted: run {new ShellCommand("config set", "topic", topic, "cleanup.policy=delete")}";
         }
 
-        return Find(config.GetValue(), EnableKey) == "true" ? null
+        return Find(config.GetValue(), EnableKey) == "true"
+            ? null
             : $"topic {topic} does not accept them: run {new ShellCommand("config set", "topic", topic, $"{EnableKey}=true")}";
     }
 
     /// <summary>Returns a principal that has the ACL of a broker, but may not write to a topic.</summary>
     private static string? FindDeniedBroker(IReadOnlyList<Acl> acls, IReadOnlyList<ConfigEntry> broker, string topic)
     {
-        var onTopic = acls.Where(acl => acl.Resource == AclResource.Topic
-            && (acl.IsPrefix ? topic.StartsWith(acl.Name, StringComparison.Ordinal) : acl.Name == topic || acl.Name == "*")).ToList();
+        var onTopic = acls.Where(acl =>
+                acl.Resource == AclResource.Topic
+                && (acl.IsPrefix ? topic.StartsWith(acl.Name, StringComparison.Ordinal) : acl.Name == topic || acl.Name == "*")
+            )
+            .ToList();
         if (onTopic.Count == 0 && Find(broker, "allow.everyone.if.no.acl.found") == "true")
         {
             return null;
         }
 
         return acls.Where(acl => acl is { Resource: AclResource.Cluster, Operation: AclOperation.ClusterAction, IsDenial: false })
-            .Select(acl => acl.Principal).Except((Find(broker, "super.users") ?? "").Split(';', StringSplitOptions.TrimEntries))
+            .Select(acl => acl.Principal)
+            .Except((Find(broker, "super.users") ?? "").Split(';', StringSplitOptions.TrimEntries))
             .FirstOrDefault(principal =>
             {
-                var writes = onTopic.FindAll(acl => acl.Operation is AclOperation.Write or AclOperation.All
-                    && (acl.Principal == principal || acl.Principal == "User:*"));
+                var writes = onTopic.FindAll(acl =>
+                    acl.Operation is AclOperation.Write or AclOperation.All && (acl.Principal == principal || acl.Principal == "User:*")
+                );
                 return writes.TrueForAll(acl => acl.IsDenial) || writes.Exists(acl => acl is { IsDenial: true, Host: "*" });
             });
     }

@@ -8,7 +8,10 @@ internal static class StopCheck
     /// <param name="topics">All topics of the cluster.</param>
     /// <param name="getMinIsr">Returns the <c>min.insync.replicas</c> of a topic.</param>
     public static IEnumerable<string> CheckPartitions(
-        IReadOnlyCollection<int> nodes, IEnumerable<TopicInfo> topics, Func<string, int> getMinIsr)
+        IReadOnlyCollection<int> nodes,
+        IEnumerable<TopicInfo> topics,
+        Func<string, int> getMinIsr
+    )
     {
         foreach (var topic in topics.OrderBy(topic => topic.Name, StringComparer.Ordinal))
         {
@@ -20,7 +23,8 @@ internal static class StopCheck
                 var needed = Math.Min(getMinIsr(topic.Name), partition.Replicas.Count);
                 if (remaining < partition.Isr.Count && remaining < Math.Max(needed, 1))
                 {
-                    yield return remaining == 0 ? $"{topic.Name}-{partition.Partition} would lose its last in-sync replica"
+                    yield return remaining == 0
+                        ? $"{topic.Name}-{partition.Partition} would lose its last in-sync replica"
                         : $"{topic.Name}-{partition.Partition} would have {remaining} of the {needed} in-sync replicas that it needs";
                 }
             }
@@ -33,9 +37,13 @@ internal static class StopCheck
     public static string? CheckQuorum(IReadOnlyCollection<int> nodes, QuorumInfo quorum)
     {
         var voters = quorum.Voters;
-        var missing = voters.Where(voter => nodes.Contains(voter.Id) || !quorum.IsAvailable(voter)).Select(voter => voter.Id).Order()
+        var missing = voters
+            .Where(voter => nodes.Contains(voter.Id) || !quorum.IsAvailable(voter))
+            .Select(voter => voter.Id)
+            .Order()
             .ToList();
-        return 2 * (voters.Count - missing.Count) > voters.Count || !missing.Exists(nodes.Contains) ? null
+        return 2 * (voters.Count - missing.Count) > voters.Count || !missing.Exists(nodes.Contains)
+            ? null
             : $"the controller quorum would lose its majority: "
                 + $"of the voters {string.Join(", ", voters.Select(voter => voter.Id).Order())}, "
                 + $"these would be down: {string.Join(", ", missing)}";

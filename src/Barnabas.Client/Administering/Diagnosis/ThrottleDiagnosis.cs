@@ -12,7 +12,8 @@ internal static class ThrottleDiagnosis
     public static async Task<List<Finding>> RunAsync(Admin admin, ClusterSnapshot cluster, CancellationToken cancellationToken)
     {
         var moving = PartitionMove.FindRunning(cluster).Select(move => move.Partition).ToHashSet();
-        var lists = await new MoveThrottle(admin).ReadReplicasAsync(cluster.Topics.Select(topic => topic.Name), cancellationToken)
+        var lists = await new MoveThrottle(admin)
+            .ReadReplicasAsync(cluster.Topics.Select(topic => topic.Name), cancellationToken)
             .ConfigureAwait(false);
         var findings = new List<Finding>();
 
@@ -21,11 +22,17 @@ internal static class ThrottleDiagnosis
         var idle = lists.Where(list => list.Value.Count > 0 && !movingTopics.Contains(list.Key.Topic));
         foreach (var topic in idle.GroupBy(list => list.Key.Topic))
         {
-            var isMarked = topic.All(
-                list => list.Value.All(item => MoveThrottle.IsMarked(item.Split(':')[0]) || list.Value.Contains($"0{item}")));
+            var isMarked = topic.All(list =>
+                list.Value.All(item => MoveThrottle.IsMarked(item.Split(':')[0]) || list.Value.Contains($"0{item}"))
+            );
             var remedy = isMarked ? RemoveMarked : new("config unset", ["topic", topic.Key, .. topic.Select(list => list.Key.Key)]);
-            findings.Add(new(About, $"{topic.Key} has throttled replicas but no move, which slows down the recovery of replicas: "
-                + $"remove the throttle with {remedy}"));
+            findings.Add(
+                new(
+                    About,
+                    $"{topic.Key} has throttled replicas but no move, which slows down the recovery of replicas: "
+                        + $"remove the throttle with {remedy}"
+                )
+            );
         }
 
         if (moving.Count > 0)
@@ -40,18 +47,23 @@ internal static class ThrottleDiagnosis
             var isDefault = broker == ConfigResource.AllBrokers;
             var source = isDefault ? ConfigSource.AllBrokers : ConfigSource.Broker;
             var rates = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false))
-                .SelectMany(entry => entry.Synonyms).Where(each => each.Source == source && MoveThrottle.RateKeys.Contains(each.Name))
-                .DistinctBy(each => each.Name).ToList();
+                .SelectMany(entry => entry.Synonyms)
+                .Where(each => each.Source == source && MoveThrottle.RateKeys.Contains(each.Name))
+                .DistinctBy(each => each.Name)
+                .ToList();
             if (rates.Count > 0)
             {
                 var name = isDefault ? "all" : broker.Name;
                 var isMarked = !isDefault && rates.TrueForAll(rate => MoveThrottle.IsMarked(rate.Value ?? ""));
                 var remedy = isMarked ? RemoveMarked : new("config unset", ["broker", name, .. rates.Select(rate => rate.Name)]);
                 var settings = string.Join(" and ", rates.Select(rate => $"{rate.Name}={rate.Value}"));
-                findings.Add(new(
-                    About,
-                    $"{(isDefault ? "every broker" : $"broker {name}")} has {settings} but no move: remove the throttle with {remedy}",
-                    IsProblem: isMarked || hasReplicas));
+                findings.Add(
+                    new(
+                        About,
+                        $"{(isDefault ? "every broker" : $"broker {name}")} has {settings} but no move: remove the throttle with {remedy}",
+                        IsProblem: isMarked || hasReplicas
+                    )
+                );
             }
         }
 

@@ -37,19 +37,34 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         var names = cluster.Topics.Select(topic => topic.Name).ToList();
         string[] keys = [.. names.SelectMany(InternalTopicGuard.GetSafeSettings).Select(safe => safe.Key).Append(MinIsrKey).Distinct()];
         var (values, denied) = await admin.Configs.ReadTopicValuesAsync(names, keys, null, cancellationToken).ConfigureAwait(false);
-        List<Finding> findings = denied.Count == 0 ? [] :
-        [
-            Finding.Unknown(About, $"the checks of settings, throttles and schedules need DescribeConfigs on {Wording.List(denied)}"),
-        ];
+        List<Finding> findings =
+            denied.Count == 0
+                ? []
+                :
+                [
+                    Finding.Unknown(
+                        About,
+                        $"the checks of settings, throttles and schedules need DescribeConfigs on {Wording.List(denied)}"
+                    ),
+                ];
         foreach (var topic in names)
         {
-            string[] missing = [.. InternalTopicGuard.GetSafeSettings(topic)
-                .Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
-                .Select(safe => $"{safe.Key}={safe.Value}")];
+            string[] missing =
+            [
+                .. InternalTopicGuard
+                    .GetSafeSettings(topic)
+                    .Where(safe => values.GetValueOrDefault((topic, safe.Key), safe.Value) != safe.Value)
+                    .Select(safe => $"{safe.Key}={safe.Value}"),
+            ];
             if (missing.Length > 0)
             {
-                findings.Add(new(About, $"the cleanup of {topic} deletes current state, so {InternalTopicGuard.FindConsequence(topic)}: "
-                    + $"run {new ShellCommand("config set", ["topic", topic, .. missing])}"));
+                findings.Add(
+                    new(
+                        About,
+                        $"the cleanup of {topic} deletes current state, so {InternalTopicGuard.FindConsequence(topic)}: "
+                            + $"run {new ShellCommand("config set", ["topic", topic, .. missing])}"
+                    )
+                );
             }
         }
 
@@ -68,7 +83,8 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         return causes.Select(cause => new Finding(
             About,
             $"{Wording.List(cause, MaxListed)} {(cause.Count() == 1 ? "has no leader, so it is" : "have no leader, so they are")} offline: "
-                + SuggestFix([.. cause], cause.Key.Running, cause.Key.Down))
+                + SuggestFix([.. cause], cause.Key.Running, cause.Key.Down)
+        )
         {
             IsOutage = true,
         });
@@ -84,19 +100,23 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
 
         var broker = cluster.Cluster.Brokers.First(broker => !broker.IsFenced);
         var command = new ShellCommand("cluster elect", partitions[0].Topic)
-            .With("--partition", partitions is [var only] ? only.Partition : null).WithFlag("--unclean")
+            .With("--partition", partitions is [var only] ? only.Partition : null)
+            .WithFlag("--unclean")
             .With("--brokers", $"{broker.Host}:{broker.Port}");
         var election = $"{command} elects a replica that may lack records or be empty";
-        return down.Length > 0 ? $"start broker {down}; if its data is lost, {election}"
+        return down.Length > 0
+            ? $"start broker {down}; if its data is lost, {election}"
             : $"its replica on broker {running} is offline, missing or outdated; mount or restore the disk and restart the broker; "
                 + $"if the data is lost, {election}";
     }
 
     private async Task<IEnumerable<Finding>> CheckIsrAsync(CancellationToken cancellationToken)
     {
-        var lagging = cluster.Partitions.Where(each => each.Value is { Leader: not null, IsUnderReplicated: true })
+        var lagging = cluster
+            .Partitions.Where(each => each.Value is { Leader: not null, IsUnderReplicated: true })
             .ToLookup(each => each.Key.Topic, each => each.Value);
-        var minIsr = await admin.Configs.GetTopicValuesAsync(lagging.Select(topic => topic.Key), [MinIsrKey], cancellationToken)
+        var minIsr = await admin
+            .Configs.GetTopicValuesAsync(lagging.Select(topic => topic.Key), [MinIsrKey], cancellationToken)
             .ConfigureAwait(false);
         var causes =
             from topic in lagging.OrderBy(topic => topic.Key, StringComparer.Ordinal)
@@ -104,15 +124,20 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
             let needed = int.Parse(minIsr.GetValueOrDefault((topic.Key, MinIsrKey), "1"), CultureInfo.InvariantCulture)
             group topic.Key by (
                 Brokers: $"broker{(missing.Count == 1 ? "" : "s")} {string.Join(", ", missing)}",
-                UnmetMinIsr: topic.Any(each => each.Isr.Count < Math.Min(needed, each.Replicas.Count)) ? needed : 0);
-        return causes.OrderByDescending(cause => cause.Key.UnmetMinIsr).Select(cause => new Finding(
-            About,
-            $"{Wording.List(cause, MaxListed)} {(cause.Count() == 1 ? "is" : "are")} under-replicated: the ISR lacks {cause.Key.Brokers}"
-                + (cause.Key.UnmetMinIsr > 0 ? $", and writes with acks=all fail because {MinIsrKey} is {cause.Key.UnmetMinIsr}" : "")
-                + "; start the brokers that are down, or wait until they catch up")
-        {
-            IsOutage = cause.Key.UnmetMinIsr > 0,
-        });
+                UnmetMinIsr: topic.Any(each => each.Isr.Count < Math.Min(needed, each.Replicas.Count)) ? needed : 0
+            );
+        return causes
+            .OrderByDescending(cause => cause.Key.UnmetMinIsr)
+            .Select(cause => new Finding(
+                About,
+                $"{Wording.List(cause, MaxListed)} {(cause.Count() == 1 ? "is" : "are")} under-replicated: "
+                    + $"the ISR lacks {cause.Key.Brokers}"
+                    + (cause.Key.UnmetMinIsr > 0 ? $", and writes with acks=all fail because {MinIsrKey} is {cause.Key.UnmetMinIsr}" : "")
+                    + "; start the brokers that are down, or wait until they catch up"
+            )
+            {
+                IsOutage = cause.Key.UnmetMinIsr > 0,
+            });
     }
 
     private Finding? CheckFactors(TopicInfo topic)
@@ -125,9 +150,12 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
             return null;
         }
 
-        return new(About, $"{topic.Name} has an uneven replication factor, as low as {lower.Min(each => each.Replicas.Count)} instead of "
-            + $"{highest} in partition {Wording.List(lower.Select(each => each.Partition), MaxListed)}: add the missing replicas with "
-            + new ShellCommand("cluster reassign", topic.Name).With("--replication-factor", highest));
+        return new(
+            About,
+            $"{topic.Name} has an uneven replication factor, as low as {lower.Min(each => each.Replicas.Count)} instead of "
+                + $"{highest} in partition {Wording.List(lower.Select(each => each.Partition), MaxListed)}: add the missing replicas with "
+                + new ShellCommand("cluster reassign", topic.Name).With("--replication-factor", highest)
+        );
     }
 
     private async Task<Finding?> CheckInternalTopicAsync(TopicInfo topic, CancellationToken cancellationToken)
@@ -151,14 +179,19 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         var expected = configured ?? Math.Min(KafkaDefault, brokers);
         var state = $"{topic.Name} has partitions with {replicas} replica{(replicas == 1 ? "" : "s")}";
         return replicas < expected
-            ? new(About,
-                $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
-                + $"a Barnabas controller adds replicas, which needs {expected} running brokers, "
-                + $"or add them with 'barnabas cluster reassign {topic.Name} --replication-factor {expected}'")
+                ? new(
+                    About,
+                    $"{state} instead of {expected} ({key}), so {feature} tolerate fewer broker failures than they should: wait while "
+                        + $"a Barnabas controller adds replicas, which needs {expected} running brokers, "
+                        + $"or add them with 'barnabas cluster reassign {topic.Name} --replication-factor {expected}'"
+                )
             : replicas == 1
-                ? new(About, $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node",
-                    IsProblem: false)
-                : null;
+                ? new(
+                    About,
+                    $"{state} because {key} is 1, so {feature} stall when a broker stops: raise that setting on every node",
+                    IsProblem: false
+                )
+            : null;
     }
 
     // Null if the key is not set, or the principal may not read it.
@@ -167,11 +200,13 @@ internal sealed class TopicDiagnosis(Admin admin, ClusterSnapshot cluster)
         try
         {
             var broker = ConfigResource.Broker(cluster.LiveBrokers.Min());
-            var setting = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false)).FirstOrDefault(
-                entry => entry.Name == key);
-            return setting is { Source: not ConfigSource.Default }
-                && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
-                ? value : null;
+            var setting = (await admin.Configs.DescribeAsync(broker, cancellationToken).ConfigureAwait(false)).FirstOrDefault(entry =>
+                entry.Name == key
+            );
+            return
+                setting is { Source: not ConfigSource.Default } && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out var value)
+                ? value
+                : null;
         }
         catch (BarnabasException e) when (e.Error == Base.ErrorCode.ClusterAuthorizationFailed)
         {

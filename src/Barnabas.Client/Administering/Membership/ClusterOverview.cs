@@ -43,8 +43,11 @@ internal sealed record ClusterOverview(ClusterSnapshot Cluster, QuorumInfo? Quor
         }
 
         // A broker responds to the requests of a connection in order, so those that may wait for a controller are sent last.
-        var dirs = await Task.WhenAll(brokers.Brokers.Where(broker => !broker.IsFenced)
-            .Select(broker => IfRespondingAsync(token => admin.Replicas.ListLogDirsAsync([broker.Id], null, token))))
+        var dirs = await Task.WhenAll(
+                brokers
+                    .Brokers.Where(broker => !broker.IsFenced)
+                    .Select(broker => IfRespondingAsync(token => admin.Replicas.ListLogDirsAsync([broker.Id], null, token)))
+            )
             .ConfigureAwait(false);
         var quorum = await IfRespondingAsync(admin.Quorum.DescribeAsync).ConfigureAwait(false);
         var running = quorum is null ? null : await IfRespondingAsync(admin.Replicas.ListReassignmentsAsync).ConfigureAwait(false);
@@ -55,8 +58,16 @@ internal sealed record ClusterOverview(ClusterSnapshot Cluster, QuorumInfo? Quor
     public static ClusterOverview Create(ClusterSnapshot cluster, QuorumInfo? quorum)
     {
         var loads = cluster.GetLoads([]).ToDictionary(load => load.Broker);
-        return new ClusterOverview(cluster, quorum, [.. loads.Keys.Union(quorum?.Voters.Select(voter => voter.Id) ?? []).Order()
-            .Select(id => DescribeNode(id, cluster, quorum, loads.GetValueOrDefault(id)))]);
+        return new ClusterOverview(
+            cluster,
+            quorum,
+            [
+                .. loads
+                    .Keys.Union(quorum?.Voters.Select(voter => voter.Id) ?? [])
+                    .Order()
+                    .Select(id => DescribeNode(id, cluster, quorum, loads.GetValueOrDefault(id))),
+            ]
+        );
     }
 
     private static NodeOverview DescribeNode(int id, ClusterSnapshot cluster, QuorumInfo? quorum, BrokerLoad? load)
@@ -78,8 +89,13 @@ internal sealed record ClusterOverview(ClusterSnapshot Cluster, QuorumInfo? Quor
             _ => dirs.TrueForAll(dir => dir.IsCordoned) ? "cordoned" : "up",
         };
         return new(
-            id, voter is null ? "broker" : "broker,controller", state,
-            broker is { Host.Length: > 0 } ? $"{broker.Host}:{broker.Port}" : null, broker?.Rack, load,
-            dirs.Exists(dir => dir.UsableBytes is not null) ? dirs.Sum(dir => dir.UsableBytes) : null);
+            id,
+            voter is null ? "broker" : "broker,controller",
+            state,
+            broker is { Host.Length: > 0 } ? $"{broker.Host}:{broker.Port}" : null,
+            broker?.Rack,
+            load,
+            dirs.Exists(dir => dir.UsableBytes is not null) ? dirs.Sum(dir => dir.UsableBytes) : null
+        );
     }
 }

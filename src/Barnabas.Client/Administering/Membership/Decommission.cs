@@ -65,8 +65,10 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         [
             await MoveChecks.CheckHiddenTopicsAsync(admin, cluster, cancellationToken).ConfigureAwait(false),
             DrainsOnly || cluster.LiveBrokers.Except(nodes).Any() ? null : "the cluster would have no running broker: first add one",
-            voters.Count == 0 ? null : QuorumChecks.CheckRemoval(quorum, voters)
-                ?? await CheckAutoJoinAsync(cluster, steps, cancellationToken).ConfigureAwait(false),
+            voters.Count == 0
+                ? null
+                : QuorumChecks.CheckRemoval(quorum, voters)
+                    ?? await CheckAutoJoinAsync(cluster, steps, cancellationToken).ConfigureAwait(false),
         ];
         return new DecommissionPlan(moves with { Problems = [.. moves.Problems, .. problems.OfType<string>()] }, steps, quorum);
     }
@@ -79,11 +81,13 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         if (unknown.Count > 0 && !DrainsOnly)
         {
             // A controller that has left the quorum only observes it.
-            unknown = await _leaving.ExceptRemovedAsync(unknown.Except(plan.Quorum.Observers.Select(each => each.Id)), cancellationToken)
+            unknown = await _leaving
+                .ExceptRemovedAsync(unknown.Except(plan.Quorum.Observers.Select(each => each.Id)), cancellationToken)
                 .ConfigureAwait(false);
         }
 
-        return unknown.Count == 0 ? null
+        return unknown.Count == 0
+            ? null
             : $"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", plan.KnownNodes)}";
     }
 
@@ -99,8 +103,12 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
     /// <param name="cancellationToken">Interrupts the decommission.</param>
     /// <exception cref="BarnabasException">A plan has problems, or the cluster rejects a step.</exception>
     public async Task RunAsync(
-        DecommissionPlan plan, MoveLimits limits, Action<MoveProgress> reportMoves, Action<DecommissionStep> reportStep,
-        CancellationToken cancellationToken)
+        DecommissionPlan plan,
+        MoveLimits limits,
+        Action<MoveProgress> reportMoves,
+        Action<DecommissionStep> reportStep,
+        CancellationToken cancellationToken
+    )
     {
         if (plan.Moves.Problems.Count == 0)
         {
@@ -109,7 +117,7 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
 
         // The first run of the moves also removes the throttles that an interrupted decommission has left.
         await new MoveRunner(admin, limits, reportMoves).RunAsync(plan.Moves, cancellationToken).ConfigureAwait(false);
-        for (DecommissionStep? previous = null; ;)
+        for (DecommissionStep? previous = null; ; )
         {
             // A topic that was created meanwhile can have replicas on the nodes.
             plan = await ReplanAsync(cancellationToken).ConfigureAwait(false);
@@ -141,8 +149,11 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         foreach (var node in DrainsOnly ? [] : nodes)
         {
             await IgnoreAsync(
-                admin.Quorum.UnregisterControllerAsync(node, cancellationToken), ErrorCode.UnsupportedVersion,
-                ErrorCode.ControllerIdNotRegistered).ConfigureAwait(false);
+                    admin.Quorum.UnregisterControllerAsync(node, cancellationToken),
+                    ErrorCode.UnsupportedVersion,
+                    ErrorCode.ControllerIdNotRegistered
+                )
+                .ConfigureAwait(false);
         }
     }
 
@@ -181,13 +192,19 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
     }
 
     private async Task<string?> CheckAutoJoinAsync(
-        ClusterSnapshot cluster, List<DecommissionStep> steps, CancellationToken cancellationToken)
+        ClusterSnapshot cluster,
+        List<DecommissionStep> steps,
+        CancellationToken cancellationToken
+    )
     {
         foreach (var node in nodes.Where(cluster.LiveBrokers.Contains))
         {
-            if (steps.Find(step => step.Node == node)?.Action == DecommissionAction.RemoveVoter
-                && (await admin.Configs.DescribeAsync(ConfigResource.Broker(node), cancellationToken).ConfigureAwait(false))
-                    .Any(entry => entry is { Name: AutoJoinKey, Value: "true" }))
+            if (
+                steps.Find(step => step.Node == node)?.Action == DecommissionAction.RemoveVoter
+                && (await admin.Configs.DescribeAsync(ConfigResource.Broker(node), cancellationToken).ConfigureAwait(false)).Any(entry =>
+                    entry is { Name: AutoJoinKey, Value: "true" }
+                )
+            )
             {
                 return $"node {node} must leave the quorum before it stops, but would join again: restart it with {AutoJoinKey}=false";
             }
@@ -210,21 +227,29 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
         }
     }
 
-    private Task RunStepAsync(DecommissionStep step, QuorumInfo quorum, CancellationToken cancellationToken) => step.Action switch
-    {
-        DecommissionAction.Stop => WaitForStopAsync(step.Node, quorum, cancellationToken),
-        DecommissionAction.RemoveVoter => IgnoreAsync(
-            admin.Quorum.RemoveVoterAsync(step.Node, quorum.Voters.First(voter => voter.Id == step.Node).DirectoryId, cancellationToken),
-            ErrorCode.VoterNotFound),
-        _ => UnregisterAsync(step.Node, cancellationToken),
-    };
+    private Task RunStepAsync(DecommissionStep step, QuorumInfo quorum, CancellationToken cancellationToken) =>
+        step.Action switch
+        {
+            DecommissionAction.Stop => WaitForStopAsync(step.Node, quorum, cancellationToken),
+            DecommissionAction.RemoveVoter => IgnoreAsync(
+                admin.Quorum.RemoveVoterAsync(
+                    step.Node,
+                    quorum.Voters.First(voter => voter.Id == step.Node).DirectoryId,
+                    cancellationToken
+                ),
+                ErrorCode.VoterNotFound
+            ),
+            _ => UnregisterAsync(step.Node, cancellationToken),
+        };
 
     private async Task PrepareAsync(DecommissionPlan plan, CancellationToken cancellationToken)
     {
         foreach (var broker in GetBrokers(plan))
         {
-            if (!await _leaving.SetCordonAsync(broker.Id, isCordoned: true, broker.IsFenced, cancellationToken).ConfigureAwait(false)
-                && DrainsOnly)
+            if (
+                !await _leaving.SetCordonAsync(broker.Id, isCordoned: true, broker.IsFenced, cancellationToken).ConfigureAwait(false)
+                && DrainsOnly
+            )
             {
                 Warn?.Invoke($"broker {broker.Id} is down, so this cluster cannot cordon it: if you start it, run this command again");
             }
@@ -259,7 +284,8 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
             {
                 throw new BarnabasException(
                     ErrorCode.InvalidRequest,
-                    $"do not stop node {node}, because it has joined the quorum again: restart it with {AutoJoinKey}=false");
+                    $"do not stop node {node}, because it has joined the quorum again: restart it with {AutoJoinKey}=false"
+                );
             }
 
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);

@@ -41,7 +41,8 @@ internal sealed class LeavingNodes(Admin admin)
         var changes = values.Select(each => (each.Key, each.Value is null ? ConfigOperation.Delete : ConfigOperation.Set, each.Value));
         try
         {
-            await admin.Configs.AlterAsync(ConfigResource.Broker(broker), changes, validateOnly: false, cancellationToken, isDown)
+            await admin
+                .Configs.AlterAsync(ConfigResource.Broker(broker), changes, validateOnly: false, cancellationToken, isDown)
                 .ConfigureAwait(false);
             return true;
         }
@@ -56,9 +57,12 @@ internal sealed class LeavingNodes(Admin admin)
     }
 
     /// <summary>Records that nodes are decommissioned, which distinguishes a repeated command from a mistyped ID.</summary>
-    public Task MarkRemovedAsync(IEnumerable<int> nodes, CancellationToken cancellationToken) => admin.Configs.SetAsync(
-        ConfigResource.AllBrokers, nodes.ToDictionary(node => $"{DecommissionKeys.RemovedPrefix}{node}", string? (_) => "true"),
-        cancellationToken);
+    public Task MarkRemovedAsync(IEnumerable<int> nodes, CancellationToken cancellationToken) =>
+        admin.Configs.SetAsync(
+            ConfigResource.AllBrokers,
+            nodes.ToDictionary(node => $"{DecommissionKeys.RemovedPrefix}{node}", string? (_) => "true"),
+            cancellationToken
+        );
 
     /// <summary>Returns those of some nodes that were never decommissioned.</summary>
     public async Task<List<int>> ExceptRemovedAsync(IEnumerable<int> nodes, CancellationToken cancellationToken)
@@ -67,9 +71,10 @@ internal sealed class LeavingNodes(Admin admin)
         return [.. nodes.Where(node => !entries.Any(entry => entry.Name == $"{DecommissionKeys.RemovedPrefix}{node}"))];
     }
 
-    private static ShellCommand GetCommand(int broker, string? cordon) => cordon is null
-        ? new("config unset", "broker", $"{broker}", CordonKey)
-        : new("config set", "broker", $"{broker}", $"{CordonKey}={cordon}");
+    private static ShellCommand GetCommand(int broker, string? cordon) =>
+        cordon is null
+            ? new("config unset", "broker", $"{broker}", CordonKey)
+            : new("config set", "broker", $"{broker}", $"{CordonKey}={cordon}");
 
     /// <summary>Returns a broker's dynamic cordon, and the one that its last drain has replaced.</summary>
     private async Task<(string? Current, string? Previous)> ReadCordonAsync(int broker, CancellationToken cancellationToken)

@@ -3,7 +3,8 @@ namespace Barnabas.Client.Administering.Membership;
 /// <summary>Finds the reason why a change of the controller quorum must not run. Stateless.</summary>
 internal static class QuorumChecks
 {
-    private const string StaticQuorum = "the quorum is static (controller.quorum.voters), so its voters cannot change: convert it with "
+    private const string StaticQuorum =
+        "the quorum is static (controller.quorum.voters), so its voters cannot change: convert it with "
         + "'barnabas cluster features set kraft.version=1'";
 
     /// <summary>Returns why some voters must not be removed, or null.</summary>

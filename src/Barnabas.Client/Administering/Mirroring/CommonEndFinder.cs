@@ -27,9 +27,20 @@ internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, Mir
         var found = new List<long>();
         foreach (var chunk in Enumerable.Range(0, ends.Length).Chunk(MaxConcurrentPartitions))
         {
-            found.AddRange(await Task.WhenAll(chunk.Select(partition => FindAsync(
-                partition, starts[partition], Math.Clamp(promoted.GetEnd(partition), 0, ends[partition]),
-                remoteEnds.ElementAtOrDefault(partition), cancellationToken))).ConfigureAwait(false));
+            found.AddRange(
+                await Task.WhenAll(
+                        chunk.Select(partition =>
+                            FindAsync(
+                                partition,
+                                starts[partition],
+                                Math.Clamp(promoted.GetEnd(partition), 0, ends[partition]),
+                                remoteEnds.ElementAtOrDefault(partition),
+                                cancellationToken
+                            )
+                        )
+                    )
+                    .ConfigureAwait(false)
+            );
         }
 
         return found;
@@ -37,10 +48,15 @@ internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, Mir
 
     // The header is null if the log has no batch at the offset. An empty batch without a producer may exist in only one cluster.
     private static async Task<(RecordBatchHeader? Header, bool IsInLog)> ReadAsync(
-        TopicReader reader, int partition, long offset, CancellationToken token)
+        TopicReader reader,
+        int partition,
+        long offset,
+        CancellationToken token
+    )
     {
         using var fetched = await reader.FetchAsync(partition, offset, 1, token).ConfigureAwait(false);
-        return !RecordBatchHeader.TryRead(fetched.Bytes, out var header) ? (null, false)
+        return !RecordBatchHeader.TryRead(fetched.Bytes, out var header)
+            ? (null, false)
             : (header.BaseOffset <= offset && header is not { RecordCount: 0, HasProducerId: false } ? header : null, true);
     }
 
@@ -55,7 +71,7 @@ internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, Mir
 
         // A batch that cannot be compared counts as different, so the result can be too low but never too high.
         var common = 0L;
-        for (var (low, high) = (start, end - 1); low < high;)
+        for (var (low, high) = (start, end - 1); low < high; )
         {
             var middle = low + ((high - low) / 2);
             if (await CompareAsync(partition, middle, token).ConfigureAwait(false) is (true, var next))
@@ -72,8 +88,8 @@ internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, Mir
     }
 
     private async Task<(bool IsSame, long NextOffset)?> CompareAsync(int partition, long offset, CancellationToken token) =>
-        await Task.WhenAll(ReadAsync(local, partition, offset, token), ReadAsync(remote, partition, offset, token)).ConfigureAwait(false)
-            switch
+        await Task.WhenAll(ReadAsync(local, partition, offset, token), ReadAsync(remote, partition, offset, token))
+            .ConfigureAwait(false) switch
         {
             [({ } own, _), ({ } other, _)] => (MirrorBatches.AreSame(own, other), own.NextOffset),
 

@@ -19,7 +19,7 @@ internal static class EarlierController
             ? $"{Cause} rejects every change to the mirrored schedule topic {resource}. Upgrade the controllers; or unset the topic's "
                 + "barnabas.schedule.* keys, repeat this command, and set them again once the topic is promoted"
         : message.EndsWith($"name: {MirrorTopicSettings.PromotedMsKey}", StringComparison.Ordinal)
-            || message.EndsWith($"name: {MirrorTopicSettings.OptionsKey}", StringComparison.Ordinal)
+        || message.EndsWith($"name: {MirrorTopicSettings.OptionsKey}", StringComparison.Ordinal)
             ? $"{Cause} rejects every change to the promoted topic {resource}. Upgrade the controllers first. The mirror may be paused "
                 + "now; 'barnabas mirror resume' continues its other topics"
         : null;

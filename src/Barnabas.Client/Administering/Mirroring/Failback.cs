@@ -25,8 +25,8 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
         var topics = plan.Pending.Select(topic => topic.Name).ToHashSet();
         var groups = await ReadGroupsAsync(plan.Pending, cancellationToken).ConfigureAwait(false);
         return from each in groups
-               where each.Group.Members.Any(member => each.Lowered.Count > 0 || member.Partitions.Any(own => topics.Contains(own.Topic)))
-               select $"group {each.Group.Id} has members in this cluster; stop them, or wait until their sessions expire";
+            where each.Group.Members.Any(member => each.Lowered.Count > 0 || member.Partitions.Any(own => topics.Contains(own.Topic)))
+            select $"group {each.Group.Id} has members in this cluster; stop them, or wait until their sessions expire";
     }
 
     /// <summary>Runs the failback, and returns the topics that it has truncated or deleted.</summary>
@@ -35,7 +35,10 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
     /// <param name="cancellationToken">Interrupts the failback.</param>
     /// <exception cref="BarnabasException">A group has members, the plan is outdated, or a topic fails afterwards.</exception>
     public async Task<IReadOnlyList<FailbackTopic>> RunAsync(
-        Func<IReadOnlyList<FailbackTopic>, Task> saveTailsAsync, Action<string> onWait, CancellationToken cancellationToken)
+        Func<IReadOnlyList<FailbackTopic>, Task> saveTailsAsync,
+        Action<string> onWait,
+        CancellationToken cancellationToken
+    )
     {
         var keys = new Dictionary<string, string?>(plan.Keys) { [MirrorKeys.ClusterId] = plan.SourceClusterId };
         List<FailbackTopic> topics = [];
@@ -53,8 +56,9 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
         {
             foreach (var topic in plan.Pending.Where(topic => topic.CopyReason is not null))
             {
-                keys[KeptSettings.GetKey(topic.Name)] =
-                    await KeptSettings.ReadAsync(admin, topic.Local, cancellationToken).ConfigureAwait(false);
+                keys[KeptSettings.GetKey(topic.Name)] = await KeptSettings
+                    .ReadAsync(admin, topic.Local, cancellationToken)
+                    .ConfigureAwait(false);
             }
 
             keys[MirrorKeys.Paused] = "true";
@@ -64,7 +68,8 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
             await CheckHistoryAsync(topics, cancellationToken).ConfigureAwait(false);
             await LowerOffsetsAsync(topics, cancellationToken).ConfigureAwait(false);
             var truncated = topics.Where(topic => topic.CopyReason is null).ToDictionary(topic => topic.Name);
-            await _mirrors.SetStateAsync(truncated.Keys, MirrorState.Truncating, topic => GetKeys(truncated[topic]), cancellationToken)
+            await _mirrors
+                .SetStateAsync(truncated.Keys, MirrorState.Truncating, topic => GetKeys(truncated[topic]), cancellationToken)
                 .ConfigureAwait(false);
             if (topics.Where(topic => topic.CopyReason is not null).Select(topic => topic.Name).ToList() is [_, ..] copied)
             {
@@ -92,19 +97,23 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
         new(MirrorTopicSettings.FailbacksKey, count.ToString(CultureInfo.InvariantCulture));
 
     // The failback counts only from its truncation on. Until then, either cluster can still become the mirror of the other.
-    private static IEnumerable<KeyValuePair<string, string>> GetKeys(FailbackTopic truncated) => MirrorTopicSettings
-        .FormatOffsets(MirrorTopicSettings.EndsKey, truncated.Local.Partitions.Select(each => truncated.GetCommonEnd(each.Partition)))
-        .Append(FormatFailbacks(truncated.Promoted.Settings.Failbacks + 1));
+    private static IEnumerable<KeyValuePair<string, string>> GetKeys(FailbackTopic truncated) =>
+        MirrorTopicSettings
+            .FormatOffsets(MirrorTopicSettings.EndsKey, truncated.Local.Partitions.Select(each => truncated.GetCommonEnd(each.Partition)))
+            .Append(FormatFailbacks(truncated.Promoted.Settings.Failbacks + 1));
 
     private static FailbackTopic Measure(FailbackTopic planned, MirrorTopic frozen)
     {
-        var obstacle = frozen.Partitions.Count > planned.Ends.Count ? "it has gained partitions"
-            : planned.FindPassed(frozen.Partitions.Select(each => (each.Partition, Math.Max(each.LogStartOffset, each.CleanedOffset))));
+        var obstacle =
+            frozen.Partitions.Count > planned.Ends.Count
+                ? "it has gained partitions"
+                : planned.FindPassed(frozen.Partitions.Select(each => (each.Partition, Math.Max(each.LogStartOffset, each.CleanedOffset))));
         if (planned.CopyReason is null && obstacle is not null)
         {
             throw new BarnabasException(
                 ErrorCode.PolicyViolation,
-                $"topic {planned.Name} cannot be truncated as planned, because {obstacle}. No record was removed; review the new plan");
+                $"topic {planned.Name} cannot be truncated as planned, because {obstacle}. No record was removed; review the new plan"
+            );
         }
 
         return planned with
@@ -130,11 +139,16 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
             {
                 throw new BarnabasException(
                     ErrorCode.PolicyViolation,
-                    $"topic {topic.Name} has failed: {topic.Problem}. Copy it again with 'barnabas mirror resync'");
+                    $"topic {topic.Name} has failed: {topic.Problem}. Copy it again with 'barnabas mirror resync'"
+                );
             }
 
-            if (topic is null or { State: MirrorState.Paused or MirrorState.Truncating }
-                or { State: MirrorState.Mirroring, SourceAgeMs: null })
+            if (
+                topic
+                is null
+                    or { State: MirrorState.Paused or MirrorState.Truncating }
+                    or { State: MirrorState.Mirroring, SourceAgeMs: null }
+            )
             {
                 return status.Error ?? topic?.Problem ?? status.FindNote(topicName) ?? MirrorAdmin.BrokersAreWorking;
             }
@@ -147,21 +161,34 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
     private async Task<List<FailbackTopic>> FreezeAsync(Action<string> onWait, CancellationToken cancellationToken)
     {
         var promoted = plan.Pending.ToDictionary(topic => topic.Name, topic => topic.Promoted);
-        await _mirrors.SetStateAsync(promoted.Keys, MirrorState.Paused, topic =>
-        [
-            new(MirrorTopicSettings.NameKey, name), FormatFailbacks(promoted[topic].Settings.Failbacks),
-            new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(plan.SourceClusterId, promoted[topic].Info.Id)),
-        ], cancellationToken).ConfigureAwait(false);
-        var status = await _mirrors.WaitAsync(
-            name,
-            status => plan.Pending.Select(topic => Find(status, topic))
-                .Where(topic => topic is not { IsReported: true } || !topic.Partitions.All(each => each is
-                {
-                    State: (sbyte)MirrorState.Paused, IsSettled: true,
-                }))
-                .Select(topic => topic?.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking)
-                .FirstOrDefault(),
-            onWait, cancellationToken).ConfigureAwait(false);
+        await _mirrors
+            .SetStateAsync(
+                promoted.Keys,
+                MirrorState.Paused,
+                topic =>
+                    [
+                        new(MirrorTopicSettings.NameKey, name),
+                        FormatFailbacks(promoted[topic].Settings.Failbacks),
+                        new(MirrorTopicSettings.SourceKey, MirrorTopicSettings.FormatSource(plan.SourceClusterId, promoted[topic].Info.Id)),
+                    ],
+                cancellationToken
+            )
+            .ConfigureAwait(false);
+        var status = await _mirrors
+            .WaitAsync(
+                name,
+                status =>
+                    plan.Pending.Select(topic => Find(status, topic))
+                        .Where(topic =>
+                            topic is not { IsReported: true }
+                            || !topic.Partitions.All(each => each is { State: (sbyte)MirrorState.Paused, IsSettled: true })
+                        )
+                        .Select(topic => topic?.Problem is { } problem ? $"topic {topic.Name}: {problem}" : MirrorAdmin.BrokersAreWorking)
+                        .FirstOrDefault(),
+                onWait,
+                cancellationToken
+            )
+            .ConfigureAwait(false);
         return [.. plan.Pending.Select(topic => Measure(topic, Find(status, topic)!))];
 
         static MirrorTopic? Find(MirrorStatus status, FailbackTopic topic) =>
@@ -187,15 +214,19 @@ internal sealed class Failback(Admin admin, Admin remote, string name, FailbackP
         {
             if (lowered.Count > 0)
             {
-                await (group.Members.Count == 0 ? admin.Groups.SetOffsetsAsync(group.Id, lowered, cancellationToken)
-                    : throw new BarnabasException(ErrorCode.NonEmptyGroup, $"group {group.Id} has members in this cluster; stop them"))
-                    .ConfigureAwait(false);
+                await (
+                    group.Members.Count == 0
+                        ? admin.Groups.SetOffsetsAsync(group.Id, lowered, cancellationToken)
+                        : throw new BarnabasException(ErrorCode.NonEmptyGroup, $"group {group.Id} has members in this cluster; stop them")
+                ).ConfigureAwait(false);
             }
         }
     }
 
     private async Task<List<(GroupInfo Group, Dictionary<TopicPartition, GroupOffset> Lowered)>> ReadGroupsAsync(
-        IReadOnlyList<FailbackTopic> topics, CancellationToken cancellationToken)
+        IReadOnlyList<FailbackTopic> topics,
+        CancellationToken cancellationToken
+    )
     {
         var byName = topics.ToDictionary(topic => topic.Name);
         List<(GroupInfo, Dictionary<TopicPartition, GroupOffset>)> groups = [];

@@ -10,7 +10,9 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="cancellationToken">Cancels the waits.</param>
 internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetention, CancellationToken cancellationToken)
 {
-    private const string CleanupPolicyKey = "cleanup.policy", DeleteRetentionKey = "delete.retention.ms", RetentionMsKey = "retention.ms",
+    private const string CleanupPolicyKey = "cleanup.policy",
+        DeleteRetentionKey = "delete.retention.ms",
+        RetentionMsKey = "retention.ms",
         RetentionBytesKey = "retention.bytes";
 
     /// <summary>Compares a local topic with its counterpart.</summary>
@@ -18,7 +20,10 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
     /// <param name="promoted">Its counterpart.</param>
     /// <param name="cleaned">The reports of the local leaders.</param>
     public async Task<FailbackTopic> MeasureAsync(
-        TopicInfo topic, MirrorTopic promoted, IEnumerable<DescribeStatisticsResponse.Mirrored> cleaned)
+        TopicInfo topic,
+        MirrorTopic promoted,
+        IEnumerable<DescribeStatisticsResponse.Mirrored> cleaned
+    )
     {
         var starts = await GetStartsAsync(local, topic, cancellationToken).ConfigureAwait(false);
         var ends = await GetEndsAsync(local, topic).ConfigureAwait(false);
@@ -26,8 +31,13 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
         var remoteEnds = await GetEndsAsync(remote, promoted.Info).ConfigureAwait(false);
         var remoteConfig = await ReadConfigAsync(remote, topic.Name).ConfigureAwait(false);
         var commonEnds = await new CommonEndFinder(
-            FailbackTopic.CreateReader(local, topic), FailbackTopic.CreateReader(remote, promoted.Info), promoted.Settings,
-            HasPolicy(remoteConfig, "compact")).FindAsync(starts, ends, remoteEnds, cancellationToken).ConfigureAwait(false);
+            FailbackTopic.CreateReader(local, topic),
+            FailbackTopic.CreateReader(remote, promoted.Info),
+            promoted.Settings,
+            HasPolicy(remoteConfig, "compact")
+        )
+            .FindAsync(starts, ends, remoteEnds, cancellationToken)
+            .ConfigureAwait(false);
         var measured = new FailbackTopic(topic, promoted, starts, ends, commonEnds, CopyReason: null);
         var reason = await FindCopyReasonAsync(measured, remoteStarts, remoteConfig).ConfigureAwait(false)
             ?? measured.FindPassed(starts.Index().Concat(cleaned.Select(each => (each.Partition, each.CleanedOffset))));
@@ -39,7 +49,9 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
         GetOffsetsAsync(topic, each => admin.Topics.GetBeginningOffsetsAsync(each, cancellationToken));
 
     private static async Task<long[]> GetOffsetsAsync(
-        TopicInfo topic, Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> find)
+        TopicInfo topic,
+        Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> find
+    )
     {
         TopicPartition[] partitions = [.. topic.Partitions.Select(each => new TopicPartition(topic.Name, each.Partition))];
         var offsets = await find(partitions).ConfigureAwait(false);
@@ -89,24 +101,33 @@ internal sealed class FailbackMeter(Admin local, Admin remote, bool hasOwnRetent
         }
 
         var followsStart = !hasOwnRetention || topic.CopyReason is not null || topic.Promoted.ScheduleTarget is not null;
-        long[] expired = HasPolicy(remoteConfig, "delete") && (changed.Contains(RetentionMsKey) || !HasPolicy(config, "delete"))
-            ? await GetRecentAsync(local, topic.Local, GetLimit(following, RetentionMsKey)).ConfigureAwait(false)
-            : [];
-        var deleted = topic.Starts.Select((start, partition) =>
-        {
-            var firstKept = Math.Max(followsStart ? remoteStarts.ElementAtOrDefault(partition) : 0, expired.ElementAtOrDefault(partition));
-            return Math.Max(0, Math.Min(firstKept, topic.GetCommonEnd(partition)) - start);
-        });
+        long[] expired =
+            HasPolicy(remoteConfig, "delete") && (changed.Contains(RetentionMsKey) || !HasPolicy(config, "delete"))
+                ? await GetRecentAsync(local, topic.Local, GetLimit(following, RetentionMsKey)).ConfigureAwait(false)
+                : [];
+        var deleted = topic.Starts.Select(
+            (start, partition) =>
+            {
+                var firstKept = Math.Max(
+                    followsStart ? remoteStarts.ElementAtOrDefault(partition) : 0,
+                    expired.ElementAtOrDefault(partition)
+                );
+                return Math.Max(0, Math.Min(firstKept, topic.GetCommonEnd(partition)) - start);
+            }
+        );
         return topic with
         {
-            DeletedLength = deleted.Sum(), Changes = changed.ConvertAll(key => $"{key} changes from {config[key]} to {remoteConfig[key]}"),
+            DeletedLength = deleted.Sum(),
+            Changes = changed.ConvertAll(key => $"{key} changes from {config[key]} to {remoteConfig[key]}"),
             HistoryProblem = topic.FindHistoryProblem(remoteStarts),
         };
     }
 
     private async Task<Dictionary<string, string>> ReadConfigAsync(Admin admin, string topic) =>
-        (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false))
-            .ToDictionary(entry => entry.Name, entry => entry.Value ?? "");
+        (await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false)).ToDictionary(
+            entry => entry.Name,
+            entry => entry.Value ?? ""
+        );
 
     private Task<long[]> GetEndsAsync(Admin admin, TopicInfo topic) =>
         GetOffsetsAsync(topic, each => admin.Topics.GetEndOffsetsAsync(each, cancellationToken));

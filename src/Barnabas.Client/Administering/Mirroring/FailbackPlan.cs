@@ -13,8 +13,13 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="CommonEnds">For each local partition, the offset below which both clusters have the same records.</param>
 /// <param name="CopyReason">Why the topic must be deleted and copied again, or null if it can be truncated.</param>
 internal sealed record FailbackTopic(
-    TopicInfo Local, MirrorTopic Promoted, IReadOnlyList<long> Starts, IReadOnlyList<long> Ends, IReadOnlyList<long> CommonEnds,
-    string? CopyReason)
+    TopicInfo Local,
+    MirrorTopic Promoted,
+    IReadOnlyList<long> Starts,
+    IReadOnlyList<long> Ends,
+    IReadOnlyList<long> CommonEnds,
+    string? CopyReason
+)
 {
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(30);
 
@@ -50,16 +55,18 @@ internal sealed record FailbackTopic(
     public string? FindHistoryProblem(IReadOnlyList<long> remoteStarts)
     {
         var length = remoteStarts.Zip(CommonEnds, Math.Min).Zip(Starts, (firstKept, start) => Math.Max(firstKept - start, 0)).Sum();
-        return CopyReason is null || Promoted.ScheduleTarget is not null || length == 0 ? null
+        return CopyReason is null || Promoted.ScheduleTarget is not null || length == 0
+            ? null
             : $"topic {Name} must be copied again, which deletes {Wording.Count(length, "older offset")} that only this cluster has. "
                 + "Export the records with 'barnabas consume' if you need them, and add --discard-older";
     }
 
     /// <summary>Returns why the local log cannot be truncated, given its start offsets or cleaned offsets; or null.</summary>
-    public string? FindPassed(IEnumerable<(int Partition, long Offset)> limits) => limits
-        .Where(limit => limit.Offset > GetCommonEnd(limit.Partition))
-        .Select(limit => $"retention or compaction may have passed the point of the promotion in partition {limit.Partition}")
-        .FirstOrDefault();
+    public string? FindPassed(IEnumerable<(int Partition, long Offset)> limits) =>
+        limits
+            .Where(limit => limit.Offset > GetCommonEnd(limit.Partition))
+            .Select(limit => $"retention or compaction may have passed the point of the promotion in partition {limit.Partition}")
+            .FirstOrDefault();
 }
 
 /// <summary>What remains to do for a failback. Immutable.</summary>
@@ -70,8 +77,13 @@ internal sealed record FailbackTopic(
 /// <param name="HasBegun">Whether an earlier run has changed a topic.</param>
 /// <param name="Problems">What prevents the failback.</param>
 internal sealed record FailbackPlan(
-    string SourceClusterId, IReadOnlyDictionary<string, string?> Keys, IReadOnlyList<FailbackTopic> Pending, IReadOnlyList<string> Others,
-    bool HasBegun, IReadOnlyList<string> Problems)
+    string SourceClusterId,
+    IReadOnlyDictionary<string, string?> Keys,
+    IReadOnlyList<FailbackTopic> Pending,
+    IReadOnlyList<string> Others,
+    bool HasBegun,
+    IReadOnlyList<string> Problems
+)
 {
     /// <summary>The other cluster's topics that the mirror selects, and whose names this cluster uses for other topics.</summary>
     public IReadOnlyList<string> Skipped { get; init; } = [];

@@ -15,14 +15,22 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="createMatcher">Compiles a list of patterns as the brokers do.</param>
 /// <param name="cancellationToken">Cancels the waits.</param>
 internal sealed class FailbackPlanner(
-    Admin local, Admin remote, MirrorSource source, string name, Func<string, Predicate<string>> createMatcher,
-    CancellationToken cancellationToken)
+    Admin local,
+    Admin remote,
+    MirrorSource source,
+    string name,
+    Func<string, Predicate<string>> createMatcher,
+    CancellationToken cancellationToken
+)
 {
-    private readonly MirrorAdmin _local = new(local), _remote = new(remote);
+    private readonly MirrorAdmin _local = new(local),
+        _remote = new(remote);
     private readonly List<(TopicInfo Local, MirrorTopic Promoted)> _pending = [];
-    private readonly List<string> _others = [], _problems = [];
+    private readonly List<string> _others = [],
+        _problems = [];
     private Dictionary<string, TopicInfo> _topics = [];
-    private Dictionary<string, MirrorTopic> _localMirrored = [], _remoteMirrored = [];
+    private Dictionary<string, MirrorTopic> _localMirrored = [],
+        _remoteMirrored = [];
     private MirrorDefinition? _existing;
     private string _clusterId = "";
     private bool _hasBegun;
@@ -46,11 +54,13 @@ internal sealed class FailbackPlanner(
         _problems.AddRange(source.FindProblems(_clusterId, promoted.ConvertAll(topic => topic.Name)));
         if (promoted.Count == 0 && _problems.Count == 0)
         {
-            _problems.Add(_localMirrored.Values.Any(topic => IsCopyOf(topic, source.ClusterId) && topic.State == MirrorState.Promoted)
-                ? $"this cluster was promoted from the cluster of --from. If that was a mistake, {DemotionAdvice} with the same options. "
-                    + "If the clients have moved to this cluster, --brokers must name the old source"
-                : $"the cluster of --from has no promoted topic of a mirror '{name}' from this cluster. --brokers must name the old "
-                    + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics");
+            _problems.Add(
+                _localMirrored.Values.Any(topic => IsCopyOf(topic, source.ClusterId) && topic.State == MirrorState.Promoted)
+                    ? $"this cluster was promoted from the cluster of --from. If that was a mistake, {DemotionAdvice} with the same "
+                        + "options. If the clients have moved to this cluster, --brokers must name the old source"
+                    : $"the cluster of --from has no promoted topic of a mirror '{name}' from this cluster. --brokers must name the old "
+                        + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics"
+            );
         }
 
         foreach (var topic in _problems.Count == 0 ? promoted : [])
@@ -62,14 +72,18 @@ internal sealed class FailbackPlanner(
         var areGiven = options.ContainsKey(MirrorKeys.Topics) && options.ContainsKey(MirrorKeys.OwnRetention);
         if (inherited is null && !areGiven && _problems.Count == 0)
         {
-            _problems.Add($"the options of mirror {name} are unknown, and they decide which topics return and which records this cluster "
-                + "keeps; add --topics, --own-retention with true or false, and the mirror's other options");
+            _problems.Add(
+                $"the options of mirror {name} are unknown, and they decide which topics return and which records this cluster "
+                    + "keeps; add --topics, --own-retention with true or false, and the mirror's other options"
+            );
         }
 
         var plan = await CompleteAsync(
-            key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
-            "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
-                + $"{DemotionAdvice} in the other cluster").ConfigureAwait(false);
+                key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
+                "If the clients have moved to the other cluster, stop the remaining producers. If that promotion was a mistake, "
+                    + $"{DemotionAdvice} in the other cluster"
+            )
+            .ConfigureAwait(false);
         var staying = _remoteMirrored.Values.Where(topic => IsCopyOf(topic, _clusterId) && topic.Settings.IsReadOnly);
         return await CheckAclsAsync(plan, staying.Select(topic => topic.Name), IsAclOptionUnknown(options, inherited))
             .ConfigureAwait(false);
@@ -85,26 +99,36 @@ internal sealed class FailbackPlanner(
         AddIncompletePromotions(topics);
         if (topics.Count == 0)
         {
-            _problems.Add($"this cluster has no selected topic of a mirror '{name}' from the cluster of --from. --brokers must name the "
-                + "cluster that was promoted, and --from its source");
+            _problems.Add(
+                $"this cluster has no selected topic of a mirror '{name}' from the cluster of --from. --brokers must name the "
+                    + "cluster that was promoted, and --from its source"
+            );
         }
 
-        topics.FindAll(topic => topic.State is MirrorState.Promoted or MirrorState.Paused or MirrorState.Truncating)
+        topics
+            .FindAll(topic => topic.State is MirrorState.Promoted or MirrorState.Paused or MirrorState.Truncating)
             .ForEach(SelectForDemotion);
         _problems.AddRange(source.FindProblems(_clusterId, _pending.ConvertAll(each => each.Local.Name)));
         var inherited = _existing?.Keys ?? FindStoredOptions(topics);
         if (inherited is null && _problems.Count == 0)
         {
-            _problems.Add($"mirror {name} was deleted, and its options are unknown; create it again with a pattern that matches no topic, "
-                + "and with --allow-empty");
+            _problems.Add(
+                $"mirror {name} was deleted, and its options are unknown; create it again with a pattern that matches no topic, "
+                    + "and with --allow-empty"
+            );
         }
 
         var plan = await CompleteAsync(
-            key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
-            "Move its producers to the source first").ConfigureAwait(false);
+                key => options.TryGetValue(key, out var value) ? value : inherited?.GetValueOrDefault(key),
+                "Move its producers to the source first"
+            )
+            .ConfigureAwait(false);
         var following = _localMirrored.Values.Where(topic => IsCopyOf(topic, source.ClusterId) && topic.Settings.IsReadOnly);
-        var staying = _topics.Values.Where(topic => !topic.IsInternal).Select(topic => topic.Name)
-            .Except(following.Select(topic => topic.Name)).Except(plan.Pending.Select(topic => topic.Name));
+        var staying = _topics
+            .Values.Where(topic => !topic.IsInternal)
+            .Select(topic => topic.Name)
+            .Except(following.Select(topic => topic.Name))
+            .Except(plan.Pending.Select(topic => topic.Name));
         return await CheckAclsAsync(plan, staying, IsAclOptionUnknown(options, inherited)).ConfigureAwait(false);
     }
 
@@ -126,10 +150,12 @@ internal sealed class FailbackPlanner(
         _clusterId = (await local.Cluster.DescribeBrokersAsync(cancellationToken).ConfigureAwait(false)).Id;
         _existing = (await _local.ListAsync(cancellationToken).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
         _topics = (await local.Topics.ListAsync(cancellationToken).ConfigureAwait(false)).ToDictionary(topic => topic.Name);
-        _localMirrored = (await _local.FindTopicsAsync([.. _topics.Values], cancellationToken).ConfigureAwait(false))
-            .ToDictionary(topic => topic.Name);
-        _remoteMirrored = (await _remote.FindTopicsAsync(source.Topics, cancellationToken).ConfigureAwait(false))
-            .ToDictionary(topic => topic.Name);
+        _localMirrored = (await _local.FindTopicsAsync([.. _topics.Values], cancellationToken).ConfigureAwait(false)).ToDictionary(topic =>
+            topic.Name
+        );
+        _remoteMirrored = (await _remote.FindTopicsAsync(source.Topics, cancellationToken).ConfigureAwait(false)).ToDictionary(topic =>
+            topic.Name
+        );
         if (_existing?.SourceClusterId is { } other && other != source.ClusterId)
         {
             _problems.Add($"this cluster already has a mirror '{name}' from another cluster, {other}");
@@ -137,25 +163,35 @@ internal sealed class FailbackPlanner(
     }
 
     private void AddIncompletePromotions(List<MirrorTopic> topics) =>
-        _problems.AddRange(topics.Where(topic => topic.State == MirrorState.Promoting)
-            .Select(topic => $"the promotion of topic {topic.Name} is not complete; run 'barnabas mirror promote' again"));
+        _problems.AddRange(
+            topics
+                .Where(topic => topic.State == MirrorState.Promoting)
+                .Select(topic => $"the promotion of topic {topic.Name} is not complete; run 'barnabas mirror promote' again")
+        );
 
     private void SelectForFailback(MirrorTopic promoted)
     {
         var own = _localMirrored.GetValueOrDefault(promoted.Name)?.Settings;
         var follows = own?.SourceTopicId == promoted.Info.Id && own.SourceClusterId == source.ClusterId;
         _hasBegun |= follows && own!.State != MirrorState.Promoted;
-        if (!_topics.TryGetValue(promoted.Name, out var topic)
-            || (follows && own!.State is not (MirrorState.Paused or MirrorState.Promoted)))
+        if (
+            !_topics.TryGetValue(promoted.Name, out var topic)
+            || (follows && own!.State is not (MirrorState.Paused or MirrorState.Promoted))
+        )
         {
             _others.Add(promoted.Name);
         }
-        else if (follows && own!.State == MirrorState.Promoted
-            && (own.Failbacks > promoted.Settings.Failbacks || topic.Id != promoted.Settings.SourceTopicId))
+        else if (
+            follows
+            && own!.State == MirrorState.Promoted
+            && (own.Failbacks > promoted.Settings.Failbacks || topic.Id != promoted.Settings.SourceTopicId)
+        )
         {
             // Each cluster has been promoted from the other. A topic with a new ID was copied again by its failback.
-            _problems.Add($"topic {topic.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and "
-                + $"--from. If its last promotion was a mistake, {DemotionAdvice}");
+            _problems.Add(
+                $"topic {topic.Name} has already returned to this cluster; to mirror it to the other one, swap --brokers and "
+                    + $"--from. If its last promotion was a mistake, {DemotionAdvice}"
+            );
         }
         else if (topic.Id != promoted.Settings.SourceTopicId)
         {
@@ -174,9 +210,10 @@ internal sealed class FailbackPlanner(
     private void SelectForDemotion(MirrorTopic topic)
     {
         _hasBegun |= topic.State is MirrorState.Paused or MirrorState.Truncating;
-        var returned = _remoteMirrored.GetValueOrDefault(topic.Name) is { } found && found.Settings.SourceClusterId == _clusterId
-            ? found.Settings
-            : null;
+        var returned =
+            _remoteMirrored.GetValueOrDefault(topic.Name) is { } found && found.Settings.SourceClusterId == _clusterId
+                ? found.Settings
+                : null;
         if (topic.State == MirrorState.Truncating)
         {
             _others.Add(topic.Name);
@@ -219,8 +256,11 @@ internal sealed class FailbackPlanner(
         List<string> names = [.. _pending.Select(each => each.Local.Name), .. _others];
         keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], names);
         var (isIncluded, isExcluded) = (createMatcher(keys[MirrorKeys.Topics] ?? ""), createMatcher(keys[MirrorKeys.Exclude] ?? ""));
-        _problems.AddRange(names.Where(isExcluded.Invoke)
-            .Select(topic => $"the mirror excludes topic {topic}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}"));
+        _problems.AddRange(
+            names
+                .Where(isExcluded.Invoke)
+                .Select(topic => $"the mirror excludes topic {topic}; change {MirrorKeys.GetBrokerKey(name, MirrorKeys.Exclude)}")
+        );
         await CheckSchedulesAsync().ConfigureAwait(false);
 
         var mirror = new MirrorDefinition(name, keys.Concat(Connection).ToDictionary());
@@ -232,9 +272,15 @@ internal sealed class FailbackPlanner(
         }
 
         // The patterns also select the topics that were created since the promotion.
-        var isTaken = source.Topics.Select(topic => topic.Name).Except(names)
-            .Where(topic => isIncluded(topic) && !isExcluded(topic) && _localMirrored.GetValueOrDefault(topic)?.Settings.Mirror != name
-                && !(_remoteMirrored.GetValueOrDefault(topic) is { Settings.IsReadOnly: true } copy && IsCopyOf(copy, _clusterId)))
+        var isTaken = source
+            .Topics.Select(topic => topic.Name)
+            .Except(names)
+            .Where(topic =>
+                isIncluded(topic)
+                && !isExcluded(topic)
+                && _localMirrored.GetValueOrDefault(topic)?.Settings.Mirror != name
+                && !(_remoteMirrored.GetValueOrDefault(topic) is { Settings.IsReadOnly: true } copy && IsCopyOf(copy, _clusterId))
+            )
             .ToLookup(_topics.ContainsKey);
         _problems.AddRange(_problems.Count == 0 ? source.FindProblems(_clusterId, [.. isTaken[false]]) : []);
         return new FailbackPlan(source.ClusterId, mirror.Keys, pending, [.. _others, .. isTaken[false]], _hasBegun, _problems)
@@ -254,25 +300,37 @@ internal sealed class FailbackPlanner(
         var (mirror, finder) = (new MirrorDefinition(name, plan.Keys), new RevokedGrantFinder(local, remote, cancellationToken));
         if (!mirror.CopiesAcls)
         {
-            var problem = $"mirror {name} may have copied ACLs earlier, so this cluster may have grants that the other one has revoked; "
+            var problem =
+                $"mirror {name} may have copied ACLs earlier, so this cluster may have grants that the other one has revoked; "
                 + "add --acls true to remove those and copy ACLs again, or --acls false to leave the ACLs unchanged";
             return isOptionUnknown && await finder.MayHaveGrantsAsync().ConfigureAwait(false) ? plan with { Problems = [problem] } : plan;
         }
 
-        var (revoked, placeholders, problems) = await finder.FindAsync(
-            [.. _pending.Select(each => each.Local.Name), .. plan.Others], [.. staying],
-            createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")).ConfigureAwait(false);
+        var (revoked, placeholders, problems) = await finder
+            .FindAsync(
+                [.. _pending.Select(each => each.Local.Name), .. plan.Others],
+                [.. staying],
+                createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")
+            )
+            .ConfigureAwait(false);
         return plan with { RevokedAcls = revoked, PlaceholderAcls = placeholders, Problems = problems };
     }
 
     private async Task CheckSchedulesAsync()
     {
         var ordinary = _pending.Where(each => each.Promoted.ScheduleTarget is null).Select(each => each.Local.Name).ToList();
-        var targets = ordinary.Count == 0 ? []
-            : await local.Configs.GetTopicValuesAsync(ordinary, [ScheduleSettings.TargetKey], cancellationToken).ConfigureAwait(false);
-        _problems.AddRange(targets.Where(target => target.Value.Length > 0).Select(target =>
-            $"{target.Key.Topic} is a schedule topic only in this cluster, so its waiting records would never be released; in the other "
-            + $"cluster, run 'barnabas config set topic {target.Key.Topic} {ScheduleSettings.TargetKey}={target.Value}'"));
+        var targets =
+            ordinary.Count == 0
+                ? []
+                : await local.Configs.GetTopicValuesAsync(ordinary, [ScheduleSettings.TargetKey], cancellationToken).ConfigureAwait(false);
+        _problems.AddRange(
+            targets
+                .Where(target => target.Value.Length > 0)
+                .Select(target =>
+                    $"{target.Key.Topic} is a schedule topic only in this cluster, so its waiting records would never be released; in the "
+                    + $"other cluster, run 'barnabas config set topic {target.Key.Topic} {ScheduleSettings.TargetKey}={target.Value}'"
+                )
+        );
     }
 
     private async Task<List<FailbackTopic>> MeasureAsync(bool hasOwnRetention)

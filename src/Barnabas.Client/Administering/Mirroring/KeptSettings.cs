@@ -18,8 +18,12 @@ internal static class KeptSettings
         // A partition has additional replicas while it is reassigned.
         var factor = topic.Partitions.Min(partition => partition.Replicas.Count).ToString(CultureInfo.InvariantCulture);
         var entries = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic.Name), cancellationToken).ConfigureAwait(false);
-        return SettingList.Format(entries.Where(IsKept).Select(entry => KeyValuePair.Create(entry.Name, entry.Value!))
-            .Append(new(MirrorKeys.ReplicationFactor, factor)));
+        return SettingList.Format(
+            entries
+                .Where(IsKept)
+                .Select(entry => KeyValuePair.Create(entry.Name, entry.Value!))
+                .Append(new(MirrorKeys.ReplicationFactor, factor))
+        );
     }
 
     /// <summary>Sets the overrides that the new copy lacks, because a broker of an earlier version has created it.</summary>
@@ -30,7 +34,8 @@ internal static class KeptSettings
     public static async Task RestoreAsync(Admin admin, string topic, string kept, CancellationToken cancellationToken)
     {
         var entries = await admin.Configs.DescribeAsync(ConfigResource.Topic(topic), cancellationToken).ConfigureAwait(false);
-        var missing = SettingList.Parse(kept)
+        var missing = SettingList
+            .Parse(kept)
             .ExceptBy(entries.Where(IsKept).Select(entry => entry.Name).Append(MirrorKeys.ReplicationFactor), pair => pair.Key)
             .ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
         if (missing.Count > 0)
@@ -39,7 +44,8 @@ internal static class KeptSettings
         }
     }
 
-    private static bool IsKept(ConfigEntry entry) => entry is { Source: ConfigSource.Topic, Value: not null }
+    private static bool IsKept(ConfigEntry entry) =>
+        entry is { Source: ConfigSource.Topic, Value: not null }
         && !entry.Name.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
         && !entry.Name.StartsWith("barnabas.schedule.", StringComparison.Ordinal)
         && !entry.Name.EndsWith(".throttled.replicas", StringComparison.Ordinal);

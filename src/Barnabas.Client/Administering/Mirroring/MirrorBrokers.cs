@@ -16,8 +16,14 @@ internal static class MirrorBrokers
     public static async Task<bool> IsSupportedAsync(Admin admin, int broker, CancellationToken cancellationToken)
     {
         var request = PrivateApis.Request(new ApiVersionsRequest { ClientSoftwareName = "barnabas", ClientSoftwareVersion = "0" });
-        var response = await admin.Calls.SendAsync<ApiVersionsResponse>(
-            new RequestTarget.Node(broker), request, each => each.ErrorCode, admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        var response = await admin
+            .Calls.SendAsync<ApiVersionsResponse>(
+                new RequestTarget.Node(broker),
+                request,
+                each => each.ErrorCode,
+                admin.Calls.Begin(cancellationToken)
+            )
+            .ConfigureAwait(false);
         return response.ApiKeys.Exists(api => api.ApiKey == (short)ApiKey.DescribeStatistics);
     }
 
@@ -32,23 +38,26 @@ internal static class MirrorBrokers
 
         using var search = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         search.CancelAfter(SearchTimeout);
-        var found = await Task.WhenAll(brokers.Select(async broker =>
-        {
-            try
-            {
-                if (await IsSupportedAsync(admin, broker, search.Token).ConfigureAwait(false))
+        var found = await Task.WhenAll(
+                brokers.Select(async broker =>
                 {
-                    await search.CancelAsync().ConfigureAwait(false);
-                    return broker;
-                }
-            }
-            catch (Exception error) when (error is BarnabasException or OperationCanceledException)
-            {
-                cancellationToken.ThrowIfCancellationRequested();
-            }
+                    try
+                    {
+                        if (await IsSupportedAsync(admin, broker, search.Token).ConfigureAwait(false))
+                        {
+                            await search.CancelAsync().ConfigureAwait(false);
+                            return broker;
+                        }
+                    }
+                    catch (Exception error) when (error is BarnabasException or OperationCanceledException)
+                    {
+                        cancellationToken.ThrowIfCancellationRequested();
+                    }
 
-            return (int?)null;
-        })).ConfigureAwait(false);
+                    return (int?)null;
+                })
+            )
+            .ConfigureAwait(false);
         return Array.Find(found, broker => broker is not null);
     }
 }

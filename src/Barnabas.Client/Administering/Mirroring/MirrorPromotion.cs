@@ -24,8 +24,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     /// Returns a topic's last known lag, and the milliseconds since its last contact with the source. Null means unknown. The figures no
     /// longer change once the promotion has begun.
     /// </summary>
-    public static (long? Lag, long? ContactMs) GetLoss(MirrorTopic topic) => IsWaiting(topic) ? (topic.LastKnownLag, topic.SourceAgeMs)
-        : (topic.Settings.LastLag is >= 0 and var lag ? lag : null, topic.Settings.LastContactMs is >= 0 and var ms ? ms : null);
+    public static (long? Lag, long? ContactMs) GetLoss(MirrorTopic topic) =>
+        IsWaiting(topic)
+            ? (topic.LastKnownLag, topic.SourceAgeMs)
+            : (topic.Settings.LastLag is >= 0 and var lag ? lag : null, topic.Settings.LastContactMs is >= 0 and var ms ? ms : null);
 
     /// <summary>Returns the selected topics, including those that are already promoted.</summary>
     public List<MirrorTopic> Select(MirrorStatus status) => [.. status.Topics.Where(topic => selects(topic.Name))];
@@ -44,8 +46,11 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             yield return $"the mirror is paused, so it may lack records; run 'barnabas mirror resume {name}', or {Force}";
         }
 
-        if (!IsForced && topics.Exists(IsWaiting)
-            && status.GetLines().Find(line => line.State == MirrorStatusLine.Skipped && selects(line.Topic!)) is { } skipped)
+        if (
+            !IsForced
+            && topics.Exists(IsWaiting)
+            && status.GetLines().Find(line => line.State == MirrorStatusLine.Skipped && selects(line.Topic!)) is { } skipped
+        )
         {
             yield return $"this cluster lacks the source's topic {skipped.Topic} ({skipped.Note}); omit it with --topics, or {Force}";
         }
@@ -94,23 +99,31 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
         }
 
         var topics = Select(before);
-        await BeginAsync(topics.Where(topic =>
-            IsWaiting(topic) || (IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))).ConfigureAwait(false);
+        await BeginAsync(
+                topics.Where(topic => IsWaiting(topic) || (IsForced && topic.Settings is { State: MirrorState.Promoting, IsForced: false }))
+            )
+            .ConfigureAwait(false);
         return (before, await WaitUntilPromotedAsync(topics).ConfigureAwait(false));
 
         Task<MirrorStatus> WaitForSourceAsync(TimeSpan idleTime)
         {
             var start = Stopwatch.GetTimestamp();
-            return mirrors.WaitAsync(name, status =>
-                FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
-                : IsForced ? null : FindObstacle(status, idleTime, status.GetMsSince(start)),
-                onWait, cancellationToken);
+            return mirrors.WaitAsync(
+                name,
+                status =>
+                    FindProblems(status).FirstOrDefault() is { } problem ? throw new BarnabasException(ErrorCode.PolicyViolation, problem)
+                    : IsForced ? null
+                    : FindObstacle(status, idleTime, status.GetMsSince(start)),
+                onWait,
+                cancellationToken
+            );
         }
 
         async Task<MirrorStatus> WaitUntilPromotedAsync(List<MirrorTopic> begun)
         {
             var ids = begun.Select(topic => topic.Info.Id).ToHashSet();
-            var after = await mirrors.WaitAsync(name, status => FindUnfinished(status, ids), onWait, cancellationToken)
+            var after = await mirrors
+                .WaitAsync(name, status => FindUnfinished(status, ids), onWait, cancellationToken)
                 .ConfigureAwait(false);
             await mirrors.WaitUntilWritableAsync(name, ids, cancellationToken).ConfigureAwait(false);
             return after;
@@ -167,11 +180,10 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
             : topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < idleTime.TotalMilliseconds)
                 ? $"the source must receive no record for {Wording.Count((long)idleTime.TotalSeconds, "second")}; stop its producers"
                     + (topics.Exists(topic => topic.ScheduleTarget is not null) ? ", or lower --idle-seconds if it releases records" : "")
-
             // Only a synchronization after the start has found all topics and partitions.
-            : !status.IsSynchronizedWithin(elapsedMs)
-                || topics.Exists(topic => !SourceConfirmation.IsCurrent(topic.SourceAgeMs, elapsedMs))
-                ? "the source must confirm its state" : null;
+            : !status.IsSynchronizedWithin(elapsedMs) || topics.Exists(topic => !SourceConfirmation.IsCurrent(topic.SourceAgeMs, elapsedMs))
+                ? "the source must confirm its state"
+            : null;
     }
 
     private static string? FindObstacle(MirrorTopic topic) =>

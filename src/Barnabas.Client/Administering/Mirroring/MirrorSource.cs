@@ -10,7 +10,11 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <param name="Operations">What the principal may do with each topic, as a bit for each <see cref="AclOperation"/>.</param>
 /// <param name="HasTopicIds">Whether the source accepts fetch requests with topic IDs.</param>
 internal sealed record MirrorSource(
-    string ClusterId, IReadOnlyList<TopicInfo> Topics, IReadOnlyDictionary<string, int> Operations, bool HasTopicIds)
+    string ClusterId,
+    IReadOnlyList<TopicInfo> Topics,
+    IReadOnlyDictionary<string, int> Operations,
+    bool HasTopicIds
+)
 {
     private const short FirstFetchVersionWithTopicIds = 13;
 
@@ -23,14 +27,27 @@ internal sealed record MirrorSource(
             throw new BarnabasException(ErrorCode.UnsupportedEndpointType, "this is a controller's port, not a broker's");
         }
 
-        var request = new MetadataRequest { Topics = null, AllowAutoTopicCreation = false, IncludeTopicAuthorizedOperations = true };
-        var metadata = await source.Calls.SendAsync<MetadataResponse>(
-            RequestTarget.Any, request, response => response.ErrorCode, source.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+        var request = new MetadataRequest
+        {
+            Topics = null,
+            AllowAutoTopicCreation = false,
+            IncludeTopicAuthorizedOperations = true,
+        };
+        var metadata = await source
+            .Calls.SendAsync<MetadataResponse>(
+                RequestTarget.Any,
+                request,
+                response => response.ErrorCode,
+                source.Calls.Begin(cancellationToken)
+            )
+            .ConfigureAwait(false);
         var topics = metadata.Topics!.FindAll(topic => topic is { ErrorCode: ErrorCode.None, IsInternal: false });
         return new MirrorSource(
-            metadata.ClusterId ?? "", [.. topics.Select(TopicAdmin.ToInfo).OrderBy(topic => topic.Name, StringComparer.Ordinal)],
+            metadata.ClusterId ?? "",
+            [.. topics.Select(TopicAdmin.ToInfo).OrderBy(topic => topic.Name, StringComparer.Ordinal)],
             topics.ToDictionary(topic => topic.Name!, topic => topic.TopicAuthorizedOperations),
-            apis.Any(api => api is { Key: (short)ApiKey.Fetch, MaxVersion: >= FirstFetchVersionWithTopicIds }));
+            apis.Any(api => api is { Key: (short)ApiKey.Fetch, MaxVersion: >= FirstFetchVersionWithTopicIds })
+        );
     }
 
     /// <summary>Returns why some topics of this source cannot be mirrored into a cluster.</summary>

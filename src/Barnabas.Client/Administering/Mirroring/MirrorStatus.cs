@@ -15,7 +15,9 @@ namespace Barnabas.Client.Administering.Mirroring;
 internal sealed record MirrorStatusLine(string Mirror, string? Topic, string State, long? Lag, long? BehindMs, string? Note)
 {
     /// <summary>The states of a temporary error, of a source topic that is not mirrored, and of a remark about the mirror.</summary>
-    public const string Retrying = "retrying", Skipped = "skipped", Remark = "note";
+    public const string Retrying = "retrying",
+        Skipped = "skipped",
+        Remark = "note";
 }
 
 /// <summary>A mirror, its topics and what the brokers report about them. Immutable.</summary>
@@ -24,8 +26,11 @@ internal sealed record MirrorStatusLine(string Mirror, string? Topic, string Sta
 /// <param name="Synchronizer">The report of the broker that synchronizes the metadata, or null if that broker does not respond.</param>
 /// <param name="Missing">The brokers that have not reported.</param>
 internal sealed record MirrorStatus(
-    MirrorDefinition Definition, IReadOnlyList<MirrorTopic> Topics, DescribeStatisticsResponse.Mirror? Synchronizer,
-    IReadOnlyList<MissingNode> Missing)
+    MirrorDefinition Definition,
+    IReadOnlyList<MirrorTopic> Topics,
+    DescribeStatisticsResponse.Mirror? Synchronizer,
+    IReadOnlyList<MissingNode> Missing
+)
 {
     public string Name => Definition.Name;
 
@@ -36,12 +41,13 @@ internal sealed record MirrorStatus(
     public long RequestedAt { get; init; }
 
     /// <summary>Why the last synchronization has failed or is unknown, or null.</summary>
-    public string? Error => Synchronizer switch
-    {
-        _ when Definition.IsPaused => null,
-        null => "no broker reports that it synchronizes the topics, group offsets and ACLs",
-        { Error: var error } => error.Length > 0 ? error : null,
-    };
+    public string? Error =>
+        Synchronizer switch
+        {
+            _ when Definition.IsPaused => null,
+            null => "no broker reports that it synchronizes the topics, group offsets and ACLs",
+            { Error: var error } => error.Length > 0 ? error : null,
+        };
 
     /// <summary>The state of the whole mirror: the state of its topics that needs the most attention.</summary>
     public string State
@@ -50,8 +56,13 @@ internal sealed record MirrorStatus(
         {
             string[] ranking =
             [
-                Format(MirrorState.Failed), Format(MirrorState.Promoting), Format(MirrorState.Truncating), MirrorStatusLine.Retrying,
-                Format(MirrorState.Paused), Format(MirrorState.Mirroring), Format(MirrorState.Promoted),
+                Format(MirrorState.Failed),
+                Format(MirrorState.Promoting),
+                Format(MirrorState.Truncating),
+                MirrorStatusLine.Retrying,
+                Format(MirrorState.Paused),
+                Format(MirrorState.Mirroring),
+                Format(MirrorState.Promoted),
             ];
             var states = Topics.Count > 0 ? Topics.Select(GetState).ToHashSet() : [GetActiveState(Error)];
             return ranking.First(states.Contains);
@@ -78,17 +89,23 @@ internal sealed record MirrorStatus(
         IEnumerable<string> remarks =
         [
             .. notes[""],
-            .. Missing.Select(node => node.Reason == UnknownReason.NotSupported
-                ? $"broker {node.NodeId} does not support mirrors, so it must not have replicas of mirror topics"
-                : $"broker {node.NodeId} has not reported its partitions: {node.Message}"),
+            .. Missing.Select(node =>
+                node.Reason == UnknownReason.NotSupported
+                    ? $"broker {node.NodeId} does not support mirrors, so it must not have replicas of mirror topics"
+                    : $"broker {node.NodeId} has not reported its partitions: {node.Message}"
+            ),
             .. HiddenTopics.Select(topic => $"topic {topic} is omitted, because this principal lacks DescribeConfigs on it"),
         ];
         return
         [
             .. Topics.Select(topic => new MirrorStatusLine(
-                Name, topic.Name, GetState(topic), GetState(topic) == Format(MirrorState.Mirroring) ? topic.LastKnownLag : null,
+                Name,
+                topic.Name,
+                GetState(topic),
+                GetState(topic) == Format(MirrorState.Mirroring) ? topic.LastKnownLag : null,
                 topic.BehindMs,
-                Join([topic.Problem, DescribeState(topic), .. notes[topic.Name]]))),
+                Join([topic.Problem, DescribeState(topic), .. notes[topic.Name]])
+            )),
             .. others.Select(each => new MirrorStatusLine(Name, each.Key, MirrorStatusLine.Skipped, null, null, Join(each))),
             .. Error is null ? [] : (MirrorStatusLine[])[new(Name, null, MirrorStatusLine.Retrying, null, null, Error)],
             .. remarks.Select(text => new MirrorStatusLine(Name, null, MirrorStatusLine.Remark, null, null, text)),
@@ -100,16 +117,19 @@ internal sealed record MirrorStatus(
 
     private static string Format(MirrorState state) => MirrorTopicSettings.FormatState(state);
 
-    private static string? DescribeState(MirrorTopic topic) => topic.State switch
-    {
-        MirrorState.Paused => "the failback is not complete",
-        MirrorState.Promoted => $"promoted at {topic.PromotionTime}",
-        _ => null,
-    };
+    private static string? DescribeState(MirrorTopic topic) =>
+        topic.State switch
+        {
+            MirrorState.Paused => "the failback is not complete",
+            MirrorState.Promoted => $"promoted at {topic.PromotionTime}",
+            _ => null,
+        };
 
     private static string? Join(IEnumerable<string?> texts) =>
         string.Join("; ", texts.OfType<string>().Distinct()) is { Length: > 0 } text ? text : null;
 
     private string GetActiveState(string? problem) =>
-        Definition.IsPaused ? Format(MirrorState.Paused) : problem is null ? Format(MirrorState.Mirroring) : MirrorStatusLine.Retrying;
+        Definition.IsPaused ? Format(MirrorState.Paused)
+        : problem is null ? Format(MirrorState.Mirroring)
+        : MirrorStatusLine.Retrying;
 }

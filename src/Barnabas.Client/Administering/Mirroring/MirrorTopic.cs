@@ -19,9 +19,10 @@ internal sealed record MirrorTopic(TopicInfo Info, MirrorTopicSettings Settings)
     public bool IsReported => Partitions.Count == Info.Partitions.Count;
 
     /// <summary>The stored state, or <see cref="MirrorState.Failed"/> if a leader has found a failure that is not stored yet.</summary>
-    public MirrorState State => Settings.State is MirrorState.Mirroring or MirrorState.Truncating && Partitions.Any(each => each.IsFailed)
-        ? MirrorState.Failed
-        : Settings.State;
+    public MirrorState State =>
+        Settings.State is MirrorState.Mirroring or MirrorState.Truncating && Partitions.Any(each => each.IsFailed)
+            ? MirrorState.Failed
+            : Settings.State;
 
     /// <summary>The offsets that the source had at its last responses and this cluster lacks, or null if a leader has had none.</summary>
     public long? LastKnownLag => IsReported && Partitions.All(each => each.Lag >= 0) ? Partitions.Sum(each => each.Lag) : null;
@@ -33,22 +34,25 @@ internal sealed record MirrorTopic(TopicInfo Info, MirrorTopicSettings Settings)
     public long? SourceAgeMs => GetMax(each => each.SourceAgeMs);
 
     /// <summary>The open transactions, or those that the promotion has aborted. A transaction counts once in each partition.</summary>
-    public long UnfinishedTransactions => Settings.State == MirrorState.Promoted
-        ? Settings.PromotedEnds.Sum() - Settings.Ends.Sum()
-        : Partitions.Sum(each => each.OpenTransactions.Count);
+    public long UnfinishedTransactions =>
+        Settings.State == MirrorState.Promoted
+            ? Settings.PromotedEnds.Sum() - Settings.Ends.Sum()
+            : Partitions.Sum(each => each.OpenTransactions.Count);
 
     /// <summary>The time of the promotion, for a message.</summary>
     public string PromotionTime => Settings.PromotedMs > 0 ? RecordTime.Format(Settings.PromotedMs) : "an unknown time";
 
     /// <summary>Why the topic does not advance, or null.</summary>
-    public string? Problem => Settings.State switch
-    {
-        MirrorState.Promoted => null,
-        MirrorState.Failed when Settings.Reason is { } reason => reason,
-        _ when Partitions.Where(each => each.Error.Length > 0).MaxBy(each => each.IsFailed) is { } stopped => stopped.Error,
-        _ when Info.Partitions.FirstOrDefault(each => each.Leader is null) is { } offline => $"partition {offline.Partition} has no leader",
-        _ => null,
-    };
+    public string? Problem =>
+        Settings.State switch
+        {
+            MirrorState.Promoted => null,
+            MirrorState.Failed when Settings.Reason is { } reason => reason,
+            _ when Partitions.Where(each => each.Error.Length > 0).MaxBy(each => each.IsFailed) is { } stopped => stopped.Error,
+            _ when Info.Partitions.FirstOrDefault(each => each.Leader is null) is { } offline =>
+                $"partition {offline.Partition} has no leader",
+            _ => null,
+        };
 
     private long? GetMax(Func<DescribeStatisticsResponse.Mirrored, long> get) =>
         IsReported && Partitions.All(each => get(each) >= 0) ? Partitions.Max(each => (long?)get(each)) : null;

@@ -7,16 +7,22 @@ namespace Barnabas.Client.Administering.Mirroring;
 /// <summary>Detects producers that still write to the topics that a failback would truncate. Stateless.</summary>
 internal static class ProducerWatch
 {
-    private const int PollMs = 250, FetchBytes = 1 << 20;
+    private const int PollMs = 250,
+        FetchBytes = 1 << 20;
 
     /// <summary>Returns a topic that receives a record within a time, or null. The records that brokers write do not count.</summary>
     public static async Task<string?> FindWrittenAsync(
-        Admin admin, IReadOnlyList<FailbackTopic> topics, TimeSpan idleTime, CancellationToken cancellationToken)
+        Admin admin,
+        IReadOnlyList<FailbackTopic> topics,
+        TimeSpan idleTime,
+        CancellationToken cancellationToken
+    )
     {
         var byName = topics.ToDictionary(topic => topic.Name, topic => topic.Local);
-        var positions = topics.SelectMany(topic => topic.Ends.Select((end, partition) => (new TopicPartition(topic.Name, partition), end)))
+        var positions = topics
+            .SelectMany(topic => topic.Ends.Select((end, partition) => (new TopicPartition(topic.Name, partition), end)))
             .ToDictionary();
-        for (var start = Stopwatch.GetTimestamp(); positions.Count > 0 && Stopwatch.GetElapsedTime(start) < idleTime;)
+        for (var start = Stopwatch.GetTimestamp(); positions.Count > 0 && Stopwatch.GetElapsedTime(start) < idleTime; )
         {
             await Task.Delay(PollMs, cancellationToken).ConfigureAwait(false);
             var ends = await admin.Topics.GetEndOffsetsAsync([.. positions.Keys], cancellationToken).ConfigureAwait(false);
@@ -44,8 +50,9 @@ internal static class ProducerWatch
             using var fetched = await reader.FetchAsync(range.Partition, range.Start, FetchBytes, token).ConfigureAwait(false);
             var next = decoder.Read(fetched, range, (in record) =>
             {
-                isFound = !record.Copy(topic.Name, int.MaxValue).Record.Headers
-                    .Any(header => header.Key is ScheduleHeaders.Journal or ScheduleHeaders.ScheduledOffset);
+                isFound = !record
+                    .Copy(topic.Name, int.MaxValue)
+                    .Record.Headers.Any(header => header.Key is ScheduleHeaders.Journal or ScheduleHeaders.ScheduledOffset);
                 return !isFound;
             });
 

@@ -13,11 +13,16 @@ internal sealed class ClusterSnapshot
     private static readonly TimeSpan BrokerCheckInterval = TimeSpan.FromSeconds(1);
 
     public ClusterSnapshot(
-        ClusterInfo cluster, IReadOnlyList<TopicInfo> topics, IReadOnlyList<LogDirInfo> logDirs, IReadOnlyList<Reassignment> reassignments)
+        ClusterInfo cluster,
+        IReadOnlyList<TopicInfo> topics,
+        IReadOnlyList<LogDirInfo> logDirs,
+        IReadOnlyList<Reassignment> reassignments
+    )
     {
         (Cluster, LogDirs, Reassignments) = (cluster, logDirs, reassignments.ToDictionary(each => each.Partition));
         Topics = [.. topics.Select(topic => topic.WithReassignments(Reassignments))];
-        Partitions = Topics.SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Info: partition))
+        Partitions = Topics
+            .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Info: partition))
             .ToDictionary(each => new TopicPartition(each.Name, each.Info.Partition), each => each.Info);
         Replicas = new ReplicaLocations(logDirs);
         LiveBrokers = GetLiveBrokers(cluster);
@@ -66,8 +71,9 @@ internal sealed class ClusterSnapshot
 
     /// <summary>Returns the replicas that a partition has once its reassignment, if any, is complete.</summary>
     public IReadOnlyList<int> GetTargetReplicas(TopicPartition partition) =>
-        Reassignments.TryGetValue(partition, out var running) ? [.. running.Replicas.Except(running.Removing)]
-        : Partitions[partition].Replicas;
+        Reassignments.TryGetValue(partition, out var running)
+            ? [.. running.Replicas.Except(running.Removing)]
+            : Partitions[partition].Replicas;
 
     /// <summary>Returns the load of each of <see cref="BrokerIds"/> after some moves.</summary>
     public List<BrokerLoad> GetLoads(IEnumerable<PartitionMove> moves)

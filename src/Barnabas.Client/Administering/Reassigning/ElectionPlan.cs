@@ -13,13 +13,19 @@ internal sealed record ElectionPlan(IReadOnlyList<Election> Possible, IReadOnlyL
 {
     /// <summary>Selects the partitions without their preferred leader or, for an unclean election, without any leader.</summary>
     public static ElectionPlan Create(
-        ClusterInfo cluster, IEnumerable<(TopicPartition Name, PartitionInfo Info)> partitions, bool isUnclean)
+        ClusterInfo cluster,
+        IEnumerable<(TopicPartition Name, PartitionInfo Info)> partitions,
+        bool isUnclean
+    )
     {
         var live = cluster.Brokers.Where(broker => !broker.IsFenced).Select(broker => broker.Id).ToHashSet();
-        var elections = partitions.Where(each => isUnclean ? each.Info.Leader is null : each.Info.Leader != each.Info.Replicas[0])
+        var elections = partitions
+            .Where(each => isUnclean ? each.Info.Leader is null : each.Info.Leader != each.Info.Replicas[0])
             .Select(each => new Election(
-                each.Name, each.Info.Leader,
-                [.. (isUnclean ? each.Info.Replicas : each.Info.Replicas.Take(1).Intersect(each.Info.Isr)).Where(live.Contains)]))
+                each.Name,
+                each.Info.Leader,
+                [.. (isUnclean ? each.Info.Replicas : each.Info.Replicas.Take(1).Intersect(each.Info.Isr)).Where(live.Contains)]
+            ))
             .ToLookup(election => election.Candidates.Count > 0);
         return new ElectionPlan([.. elections[true]], [.. elections[false].Select(election => election.Partition)]);
     }

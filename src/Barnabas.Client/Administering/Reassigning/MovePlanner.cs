@@ -15,8 +15,13 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
     public MovePlan Rebalance(bool swapsForBytes)
     {
         var plan = Place(
-            cluster.Partitions.Keys, cluster.BrokerIds, null, swapsForBytes ? BalanceGoal.EvenBytes : BalanceGoal.EvenCounts,
-            _ => false, electsLeaders: true);
+            cluster.Partitions.Keys,
+            cluster.BrokerIds,
+            null,
+            swapsForBytes ? BalanceGoal.EvenBytes : BalanceGoal.EvenCounts,
+            _ => false,
+            electsLeaders: true
+        );
         var loads = cluster.GetLoads(plan.Moves);
         var cordoned = cluster.LiveBrokers.Where(id => cluster.GetOpenDirs(id).Count == 0).Order().ToList();
         var notes = cordoned.ConvertAll(id => $"broker {id} receives no replicas, because its log directories are cordoned or offline");
@@ -25,23 +30,33 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
             notes.Add("the replica counts stay uneven, because each partition is spread over racks that have different numbers of brokers");
         }
 
-        if (plan.Problems.Count == 0 && !swapsForBytes && Rebalance(swapsForBytes: true) is { Problems: [] } swapped
-            && GetByteRange(cluster.GetLoads(swapped.Moves)) is var narrower && narrower < GetByteRange(loads))
+        if (
+            plan.Problems.Count == 0
+            && !swapsForBytes
+            && Rebalance(swapsForBytes: true) is { Problems: [] } swapped
+            && GetByteRange(cluster.GetLoads(swapped.Moves)) is var narrower
+            && narrower < GetByteRange(loads)
+        )
         {
-            notes.Add($"the brokers differ by up to {new ByteCount(GetByteRange(loads))}; with --bytes, more moves reduce that to "
-                + $"{new ByteCount(narrower)}");
+            notes.Add(
+                $"the brokers differ by up to {new ByteCount(GetByteRange(loads))}; with --bytes, more moves reduce that to "
+                    + $"{new ByteCount(narrower)}"
+            );
         }
 
-        return plan with { Notes = notes };
+        return plan with
+        {
+            Notes = notes,
+        };
     }
 
     /// <summary>Moves all replicas off some brokers, which may be down, and leaves the other replicas in place.</summary>
     public MovePlan Drain(IReadOnlyCollection<int> brokers) =>
         cluster.Partitions.Values.Any(partition => partition.Replicas.Any(brokers.Contains))
-        ? Place(
-            cluster.Partitions.Keys, [.. cluster.BrokerIds.Except(brokers)], null, BalanceGoal.RequiredMoves,
-            move => move.From.Any(brokers.Contains) && !move.To.Any(brokers.Contains))
-        : new MovePlan(cluster, [], []);
+            ? Place(cluster.Partitions.Keys, [.. cluster.BrokerIds.Except(brokers)], null, BalanceGoal.RequiredMoves, move =>
+                move.From.Any(brokers.Contains) && !move.To.Any(brokers.Contains)
+            )
+            : new MovePlan(cluster, [], []);
 
     /// <summary>Changes the replication factor of partitions, spreads them evenly over some brokers, or both.</summary>
     /// <param name="partitions">The partitions, which must exist.</param>
@@ -55,10 +70,11 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
         var counts = partitions.Select(partition => cluster.GetTargetReplicas(partition).Count).ToList();
         var isLowering = counts.TrueForAll(count => count >= factor) && counts.Exists(count => count > factor);
         IReadOnlyList<int> all = isLowering ? [.. cluster.LiveBrokers.Order()] : cluster.BrokerIds;
-        return Place(
-            partitions, brokers ?? all, factor, brokers is null ? BalanceGoal.RequiredMoves : BalanceGoal.EvenCounts,
-            move => selected.Contains(move.Partition) && move.To.Count == (factor ?? move.To.Count)
-                && (brokers is null || move.To.All(brokers.Contains)));
+        return Place(partitions, brokers ?? all, factor, brokers is null ? BalanceGoal.RequiredMoves : BalanceGoal.EvenCounts, move =>
+            selected.Contains(move.Partition)
+            && move.To.Count == (factor ?? move.To.Count)
+            && (brokers is null || move.To.All(brokers.Contains))
+        );
     }
 
     /// <summary>Gives partitions exactly the requested replicas.</summary>
@@ -69,14 +85,16 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
             return new MovePlan(cluster, [], [$"the cluster has no partition {Wording.List(unknown.Select(each => each.Partition))}"]);
         }
 
-        var moves = assignments.Select(each => CreateMove(each.Partition, each.Replicas) with
-        {
-            LogDirs = each.LogDirs.Where(dir => cluster.Replicas.FindPath(each.Partition, dir.Key) != dir.Value).ToDictionary(),
-        });
+        var moves = assignments.Select(each =>
+            CreateMove(each.Partition, each.Replicas) with
+            {
+                LogDirs = each.LogDirs.Where(dir => cluster.Replicas.FindPath(each.Partition, dir.Key) != dir.Value).ToDictionary(),
+            }
+        );
         var requested = assignments.ToDictionary(each => each.Partition, each => each.Replicas);
-        return Complete(
-            moves.Where(move => !move.From.SequenceEqual(move.To) || move.LogDirs.Count > 0),
-            move => requested.TryGetValue(move.Partition, out var replicas) && replicas.ToHashSet().SetEquals(move.To));
+        return Complete(moves.Where(move => !move.From.SequenceEqual(move.To) || move.LogDirs.Count > 0), move =>
+            requested.TryGetValue(move.Partition, out var replicas) && replicas.ToHashSet().SetEquals(move.To)
+        );
     }
 
     private static long GetByteRange(List<BrokerLoad> loads) => loads.Max(load => load.Bytes) - loads.Min(load => load.Bytes);
@@ -85,17 +103,31 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
         new(partition, cluster.GetTargetReplicas(partition), replicas, cluster.Replicas.GetSizeBytes(partition));
 
     private MovePlan Place(
-        IEnumerable<TopicPartition> names, IReadOnlyList<int> brokerIds, int? factor, BalanceGoal goal, Predicate<PartitionMove> isOwn,
-        bool electsLeaders = false)
+        IEnumerable<TopicPartition> names,
+        IReadOnlyList<int> brokerIds,
+        int? factor,
+        BalanceGoal goal,
+        Predicate<PartitionMove> isOwn,
+        bool electsLeaders = false
+    )
     {
         var replicaCounts = cluster.GetLoads([]).ToDictionary(load => load.Broker, load => load.Replicas);
-        var brokers = cluster.Cluster.Brokers.Where(broker => brokerIds.Contains(broker.Id)).OrderBy(broker => replicaCounts[broker.Id])
+        var brokers = cluster
+            .Cluster.Brokers.Where(broker => brokerIds.Contains(broker.Id))
+            .OrderBy(broker => replicaCounts[broker.Id])
             .Select(broker => new PlannedBroker(broker.Id, ignoresRacks ? null : broker.Rack, cluster.GetOpenDirs(broker.Id).Count > 0))
             .ToList();
         var planner = new ReplicaPlanner(brokers, goal);
-        var partitions = names.Order().Select(name => (Name: name, Replicas: cluster.GetTargetReplicas(name)))
+        var partitions = names
+            .Order()
+            .Select(name => (Name: name, Replicas: cluster.GetTargetReplicas(name)))
             .Select(each => new PlannedPartition(
-                each.Name, each.Replicas, factor ?? each.Replicas.Count, cluster.Replicas.GetSizeBytes(each.Name))).ToList();
+                each.Name,
+                each.Replicas,
+                factor ?? each.Replicas.Count,
+                cluster.Replicas.GetSizeBytes(each.Name)
+            ))
+            .ToList();
         var problems = MoveChecks.CheckBrokers(cluster, brokerIds).ToList();
         if (problems.Count == 0)
         {
@@ -107,19 +139,23 @@ internal sealed class MovePlanner(ClusterSnapshot cluster, bool ignoresRacks = f
             return new MovePlan(cluster, [], problems);
         }
 
-        bool NeedsElection(PartitionMove move) => electsLeaders && cluster.Partitions[move.Partition] is var partition
-            && partition.Leader != move.To[0] && partition.Isr.Contains(move.To[0]);
+        bool NeedsElection(PartitionMove move) =>
+            electsLeaders
+            && cluster.Partitions[move.Partition] is var partition
+            && partition.Leader != move.To[0]
+            && partition.Isr.Contains(move.To[0]);
         return Complete(
-            partitions.Zip(planner.Plan(partitions), (partition, replicas) => CreateMove(partition.Name, replicas))
+            partitions
+                .Zip(planner.Plan(partitions), (partition, replicas) => CreateMove(partition.Name, replicas))
                 .Where(move => !move.From.SequenceEqual(move.To) || NeedsElection(move)),
-            isOwn);
+            isOwn
+        );
     }
 
     private MovePlan Complete(IEnumerable<PartitionMove> planned, Predicate<PartitionMove> isOwn)
     {
         var running = PartitionMove.FindRunning(cluster);
-        List<PartitionMove> moves =
-            [.. running.FindAll(isOwn).UnionBy(planned, move => move.Partition).OrderBy(move => move.Partition)];
+        List<PartitionMove> moves = [.. running.FindAll(isOwn).UnionBy(planned, move => move.Partition).OrderBy(move => move.Partition)];
         return new MovePlan(cluster, moves, [.. MoveChecks.CheckMoves(cluster, moves, running.FindAll(move => !isOwn(move)))]);
     }
 }

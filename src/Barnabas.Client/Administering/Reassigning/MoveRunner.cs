@@ -22,7 +22,8 @@ internal sealed record MoveProgress(int Completed, int Total, long CopiedBytes, 
 /// </summary>
 internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProgress> report)
 {
-    private const int MinPollMs = 25, MaxPollMs = 1000;
+    private const int MinPollMs = 25,
+        MaxPollMs = 1000;
 
     /// <summary>The number of polls for which a broker's metadata may lag behind the controller.</summary>
     private const int MaxStalePolls = 30;
@@ -44,7 +45,8 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
         try
         {
             var partitions = running.Moves.Select(move => move.Partition).Where(running.Cluster.Reassignments.ContainsKey);
-            await admin.Replicas.ReassignAsync(partitions.ToDictionary(each => each, IReadOnlyList<int>? (_) => null), cancellationToken)
+            await admin
+                .Replicas.ReassignAsync(partitions.ToDictionary(each => each, IReadOnlyList<int>? (_) => null), cancellationToken)
                 .ConfigureAwait(false);
         }
         catch (AdminException error) when (error.Failures.All(failure => failure.Error == ErrorCode.NoReassignmentInProgress))
@@ -52,20 +54,26 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
             // These moves have completed meanwhile.
         }
 
-        await admin.Replicas.MoveToLogDirsAsync(
-            from move in running.Moves
-            from broker in move.LogDirs.Keys.Except(move.Adding)
-            let current = running.Cluster.Replicas.FindPath(move.Partition, broker)
-            where current is not null
-            select (move.Partition, broker, current),
-            cancellationToken).ConfigureAwait(false);
+        await admin
+            .Replicas.MoveToLogDirsAsync(
+                from move in running.Moves
+                from broker in move.LogDirs.Keys.Except(move.Adding)
+                let current = running.Cluster.Replicas.FindPath(move.Partition, broker)
+                where current is not null
+                select (move.Partition, broker, current),
+                cancellationToken
+            )
+            .ConfigureAwait(false);
         await throttle.ClearAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns a message for each broker that is down, and so keeps the rates that moves have set on it.</summary>
     public static IEnumerable<string> DescribeKeptRates(MovePlan running) =>
-        running.Moves.SelectMany(move => move.From.Union(move.To)).Intersect(running.Cluster.DownBrokers).Order().Select(id =>
-            $"broker {id} is down, and keeps its throttle rates: once it runs, 'barnabas doctor' shows how to remove them");
+        running
+            .Moves.SelectMany(move => move.From.Union(move.To))
+            .Intersect(running.Cluster.DownBrokers)
+            .Order()
+            .Select(id => $"broker {id} is down, and keeps its throttle rates: once it runs, 'barnabas doctor' shows how to remove them");
 
     /// <summary>Completes when all moves of the plan have completed.</summary>
     /// <exception cref="BarnabasException">The plan has problems, the cluster rejects a move, or another client changed a partition of the
@@ -94,9 +102,11 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
     private static PartitionView? Find(ClusterView view, TopicPartition name) =>
         view.Topics[name.Topic].Partitions.ElementAtOrDefault(name.Partition);
 
-    private static BarnabasException CreateChangedError(PartitionMove move) => new(
-        ErrorCode.InvalidReplicaAssignment,
-        $"the move of {move.Partition} was cancelled, or another client changed its replicas; no further moves were started");
+    private static BarnabasException CreateChangedError(PartitionMove move) =>
+        new(
+            ErrorCode.InvalidReplicaAssignment,
+            $"the move of {move.Partition} was cancelled, or another client changed its replicas; no further moves were started"
+        );
 
     private async Task MoveAsync(MovePlan plan, CancellationToken cancellationToken)
     {
@@ -107,19 +117,28 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
         for (var pollMs = MinPollMs; ; pollMs = Math.Min(pollMs * 2, MaxPollMs))
         {
             var running = (await admin.Replicas.ListReassignmentsAsync(cancellationToken).ConfigureAwait(false))
-                .Select(each => each.Partition).ToHashSet();
+                .Select(each => each.Partition)
+                .ToHashSet();
             var next = _active.Select(each => each.Move).Concat(_pending.Take(limits.BatchSize)).ToList();
-            var view = await admin.Calls.GetMetadataAsync(
-                [.. next.Select(move => move.Partition.Topic).Distinct()], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
+            var view = await admin
+                .Calls.GetMetadataAsync([.. next.Select(move => move.Partition.Topic).Distinct()], admin.Calls.Begin(cancellationToken))
+                .ConfigureAwait(false);
             var replicas = await ReadReplicasAsync(view, cancellationToken).ConfigureAwait(false);
             var finished = await FinishAsync(running, view, replicas, cancellationToken).ConfigureAwait(false);
 
             // A move that the controller no longer lists may have been cancelled, and then no other move must start.
-            var started = _active.Exists(each => each.StalePolls > 0) ? 0
+            var started = _active.Exists(each => each.StalePolls > 0)
+                ? 0
                 : await StartAsync(running, view, cancellationToken).ConfigureAwait(false);
-            report(new MoveProgress(
-                _completed, plan.Moves.Count, _completedBytes + _active.Sum(each => replicas.GetCopiedBytes(each.Move)), totalBytes,
-                [.. next.SelectMany(move => move.To).Where(id => !view.Brokers.ContainsKey(id)).Distinct().Order()]));
+            report(
+                new MoveProgress(
+                    _completed,
+                    plan.Moves.Count,
+                    _completedBytes + _active.Sum(each => replicas.GetCopiedBytes(each.Move)),
+                    totalBytes,
+                    [.. next.SelectMany(move => move.To).Where(id => !view.Brokers.ContainsKey(id)).Distinct().Order()]
+                )
+            );
             if (_active.Count == 0 && _pending.Count == 0)
             {
                 return;
@@ -136,17 +155,26 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(SizeTimeout);
         var partitions = _active.ConvertAll(each => each.Move.Partition);
-        var requests = _active.SelectMany(each => each.Move.Copying).Distinct().Where(view.Brokers.ContainsKey)
-            .Select(broker => admin.Replicas.ListLogDirsAsync([broker], partitions, timeout.Token)).ToList();
+        var requests = _active
+            .SelectMany(each => each.Move.Copying)
+            .Distinct()
+            .Where(view.Brokers.ContainsKey)
+            .Select(broker => admin.Replicas.ListLogDirsAsync([broker], partitions, timeout.Token))
+            .ToList();
         await ((Task)Task.WhenAll(requests)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return new ReplicaLocations(requests.Where(request => request.IsCompletedSuccessfully).SelectMany(request => request.Result));
     }
 
     private async Task<int> FinishAsync(
-        HashSet<TopicPartition> running, ClusterView view, ReplicaLocations replicas, CancellationToken cancellationToken)
+        HashSet<TopicPartition> running,
+        ClusterView view,
+        ReplicaLocations replicas,
+        CancellationToken cancellationToken
+    )
     {
-        var finished =
-            _active.FindAll(each => !running.Contains(each.Move.Partition) && each.IsComplete(Find(view, each.Move.Partition), replicas));
+        var finished = _active.FindAll(each =>
+            !running.Contains(each.Move.Partition) && each.IsComplete(Find(view, each.Move.Partition), replicas)
+        );
         _active.RemoveAll(finished.Contains);
         var moves = finished.ConvertAll(each => each.Move);
         (_completed, _completedBytes) = (_completed + moves.Count, _completedBytes + moves.Sum(move => move.BytesToCopy));
@@ -180,21 +208,28 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
         await ThrottleAsync(moves, view.Brokers.Keys.ToHashSet(), cancellationToken).ConfigureAwait(false);
         if (moves.FindAll(move => !move.From.SequenceEqual(move.To)) is [_, ..] changed)
         {
-            await admin.Replicas.ReassignAsync(
-                changed.ToDictionary(move => move.Partition, IReadOnlyList<int>? (move) => move.To),
-                cancellationToken).ConfigureAwait(false);
+            await admin
+                .Replicas.ReassignAsync(
+                    changed.ToDictionary(move => move.Partition, IReadOnlyList<int>? (move) => move.To),
+                    cancellationToken
+                )
+                .ConfigureAwait(false);
         }
 
-        await admin.Replicas.MoveToLogDirsAsync(
-            moves.SelectMany(move => move.LogDirs, (move, dir) => (move.Partition, dir.Key, dir.Value)), cancellationToken)
+        await admin
+            .Replicas.MoveToLogDirsAsync(
+                moves.SelectMany(move => move.LogDirs, (move, dir) => (move.Partition, dir.Key, dir.Value)),
+                cancellationToken
+            )
             .ConfigureAwait(false);
         _active.AddRange(batch);
         return batch.Count;
     }
 
     private Task ThrottleAsync(List<PartitionMove> moves, IReadOnlySet<int> liveBrokers, CancellationToken cancellationToken) =>
-        limits.BytesPerSecond is { } rate && moves.Count > 0 ? _throttle.ApplyAsync(moves, rate, liveBrokers, cancellationToken)
-        : Task.CompletedTask;
+        limits.BytesPerSecond is { } rate && moves.Count > 0
+            ? _throttle.ApplyAsync(moves, rate, liveBrokers, cancellationToken)
+            : Task.CompletedTask;
 
     /// <summary>A move that has started, with the leader epoch from before the start.</summary>
     private sealed class ActiveMove(PartitionMove move, int leaderEpoch)
@@ -214,14 +249,18 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
             }
 
             var misplaced = move.LogDirs.Where(dir => replicas.FindPath(move.Partition, dir.Key) != dir.Value).ToList();
-            var isStale = !partition.Replicas.ToHashSet().SetEquals(move.To) || misplaced.Exists(dir =>
-                replicas.FindPath(move.Partition, dir.Key) is not null
-                    && replicas.FindPath(move.Partition, dir.Key, isFuture: true) is null);
+            var isStale =
+                !partition.Replicas.ToHashSet().SetEquals(move.To)
+                || misplaced.Exists(dir =>
+                    replicas.FindPath(move.Partition, dir.Key) is not null
+                    && replicas.FindPath(move.Partition, dir.Key, isFuture: true) is null
+                );
             StalePolls = isStale ? StalePolls + 1 : 0;
 
             // A cancellation raises the leader epoch, so metadata with a higher epoch is not merely late.
             return StalePolls > MaxStalePolls || (partition.LeaderEpoch > leaderEpoch && !move.To.All(partition.Replicas.Contains))
-                ? throw CreateChangedError(move) : !isStale && misplaced.Count == 0;
+                ? throw CreateChangedError(move)
+                : !isStale && misplaced.Count == 0;
         }
     }
 }

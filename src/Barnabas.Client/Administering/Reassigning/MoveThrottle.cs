@@ -11,8 +11,10 @@ namespace Barnabas.Client.Administering.Reassigning;
 /// </remarks>
 internal sealed class MoveThrottle(Admin admin)
 {
-    public const string LeaderRateKey = "leader.replication.throttled.rate", FollowerRateKey = "follower.replication.throttled.rate",
-        LogDirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second", LeaderReplicasKey = "leader.replication.throttled.replicas",
+    public const string LeaderRateKey = "leader.replication.throttled.rate",
+        FollowerRateKey = "follower.replication.throttled.rate",
+        LogDirRateKey = "replica.alter.log.dirs.io.max.bytes.per.second",
+        LeaderReplicasKey = "leader.replication.throttled.replicas",
         FollowerReplicasKey = "follower.replication.throttled.replicas";
 
     private const char Mark = '0';
@@ -34,10 +36,13 @@ internal sealed class MoveThrottle(Admin admin)
 
     /// <summary>Returns the throttled replicas of topics.</summary>
     public async Task<Dictionary<(string Topic, string Key), HashSet<string>>> ReadReplicasAsync(
-        IEnumerable<string> topics, CancellationToken cancellationToken) =>
+        IEnumerable<string> topics,
+        CancellationToken cancellationToken
+    ) =>
         (await admin.Configs.GetTopicValuesAsync(topics, ReplicaKeys, cancellationToken).ConfigureAwait(false)).ToDictionary(
             each => each.Key,
-            each => each.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet());
+            each => each.Value.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).ToHashSet()
+        );
 
     /// <summary>
     /// Takes over the throttles that <c>kafka-reassign-partitions</c> has set for running moves. That tool leaves no mark, but it throttles
@@ -49,12 +54,18 @@ internal sealed class MoveThrottle(Admin admin)
         foreach (var move in running.Moves.Where(move => move.Adding.Any()))
         {
             var replicas = GetThrottledReplicas(move).Select(each => (move.Partition.Topic, each.Key, each.Replica)).ToList();
-            if (replicas.TrueForAll(each => lists.GetValueOrDefault((each.Topic, each.Key)) is { } list
-                && list.Contains(each.Replica) && !list.Contains(Mark + each.Replica)))
+            if (
+                replicas.TrueForAll(each =>
+                    lists.GetValueOrDefault((each.Topic, each.Key)) is { } list
+                    && list.Contains(each.Replica)
+                    && !list.Contains(Mark + each.Replica)
+                )
+            )
             {
                 _adoptedReplicas.UnionWith(replicas);
                 _adoptedRates.UnionWith(
-                    GetRateKeys([move], running.Cluster.LiveBrokers).SelectMany(keys => keys, (keys, key) => (keys.Key, key)));
+                    GetRateKeys([move], running.Cluster.LiveBrokers).SelectMany(keys => keys, (keys, key) => (keys.Key, key))
+                );
             }
         }
     }
@@ -75,18 +86,28 @@ internal sealed class MoveThrottle(Admin admin)
                 }
                 else
                 {
-                    problems.Add($"broker {keys.Key} has its own {key}={rate}, which exceeds the throttle: remove it with "
-                        + $"'barnabas config unset broker {keys.Key} {key}'");
+                    problems.Add(
+                        $"broker {keys.Key} has its own {key}={rate}, which exceeds the throttle: remove it with "
+                            + $"'barnabas config unset broker {keys.Key} {key}'"
+                    );
                 }
             }
         }
 
-        return plan with { Problems = problems, Notes = notes };
+        return plan with
+        {
+            Problems = problems,
+            Notes = notes,
+        };
     }
 
     /// <summary>Throttles moves. A rate that another process changes after the first call stays in effect.</summary>
     public async Task ApplyAsync(
-        IReadOnlyCollection<PartitionMove> moves, long bytesPerSecond, IReadOnlySet<int> liveBrokers, CancellationToken cancellationToken)
+        IReadOnlyCollection<PartitionMove> moves,
+        long bytesPerSecond,
+        IReadOnlySet<int> liveBrokers,
+        CancellationToken cancellationToken
+    )
     {
         var marked = string.Create(CultureInfo.InvariantCulture, $"{Mark}{bytesPerSecond}");
         foreach (var keys in GetRateKeys(moves, liveBrokers))
@@ -104,8 +125,14 @@ internal sealed class MoveThrottle(Admin admin)
         foreach (var move in copying)
         {
             var replicas = GetThrottledReplicas(move);
-            _replicas[move.Partition] = [.. replicas.Where(each => lists.GetValueOrDefault((move.Partition.Topic, each.Key)) is not { } list
-                || list.Contains(Mark + each.Replica) || !(list.Contains("*") || list.Contains(each.Replica)))];
+            _replicas[move.Partition] =
+            [
+                .. replicas.Where(each =>
+                    lists.GetValueOrDefault((move.Partition.Topic, each.Key)) is not { } list
+                    || list.Contains(Mark + each.Replica)
+                    || !(list.Contains("*") || list.Contains(each.Replica))
+                ),
+            ];
             _topics.Add(move.Partition.Topic);
         }
 
@@ -124,11 +151,14 @@ internal sealed class MoveThrottle(Admin admin)
         var lists = await ReadReplicasAsync(cluster.Topics.Select(topic => topic.Name), cancellationToken).ConfigureAwait(false);
         foreach (var ((topic, key), list) in lists)
         {
-            var obsolete = list.Where(item => IsMarked(item.Split(':')[0])
+            var obsolete = list.Where(item =>
+                    IsMarked(item.Split(':')[0])
                     && int.TryParse(item.Split(':')[0], CultureInfo.InvariantCulture, out var number)
-                    && !running.Contains(new(topic, number)))
+                    && !running.Contains(new(topic, number))
+                )
                 .SelectMany(item => new[] { item, item[1..] })
-                .Union(list.Where(item => _adoptedReplicas.Contains((topic, key, item)))).ToList();
+                .Union(list.Where(item => _adoptedReplicas.Contains((topic, key, item))))
+                .ToList();
             if (obsolete.Count > 0 || (list.Count == 0 && _topics.Contains(topic)))
             {
                 var operation = list.IsSubsetOf(obsolete) ? ConfigOperation.Delete : ConfigOperation.Subtract;
@@ -144,14 +174,21 @@ internal sealed class MoveThrottle(Admin admin)
     }
 
     // Any of the current replicas can become the leader during the move.
-    private static IEnumerable<(string Key, string Replica)> GetThrottledReplicas(PartitionMove move) => move.From.Union(move.To)
-        .Select(id => (move.From.Contains(id) ? LeaderReplicasKey : FollowerReplicasKey, $"{move.Partition.Partition}:{id}"));
+    private static IEnumerable<(string Key, string Replica)> GetThrottledReplicas(PartitionMove move) =>
+        move
+            .From.Union(move.To)
+            .Select(id => (move.From.Contains(id) ? LeaderReplicasKey : FollowerReplicasKey, $"{move.Partition.Partition}:{id}"));
 
     private static IEnumerable<IGrouping<int, string>> GetRateKeys(IEnumerable<PartitionMove> moves, IReadOnlySet<int> liveBrokers) =>
-        moves.SelectMany(move => (move.Adding.Any() ? move.From.Union(move.To) : [])
-                .SelectMany(id => new[] { (Broker: id, Key: LeaderRateKey), (Broker: id, Key: FollowerRateKey) })
-                .Concat(move.LogDirs.Keys.Select(id => (Broker: id, Key: LogDirRateKey))))
-            .Where(each => liveBrokers.Contains(each.Broker)).Distinct().OrderBy(each => each.Broker)
+        moves
+            .SelectMany(move =>
+                (move.Adding.Any() ? move.From.Union(move.To) : [])
+                    .SelectMany(id => new[] { (Broker: id, Key: LeaderRateKey), (Broker: id, Key: FollowerRateKey) })
+                    .Concat(move.LogDirs.Keys.Select(id => (Broker: id, Key: LogDirRateKey)))
+            )
+            .Where(each => liveBrokers.Contains(each.Broker))
+            .Distinct()
+            .OrderBy(each => each.Broker)
             .GroupBy(each => each.Broker, each => each.Key);
 
     private async Task ClearRatesAsync(int broker, CancellationToken cancellationToken)
@@ -159,8 +196,10 @@ internal sealed class MoveThrottle(Admin admin)
         try
         {
             var rates = await ReadRatesAsync(broker, cancellationToken).ConfigureAwait(false);
-            var own = RateKeys.Where(key => _adoptedRates.Contains((broker, key))
-                || (rates.TryGetValue(key, out var rate) ? IsMarked(rate) : _rates.Contains((broker, key))));
+            var own = RateKeys.Where(key =>
+                _adoptedRates.Contains((broker, key))
+                || (rates.TryGetValue(key, out var rate) ? IsMarked(rate) : _rates.Contains((broker, key)))
+            );
             await AlterAsync(ConfigResource.Broker(broker), own.Select(key => (key, ConfigOperation.Delete, "")), cancellationToken)
                 .ConfigureAwait(false);
         }
@@ -173,25 +212,39 @@ internal sealed class MoveThrottle(Admin admin)
     // Synonyms have the text that was set, and distinguish a broker's own rate from the cluster-wide default.
     private async Task<Dictionary<string, string>> ReadRatesAsync(int broker, CancellationToken cancellationToken) =>
         (await admin.Configs.DescribeAsync(ConfigResource.Broker(broker), cancellationToken).ConfigureAwait(false))
-            .SelectMany(entry => entry.Synonyms).Where(each => each.Source == ConfigSource.Broker && RateKeys.Contains(each.Name))
-            .DistinctBy(each => each.Name).ToDictionary(each => each.Name, each => each.Value ?? "");
+            .SelectMany(entry => entry.Synonyms)
+            .Where(each => each.Source == ConfigSource.Broker && RateKeys.Contains(each.Name))
+            .DistinctBy(each => each.Name)
+            .ToDictionary(each => each.Name, each => each.Value ?? "");
 
     private Task ChangeReplicasAsync(IEnumerable<PartitionMove> moves, ConfigOperation operation, CancellationToken cancellationToken) =>
-        Task.WhenAll(moves.GroupBy(move => move.Partition.Topic).Select(topic => AlterAsync(
-            ConfigResource.Topic(topic.Key),
-            topic.SelectMany(move => _replicas[move.Partition]).GroupBy(each => each.Key, each => $"{each.Replica},{Mark}{each.Replica}")
-                .Select(list => (list.Key, operation, string.Join(',', list))),
-            cancellationToken)));
+        Task.WhenAll(
+            moves
+                .GroupBy(move => move.Partition.Topic)
+                .Select(topic =>
+                    AlterAsync(
+                        ConfigResource.Topic(topic.Key),
+                        topic
+                            .SelectMany(move => _replicas[move.Partition])
+                            .GroupBy(each => each.Key, each => $"{each.Replica},{Mark}{each.Replica}")
+                            .Select(list => (list.Key, operation, string.Join(',', list))),
+                        cancellationToken
+                    )
+                )
+        );
 
     private async Task AlterAsync(
-        ConfigResource resource, IEnumerable<(string Key, ConfigOperation Operation, string Value)> changes,
-        CancellationToken cancellationToken)
+        ConfigResource resource,
+        IEnumerable<(string Key, ConfigOperation Operation, string Value)> changes,
+        CancellationToken cancellationToken
+    )
     {
         var all = changes.Select(each => (each.Key, each.Operation, each.Operation == ConfigOperation.Delete ? null : each.Value)).ToList();
         try
         {
-            await (all.Count == 0 ? Task.CompletedTask : admin.Configs.AlterAsync(resource, all, validateOnly: false, cancellationToken))
-                .ConfigureAwait(false);
+            await (
+                all.Count == 0 ? Task.CompletedTask : admin.Configs.AlterAsync(resource, all, validateOnly: false, cancellationToken)
+            ).ConfigureAwait(false);
         }
         catch (BarnabasException error) when (error.Error == ErrorCode.UnknownTopicOrPartition)
         {

@@ -25,17 +25,27 @@ internal sealed record PartitionMove(TopicPartition Partition, IReadOnlyList<int
     /// <summary>Returns the moves in progress, between brokers and between log directories, sorted by partition.</summary>
     public static List<PartitionMove> FindRunning(ClusterSnapshot cluster)
     {
-        var futures = cluster.LogDirs.SelectMany(dir => dir.Replicas.Where(each => each.IsFuture), (dir, each) => (each.Partition, dir))
+        var futures = cluster
+            .LogDirs.SelectMany(dir => dir.Replicas.Where(each => each.IsFuture), (dir, each) => (each.Partition, dir))
             .ToLookup(each => each.Partition, each => each.dir);
-        return [.. cluster.Reassignments.Keys.Union(futures.Select(each => each.Key).Where(cluster.Partitions.ContainsKey)).Order()
-            .Select(name => new PartitionMove(
-                name,
-                cluster.Reassignments.TryGetValue(name, out var running) ? [.. running.Replicas.Except(running.Adding)]
-                    : cluster.Partitions[name].Replicas,
-                cluster.GetTargetReplicas(name), cluster.Replicas.GetSizeBytes(name))
-            {
-                IsRunning = true, LogDirs = futures[name].DistinctBy(dir => dir.Broker).ToDictionary(dir => dir.Broker, dir => dir.Path),
-            })];
+        return
+        [
+            .. cluster
+                .Reassignments.Keys.Union(futures.Select(each => each.Key).Where(cluster.Partitions.ContainsKey))
+                .Order()
+                .Select(name => new PartitionMove(
+                    name,
+                    cluster.Reassignments.TryGetValue(name, out var running)
+                        ? [.. running.Replicas.Except(running.Adding)]
+                        : cluster.Partitions[name].Replicas,
+                    cluster.GetTargetReplicas(name),
+                    cluster.Replicas.GetSizeBytes(name)
+                )
+                {
+                    IsRunning = true,
+                    LogDirs = futures[name].DistinctBy(dir => dir.Broker).ToDictionary(dir => dir.Broker, dir => dir.Path),
+                }),
+        ];
     }
 }
 

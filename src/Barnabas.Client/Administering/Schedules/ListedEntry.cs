@@ -20,7 +20,7 @@ internal sealed class ListedEntry(ScheduleLog log, ScheduleEntry entry)
         new RecordReader(Bytes, 1).TryRead(out var record);
         var parsed = ScheduleRecord.Parse(record);
         var headers = new List<KeyValuePair<string, byte[]?>>(record.HeaderCount);
-        for (var reader = record.Headers; reader.TryRead(out var key, out var value);)
+        for (var reader = record.Headers; reader.TryRead(out var key, out var value); )
         {
             if (!Ascii.Equals(key, ScheduleHeaders.Journal))
             {
@@ -32,9 +32,14 @@ internal sealed class ListedEntry(ScheduleLog log, ScheduleEntry entry)
         var due = DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(entry.DueMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
         return new(log.Partition, entry.OriginalOffset, ScheduleCursor.GetState(entry), hasSettings || parsed.HasTime ? due : null)
         {
-            Name = parsed.Name.ToArray(), Checks = entry.Attempts, Key = record.Key.ToArray(), Value = record.Value.ToArray(),
+            Name = parsed.Name.ToArray(),
+            Checks = entry.Attempts,
+            Key = record.Key.ToArray(),
+            Value = record.Value.ToArray(),
             Headers = headers,
-            IsUndecided = entry.AwaitsOutcome && (entry.Traits & ScheduleTraits.Decided) == 0
+            IsUndecided =
+                entry.AwaitsOutcome
+                && (entry.Traits & ScheduleTraits.Decided) == 0
                 && headers.Exists(header => header.Key == ScheduleHeaders.Action && Ascii.Equals(header.Value, ScheduleHeaders.Hold)),
         };
     }

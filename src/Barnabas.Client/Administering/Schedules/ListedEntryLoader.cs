@@ -31,7 +31,7 @@ internal sealed class ListedEntryLoader(ScheduleLog log, IEnumerable<ListedEntry
         }
 
         _missing = _entries.Where(listed => listed.Bytes is null).ToDictionary(listed => listed.Entry.OriginalOffset);
-        for (var isComplete = false; _missing.Count > 0 && !isComplete;)
+        for (var isComplete = false; _missing.Count > 0 && !isComplete; )
         {
             var (start, end) = await log.GetRangeAsync().ConfigureAwait(false);
             isComplete = await log.TryScanAsync(start, end, ReadCopies).ConfigureAwait(false);
@@ -74,8 +74,10 @@ internal sealed class ListedEntryLoader(ScheduleLog log, IEnumerable<ListedEntry
         var reader = new RecordReader(records, header.RecordCount);
         for (var position = 0; reader.TryRead(out var record); position = reader.Position)
         {
-            if (ScheduleJournal.TryReadCarry(ScheduleRecord.Parse(record).Journal.Span, out var carried)
-                && _missing.Remove(carried.OriginalOffset, out var listed))
+            if (
+                ScheduleJournal.TryReadCarry(ScheduleRecord.Parse(record).Journal.Span, out var carried)
+                && _missing.Remove(carried.OriginalOffset, out var listed)
+            )
             {
                 listed.Bytes = records[position..reader.Position].ToArray();
             }

@@ -15,8 +15,11 @@ internal sealed record ScheduleBacklog(long? FirstDueMs, long? FirstCheckMs, int
         using var cursor = listing.CreateCursor(partition, new() { State = ScheduledRecordState.Waiting }, cancellationToken);
         var isWaiting = await cursor.MoveNextAsync().ConfigureAwait(false);
         var state = cursor.State;
-        return new(isWaiting ? cursor.Current.DueMs : null, state.Held.Count > state.ParkedCount ? state.Held.First.TimeMs : null,
-            state.ParkedCount)
+        return new(
+            isWaiting ? cursor.Current.DueMs : null,
+            state.Held.Count > state.ParkedCount ? state.Held.First.TimeMs : null,
+            state.ParkedCount
+        )
         {
             AwaitsMarker = isWaiting && state.Transactions.HasAction(cursor.Current.Name),
         };

@@ -7,7 +7,8 @@ namespace Barnabas.Client.Administering.Schedules;
 /// <summary>Creates a schedule topic, with its target and its check topic, or restores its settings. Owned by one operation.</summary>
 internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule, CancellationToken cancellationToken)
 {
-    private const int InitialBackoffMs = 5, MaxBackoffMs = 200;
+    private const int InitialBackoffMs = 5,
+        MaxBackoffMs = 200;
 
     private readonly TopicAdmin _topics = new(calls);
     private readonly Dictionary<string, string> _configs = ScheduleTopicConfig.ToConfigs(schedule);
@@ -23,7 +24,8 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             var target = await FindOrCreateAsync(new NewTopic(schedule.Target)).ConfigureAwait(false);
             var (partitions, replicas) = (target.Partitions.Count, TargetComparison.CountReplicas(target));
             var targetConfig = await WaitForAsync($"topic '{schedule.Target}'", FindTargetConfigAsync).ConfigureAwait(false);
-            var durability = targetConfig.Durability.Where(setting => setting.Value.IsOverride)
+            var durability = targetConfig
+                .Durability.Where(setting => setting.Value.IsOverride)
                 .ToDictionary(setting => setting.Key, setting => setting.Value.Value);
             if (schedule.CheckTopic is { } checkTopic)
             {
@@ -38,14 +40,17 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
 
             return _created;
         }
-        catch (AdminException exception) when (exception.Failures[0].BrokerMessage is { } message
-            && message.StartsWith("Unknown topic config name: barnabas.schedule.", StringComparison.Ordinal))
+        catch (AdminException exception)
+            when (exception.Failures[0].BrokerMessage is { } message
+                && message.StartsWith("Unknown topic config name: barnabas.schedule.", StringComparison.Ordinal)
+            )
         {
             throw new BarnabasException(
                 ErrorCode.InvalidConfig,
                 $"the active controller does not know {ScheduleSettings.TargetKey}, so it is Apache Kafka or an older Barnabas; schedule "
                     + "topics need a current Barnabas as the active controller",
-                exception);
+                exception
+            );
         }
     }
 
@@ -54,11 +59,16 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
     {
         try
         {
-            await (existing is null ? _topics.ValidateAsync(new NewTopic(schedule.Name, 1, 1) { Configs = _configs }, cancellationToken)
-                : ValidateExistingAsync(existing)).ConfigureAwait(false);
+            await (
+                existing is null
+                    ? _topics.ValidateAsync(new NewTopic(schedule.Name, 1, 1) { Configs = _configs }, cancellationToken)
+                    : ValidateExistingAsync(existing)
+            ).ConfigureAwait(false);
         }
-        catch (AdminException exception) when (exception.Error == ErrorCode.InvalidConfig
-            && exception.Message.Contains("the topic does not exist", StringComparison.Ordinal))
+        catch (AdminException exception)
+            when (exception.Error == ErrorCode.InvalidConfig
+                && exception.Message.Contains("the topic does not exist", StringComparison.Ordinal)
+            )
         {
             // The target or the check topic is missing, which the controller checks after the other settings.
         }
@@ -111,7 +121,8 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
     private async Task<ScheduleTopicConfig> ReadConfigAsync()
     {
         var config = AdminCalls.GetSingle(
-            await ScheduleTopicConfig.FindAsync(calls, [schedule.Name], calls.Begin(cancellationToken)).ConfigureAwait(false));
+            await ScheduleTopicConfig.FindAsync(calls, [schedule.Name], calls.Begin(cancellationToken)).ConfigureAwait(false)
+        );
         AdminFailureCollector.ThrowIf(schedule.Name, config.Error);
         return config;
     }
@@ -122,14 +133,20 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
         var config = await ReadConfigAsync().ConfigureAwait(false);
         if (config.Settings is { Target: var current } && current != schedule.Target)
         {
-            throw new BarnabasException(ErrorCode.TopicAlreadyExists, $"schedule topic '{schedule.Name}' already has the target "
-                + $"'{current}'; to redirect its records to '{schedule.Target}', change its {ScheduleSettings.TargetKey}");
+            throw new BarnabasException(
+                ErrorCode.TopicAlreadyExists,
+                $"schedule topic '{schedule.Name}' already has the target "
+                    + $"'{current}'; to redirect its records to '{schedule.Target}', change its {ScheduleSettings.TargetKey}"
+            );
         }
 
         if (config.IsOrdinary && await HasRecordsAsync(existing).ConfigureAwait(false))
         {
-            throw new BarnabasException(ErrorCode.TopicAlreadyExists, $"topic '{schedule.Name}' is an ordinary topic with records; as a "
-                + $"schedule topic, it would move them to '{schedule.Target}'. Choose another name, or delete its records first");
+            throw new BarnabasException(
+                ErrorCode.TopicAlreadyExists,
+                $"topic '{schedule.Name}' is an ordinary topic with records; as a "
+                    + $"schedule topic, it would move them to '{schedule.Target}'. Choose another name, or delete its records first"
+            );
         }
 
         await SetConfigsAsync(validateOnly: true).ConfigureAwait(false);
@@ -157,8 +174,12 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
         }
 
         // The topic's own overrides are deliberate, and its waiting records must not become less durable than they are.
-        var copied = durability.Where(setting => !config.Durability.TryGetValue(setting.Key, out var own)
-            || (!own.IsOverride && !TargetComparison.IsWeaker(setting.Key, setting.Value, own.Value))).ToDictionary();
+        var copied = durability
+            .Where(setting =>
+                !config.Durability.TryGetValue(setting.Key, out var own)
+                || (!own.IsOverride && !TargetComparison.IsWeaker(setting.Key, setting.Value, own.Value))
+            )
+            .ToDictionary();
         foreach (var (key, value) in copied)
         {
             _configs[key] = value;
@@ -166,15 +187,20 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
 
         await SetConfigsAsync(validateOnly: false).ConfigureAwait(false);
         await WaitForAsync($"the settings of '{schedule.Name}'", async () =>
-        {
-            var stored = await ReadConfigAsync().ConfigureAwait(false);
-            return copied.Keys.All(key => stored.Durability.GetValueOrDefault(key).IsOverride) ? stored.Settings : null;
-        }).ConfigureAwait(false);
+            {
+                var stored = await ReadConfigAsync().ConfigureAwait(false);
+                return copied.Keys.All(key => stored.Durability.GetValueOrDefault(key).IsOverride) ? stored.Settings : null;
+            })
+            .ConfigureAwait(false);
     }
 
-    private Task SetConfigsAsync(bool validateOnly) => new ConfigAdmin(calls).SetAsync(
-        ConfigResource.Topic(schedule.Name), _configs.ToDictionary(config => config.Key, string? (config) => config.Value), validateOnly,
-        cancellationToken);
+    private Task SetConfigsAsync(bool validateOnly) =>
+        new ConfigAdmin(calls).SetAsync(
+            ConfigResource.Topic(schedule.Name),
+            _configs.ToDictionary(config => config.Key, string? (config) => config.Value),
+            validateOnly,
+            cancellationToken
+        );
 
     // Brokers learn of a change after the controller has acknowledged it.
     private async Task<T> WaitForAsync<T>(string subject, Func<Task<T?>> find)

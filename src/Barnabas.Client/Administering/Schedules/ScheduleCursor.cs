@@ -24,8 +24,11 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
 
     private ScheduleState? _state;
     private ScheduleKey _returned = new(long.MinValue, long.MinValue);
-    private long _start, _end, _firstEnd;
-    private bool _hasAppendTime, _hasCreateTime;
+    private long _start,
+        _end,
+        _firstEnd;
+    private bool _hasAppendTime,
+        _hasCreateTime;
 
     public ScheduleLog Log => log;
 
@@ -38,7 +41,9 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
     private bool NeedsWaiting => filter.State is null or ScheduledRecordState.Waiting;
 
     public static ScheduledRecordState GetState(in ScheduleEntry entry) =>
-        entry.IsParked ? ScheduledRecordState.Parked : entry.AwaitsOutcome ? ScheduledRecordState.Held : ScheduledRecordState.Waiting;
+        entry.IsParked ? ScheduledRecordState.Parked
+        : entry.AwaitsOutcome ? ScheduledRecordState.Held
+        : ScheduledRecordState.Waiting;
 
     /// <summary>Advances to the next entry. Returns false after the last.</summary>
     /// <exception cref="BarnabasException">The partition cannot be read, or belongs to an ordinary topic.</exception>
@@ -79,9 +84,12 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
                 return false;
             }
 
-            if (_returned.IsBefore(GetKey(entry)) && entry.OriginalOffset < _firstEnd
+            if (
+                _returned.IsBefore(GetKey(entry))
+                && entry.OriginalOffset < _firstEnd
                 && (filter.State ?? GetState(entry)) == GetState(entry)
-                && (entry.AwaitsOutcome ? _returnedHeld.Add(entry.OriginalOffset) : !_returnedHeld.Contains(entry.OriginalOffset)))
+                && (entry.AwaitsOutcome ? _returnedHeld.Add(entry.OriginalOffset) : !_returnedHeld.Contains(entry.OriginalOffset))
+            )
             {
                 (Current, _returned) = (entry, GetKey(entry));
                 return true;
@@ -97,10 +105,11 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
             (_start, _end) = await log.GetRangeAsync().ConfigureAwait(false);
         }
 
-        var next = _state?.Continue(_start) ?? new ScheduleState(config.Settings ?? new(""), _start, Random.Shared.NextInt64())
-        {
-            OnlyName = filter.Name is null ? null : Encoding.UTF8.GetBytes(filter.Name),
-        };
+        var next = _state?.Continue(_start)
+            ?? new ScheduleState(config.Settings ?? new(""), _start, Random.Shared.NextInt64())
+            {
+                OnlyName = filter.Name is null ? null : Encoding.UTF8.GetBytes(filter.Name),
+            };
         while (!await TryReplayAsync(next).ConfigureAwait(false))
         {
             // The live records of a trimmed range were copied to the end of the log, so the replay also needs a new end.

@@ -8,10 +8,13 @@ namespace Barnabas.Client.Administering.Schedules;
 /// </summary>
 internal sealed class ScheduleListing(AdminCalls calls, TopicInfo topic, ScheduleTopicConfig config)
 {
-    private const int MaxConcurrentPartitions = 4, MinWaitingPerPartition = 1024;
+    private const int MaxConcurrentPartitions = 4,
+        MinWaitingPerPartition = 1024;
 
     /// <summary>The first page is small, so that a caller that needs only a few records reads only those. Later pages grow.</summary>
-    private const int FirstPageBytes = 32 << 10, PageGrowth = 16, MaxPageBytes = 48 << 20;
+    private const int FirstPageBytes = 32 << 10,
+        PageGrowth = 16,
+        MaxPageBytes = 48 << 20;
 
     /// <summary>The memory of a record in a page, apart from its payload.</summary>
     private const int OverheadBytes = 200;
@@ -20,16 +23,24 @@ internal sealed class ScheduleListing(AdminCalls calls, TopicInfo topic, Schedul
     public int MaxWaiting { get; init; } = 1_000_000;
 
     /// <summary>Creates a cursor over the entries of one partition.</summary>
-    public ScheduleCursor CreateCursor(int partition, ScheduledRecordFilter filter, CancellationToken cancellationToken) => new(
-        new ScheduleLog(calls, new TopicPartition(topic.Name, partition), topic.Id, cancellationToken), config, filter,
-        Math.Max(MaxWaiting / topic.Partitions.Count, Math.Min(MaxWaiting, MinWaitingPerPartition)));
+    public ScheduleCursor CreateCursor(int partition, ScheduledRecordFilter filter, CancellationToken cancellationToken) =>
+        new(
+            new ScheduleLog(calls, new TopicPartition(topic.Name, partition), topic.Id, cancellationToken),
+            config,
+            filter,
+            Math.Max(MaxWaiting / topic.Partitions.Count, Math.Min(MaxWaiting, MinWaitingPerPartition))
+        );
 
     public async IAsyncEnumerable<ScheduledRecord> ReadAsync(
-        ScheduledRecordFilter filter, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        ScheduledRecordFilter filter,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         var name = filter.Name is null ? null : Encoding.UTF8.GetBytes(filter.Name);
         List<ScheduleCursor> cursors =
-            [.. topic.Partitions.Select(partition => CreateCursor(partition.Partition, filter, cancellationToken))];
+        [
+            .. topic.Partitions.Select(partition => CreateCursor(partition.Partition, filter, cancellationToken)),
+        ];
         try
         {
             var merge = await StartAsync(cursors).ConfigureAwait(false);
@@ -38,8 +49,11 @@ internal sealed class ScheduleListing(AdminCalls calls, TopicInfo topic, Schedul
                 foreach (var listed in await ReadPageAsync(merge, pageBytes).ConfigureAwait(false))
                 {
                     cancellationToken.ThrowIfCancellationRequested();
-                    if (listed.Bytes is not null && listed.ToRecord(config.Settings is not null) is var record
-                        && (name is null || record.Name?.SequenceEqual(name) == true))
+                    if (
+                        listed.Bytes is not null
+                        && listed.ToRecord(config.Settings is not null) is var record
+                        && (name is null || record.Name?.SequenceEqual(name) == true)
+                    )
                     {
                         yield return record;
                     }
@@ -81,11 +95,14 @@ internal sealed class ScheduleListing(AdminCalls calls, TopicInfo topic, Schedul
 
         foreach (var group in page.GroupBy(listed => listed.Log).Chunk(MaxConcurrentPartitions))
         {
-            await Task.WhenAll(group.Select(async entries =>
-            {
-                using var loader = new ListedEntryLoader(entries.Key, entries);
-                await loader.LoadAsync().ConfigureAwait(false);
-            })).ConfigureAwait(false);
+            await Task.WhenAll(
+                    group.Select(async entries =>
+                    {
+                        using var loader = new ListedEntryLoader(entries.Key, entries);
+                        await loader.LoadAsync().ConfigureAwait(false);
+                    })
+                )
+                .ConfigureAwait(false);
         }
 
         return page;

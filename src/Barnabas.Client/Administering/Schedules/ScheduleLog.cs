@@ -15,7 +15,9 @@ internal delegate long BatchVisitor(ReadOnlySpan<byte> batch, in RecordBatchHead
 /// </summary>
 internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uuid topicId, CancellationToken cancellationToken)
 {
-    private const int MinFetchBytes = 16 << 10, MaxFetchBytes = 1 << 20, MaxWaitMs = 200;
+    private const int MinFetchBytes = 16 << 10,
+        MaxFetchBytes = 1 << 20,
+        MaxWaitMs = 200;
 
     public TopicPartition Partition => partition;
 
@@ -34,7 +36,7 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
     /// <exception cref="BarnabasException">The partition cannot be read, or a batch is corrupt.</exception>
     public async Task<bool> TryScanAsync(long offset, long end, BatchVisitor visit)
     {
-        for (var maxBytes = MinFetchBytes; offset < end;)
+        for (var maxBytes = MinFetchBytes; offset < end; )
         {
             if (await FetchAsync(offset, maxBytes).ConfigureAwait(false) is not { } records)
             {
@@ -55,28 +57,46 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
         AdminCalls.GetSingle(AdminCalls.GetSingle(response.Responses).Partitions);
 
     private async Task<long> FindOffsetAsync(long time) =>
-        (await calls.FindOffsetsAsync(new Dictionary<TopicPartition, long> { [partition] = time }, calls.Begin(cancellationToken))
-            .ConfigureAwait(false))[partition].Offset;
+        (
+            await calls
+                .FindOffsetsAsync(new Dictionary<TopicPartition, long> { [partition] = time }, calls.Begin(cancellationToken))
+                .ConfigureAwait(false)
+        )[partition].Offset;
 
     private async Task<ReadOnlyMemory<byte>?> FetchAsync(long offset, int maxBytes)
     {
         var request = new FetchRequest
         {
-            MaxWaitMs = MaxWaitMs, MinBytes = 1, MaxBytes = maxBytes,
+            MaxWaitMs = MaxWaitMs,
+            MinBytes = 1,
+            MaxBytes = maxBytes,
             Topics =
             [
                 new()
                 {
-                    Topic = partition.Topic, TopicId = topicId,
-                    Partitions = [new() { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = maxBytes }],
+                    Topic = partition.Topic,
+                    TopicId = topicId,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            Partition = partition.Partition,
+                            FetchOffset = offset,
+                            PartitionMaxBytes = maxBytes,
+                        },
+                    ],
                 },
             ],
         };
-        for (var deadline = calls.Begin(cancellationToken); deadline.RemainingMs > 1;)
+        for (var deadline = calls.Begin(cancellationToken); deadline.RemainingMs > 1; )
         {
-            var reply = await calls.SendAsync<FetchResponse>(
-                new RequestTarget.Leader(partition.Topic, partition.Partition), request,
-                response => response.ErrorCode != ErrorCode.None ? response.ErrorCode : GetPartition(response).ErrorCode, deadline)
+            var reply = await calls
+                .SendAsync<FetchResponse>(
+                    new RequestTarget.Leader(partition.Topic, partition.Partition),
+                    request,
+                    response => response.ErrorCode != ErrorCode.None ? response.ErrorCode : GetPartition(response).ErrorCode,
+                    deadline
+                )
                 .ConfigureAwait(false);
             AdminFailureCollector.ThrowIf($"{partition}", reply.ErrorCode);
 
@@ -108,14 +128,18 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
         var (first, fetchedEnd) = (offset, offset);
         try
         {
-            for (; RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length && offset < end;
-                records = records[(int)header.SizeBytes..])
+            for (
+                ;
+                RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length && offset < end;
+                records = records[(int)header.SizeBytes..]
+            )
             {
                 fetchedEnd = header.NextOffset;
                 if (offset < header.NextOffset)
                 {
                     var batch = records[..(int)header.SizeBytes];
-                    offset = header.BaseOffset >= end ? end
+                    offset =
+                        header.BaseOffset >= end ? end
                         : BatchStamp.ComputeCrc(batch) == header.Crc ? visit(batch, header)
                         : throw new MalformedException("its checksum is invalid");
                 }
@@ -126,7 +150,10 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
         catch (MalformedException malformed)
         {
             throw new BarnabasException(
-                ErrorCode.CorruptMessage, $"{partition}: cannot read the batch at offset {offset}: {malformed.Message}", malformed);
+                ErrorCode.CorruptMessage,
+                $"{partition}: cannot read the batch at offset {offset}: {malformed.Message}",
+                malformed
+            );
         }
     }
 }

@@ -28,8 +28,9 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
         {
             string[] unreported = [.. configs.Where(IsUnreported).Select(config => config.Topic)];
             var found = await ReadAsync(calls, new RequestTarget.Node(broker), unreported, deadline).ConfigureAwait(false);
-            configs = configs.ConvertAll(
-                config => found.Find(other => other.Topic == config.Topic && other.Settings is not null) ?? config);
+            configs = configs.ConvertAll(config =>
+                found.Find(other => other.Topic == config.Topic && other.Settings is not null) ?? config
+            );
         }
 
         return configs;
@@ -39,7 +40,11 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
 
     /// <summary>Reads the configuration of topics from one broker.</summary>
     public static async Task<List<ScheduleTopicConfig>> ReadAsync(
-        AdminCalls calls, RequestTarget broker, IReadOnlyList<string> topics, Deadline deadline)
+        AdminCalls calls,
+        RequestTarget broker,
+        IReadOnlyList<string> topics,
+        Deadline deadline
+    )
     {
         if (topics.Count == 0)
         {
@@ -48,48 +53,77 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
 
         List<string> keys =
         [
-            .. ScheduleSettings.LockedValues.Keys, ScheduleSettings.TargetKey, ScheduleSettings.DelayKey, ScheduleSettings.MaxDelayKey,
-            ScheduleSettings.CheckTopicKey, ScheduleSettings.CheckAfterKey, ScheduleSettings.CheckIntervalKey,
-            ScheduleSettings.CheckAttemptsKey, .. TargetComparison.DurabilityKeys,
+            .. ScheduleSettings.LockedValues.Keys,
+            ScheduleSettings.TargetKey,
+            ScheduleSettings.DelayKey,
+            ScheduleSettings.MaxDelayKey,
+            ScheduleSettings.CheckTopicKey,
+            ScheduleSettings.CheckAfterKey,
+            ScheduleSettings.CheckIntervalKey,
+            ScheduleSettings.CheckAttemptsKey,
+            .. TargetComparison.DurabilityKeys,
         ];
         var request = new DescribeConfigsRequest
         {
-            Resources = [.. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
-            {
-                ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic, ConfigurationKeys = keys,
-            })],
+            Resources =
+            [
+                .. topics.Select(topic => new DescribeConfigsRequest.DescribeConfigsResource
+                {
+                    ResourceType = (sbyte)ConfigKind.Topic,
+                    ResourceName = topic,
+                    ConfigurationKeys = keys,
+                }),
+            ],
         };
-        var reply = await calls.SendAsync<DescribeConfigsResponse>(
-            broker, request, response => AdminCalls.GetSharedError((response.Results ?? []).Select(result => result.ErrorCode)), deadline)
+        var reply = await calls
+            .SendAsync<DescribeConfigsResponse>(
+                broker,
+                request,
+                response => AdminCalls.GetSharedError((response.Results ?? []).Select(result => result.ErrorCode)),
+                deadline
+            )
             .ConfigureAwait(false);
         return [.. (reply.Results ?? []).Select(Parse)];
     }
 
     /// <summary>Returns the topic keys for the settings that are not null.</summary>
-    public static Dictionary<string, string> ToConfigs(ScheduleTopic topic) => new Dictionary<string, string?>
-    {
-        [ScheduleSettings.TargetKey] = topic.Target,
-        [ScheduleSettings.DelayKey] = Format(topic.Delay),
-        [ScheduleSettings.MaxDelayKey] = Format(topic.MaxDelay),
-        [ScheduleSettings.CheckTopicKey] = topic.CheckTopic,
-        [ScheduleSettings.CheckAfterKey] = Format(topic.CheckAfter),
-        [ScheduleSettings.CheckIntervalKey] = Format(topic.CheckInterval),
-        [ScheduleSettings.CheckAttemptsKey] = topic.CheckAttempts?.ToString(CultureInfo.InvariantCulture),
-    }.Where(config => config.Value is not null).ToDictionary(config => config.Key, config => config.Value!);
+    public static Dictionary<string, string> ToConfigs(ScheduleTopic topic) =>
+        new Dictionary<string, string?>
+        {
+            [ScheduleSettings.TargetKey] = topic.Target,
+            [ScheduleSettings.DelayKey] = Format(topic.Delay),
+            [ScheduleSettings.MaxDelayKey] = Format(topic.MaxDelay),
+            [ScheduleSettings.CheckTopicKey] = topic.CheckTopic,
+            [ScheduleSettings.CheckAfterKey] = Format(topic.CheckAfter),
+            [ScheduleSettings.CheckIntervalKey] = Format(topic.CheckInterval),
+            [ScheduleSettings.CheckAttemptsKey] = topic.CheckAttempts?.ToString(CultureInfo.InvariantCulture),
+        }
+            .Where(config => config.Value is not null)
+            .ToDictionary(config => config.Key, config => config.Value!);
 
     /// <summary>Returns the description of the schedule topic, or null if the broker reported no target.</summary>
-    public ScheduleTopic? ToScheduleTopic() => Settings is not { } settings ? null : new(Topic, settings.Target)
-    {
-        Delay = TimeSpan.FromMilliseconds(settings.DelayMs), MaxDelay = TimeSpan.FromMilliseconds(settings.MaxDelayMs),
-        CheckTopic = settings.CheckTopic, CheckAfter = TimeSpan.FromMilliseconds(settings.CheckAfterMs),
-        CheckInterval = TimeSpan.FromMilliseconds(settings.CheckIntervalMs), CheckAttempts = settings.CheckAttempts,
-    };
+    public ScheduleTopic? ToScheduleTopic() =>
+        Settings is not { } settings
+            ? null
+            : new(Topic, settings.Target)
+            {
+                Delay = TimeSpan.FromMilliseconds(settings.DelayMs),
+                MaxDelay = TimeSpan.FromMilliseconds(settings.MaxDelayMs),
+                CheckTopic = settings.CheckTopic,
+                CheckAfter = TimeSpan.FromMilliseconds(settings.CheckAfterMs),
+                CheckInterval = TimeSpan.FromMilliseconds(settings.CheckIntervalMs),
+                CheckAttempts = settings.CheckAttempts,
+            };
 
     /// <summary>Returns the error for an operation that needs a schedule topic.</summary>
-    public BarnabasException CreateNotScheduleError() => new(ErrorCode.InvalidTopicException, HasLockedKeys
-        ? $"no broker reports {ScheduleSettings.TargetKey} for topic '{Topic}', so nothing releases its records: the brokers are Apache "
-            + "Kafka, or the setting was removed"
-        : $"topic '{Topic}' is not a schedule topic: it has no {ScheduleSettings.TargetKey}");
+    public BarnabasException CreateNotScheduleError() =>
+        new(
+            ErrorCode.InvalidTopicException,
+            HasLockedKeys
+                ? $"no broker reports {ScheduleSettings.TargetKey} for topic '{Topic}', so nothing releases its records: the brokers are "
+                    + "Apache Kafka, or the setting was removed"
+                : $"topic '{Topic}' is not a schedule topic: it has no {ScheduleSettings.TargetKey}"
+        );
 
     // Rounding up keeps a delay from ending early.
     private static string? Format(TimeSpan? duration) =>
@@ -97,29 +131,35 @@ internal sealed record ScheduleTopicConfig(string Topic, ErrorCode Error, Schedu
 
     private static ScheduleTopicConfig Parse(DescribeConfigsResponse.DescribeConfigsResult result)
     {
-        var values = (result.Configs ?? []).Where(config => (ConfigSource)config.ConfigSource == ConfigSource.Topic)
+        var values = (result.Configs ?? [])
+            .Where(config => (ConfigSource)config.ConfigSource == ConfigSource.Topic)
             .ToLookup(config => config.Name, config => config.Value?.Trim());
         var settings = Find(ScheduleSettings.TargetKey) is { } target ? new ScheduleSettings(target) : null;
-        settings = settings is null ? null : settings with
-        {
-            DelayMs = FindNumber(ScheduleSettings.DelayKey) ?? settings.DelayMs,
-            MaxDelayMs = FindNumber(ScheduleSettings.MaxDelayKey) ?? settings.MaxDelayMs,
-            CheckTopic = Find(ScheduleSettings.CheckTopicKey),
-            CheckAfterMs = FindNumber(ScheduleSettings.CheckAfterKey) ?? settings.CheckAfterMs,
-            CheckIntervalMs = FindNumber(ScheduleSettings.CheckIntervalKey) ?? settings.CheckIntervalMs,
-            CheckAttempts = (int?)FindNumber(ScheduleSettings.CheckAttemptsKey) ?? settings.CheckAttempts,
-        };
+        settings = settings is null
+            ? null
+            : settings with
+            {
+                DelayMs = FindNumber(ScheduleSettings.DelayKey) ?? settings.DelayMs,
+                MaxDelayMs = FindNumber(ScheduleSettings.MaxDelayKey) ?? settings.MaxDelayMs,
+                CheckTopic = Find(ScheduleSettings.CheckTopicKey),
+                CheckAfterMs = FindNumber(ScheduleSettings.CheckAfterKey) ?? settings.CheckAfterMs,
+                CheckIntervalMs = FindNumber(ScheduleSettings.CheckIntervalKey) ?? settings.CheckIntervalMs,
+                CheckAttempts = (int?)FindNumber(ScheduleSettings.CheckAttemptsKey) ?? settings.CheckAttempts,
+            };
         var hasLockedKeys = ScheduleSettings.LockedValues.All(locked => Find(locked.Key) == locked.Value);
         return new(result.ResourceName, result.ErrorCode, settings, hasLockedKeys)
         {
-            Durability = (result.Configs ?? []).Where(config => config.Value is not null)
+            Durability = (result.Configs ?? [])
+                .Where(config => config.Value is not null)
                 .IntersectBy(TargetComparison.DurabilityKeys, config => config.Name)
                 .ToDictionary(config => config.Name, config => (config.Value!, (ConfigSource)config.ConfigSource == ConfigSource.Topic)),
         };
 
         string? Find(string key) => values[key].FirstOrDefault(value => !string.IsNullOrEmpty(value));
 
-        long? FindNumber(string key) => long.TryParse(Find(key), CultureInfo.InvariantCulture, out var number)
-            && number is >= 0 and <= ScheduleSettings.MaxDurationMs ? number : null;
+        long? FindNumber(string key) =>
+            long.TryParse(Find(key), CultureInfo.InvariantCulture, out var number) && number is >= 0 and <= ScheduleSettings.MaxDurationMs
+                ? number
+                : null;
     }
 }

@@ -29,15 +29,21 @@ internal static class TargetComparison
         }
 
         return $"{schedule.Name} has {count} partition{(count == 1 ? "" : "s")}, but its target {target.Name} has {targetCount}, so "
-            + (count < targetCount
-                ? "a released record can reach another partition than other records with its key: "
-                    + $"run 'barnabas topic alter {schedule.Name} --partitions {targetCount}'"
-                : $"some of its records cannot be released: run 'barnabas topic alter {target.Name} --partitions {count}'");
+            + (
+                count < targetCount
+                    ? "a released record can reach another partition than other records with its key: "
+                        + $"run 'barnabas topic alter {schedule.Name} --partitions {targetCount}'"
+                    : $"some of its records cannot be released: run 'barnabas topic alter {target.Name} --partitions {count}'"
+            );
     }
 
     /// <summary>Describes each way in which the schedule topic is less durable than its target, with the remedy.</summary>
     public static IEnumerable<string> CompareDurability(
-        TopicInfo schedule, ScheduleTopicConfig scheduleConfig, TopicInfo target, ScheduleTopicConfig targetConfig)
+        TopicInfo schedule,
+        ScheduleTopicConfig scheduleConfig,
+        TopicInfo target,
+        ScheduleTopicConfig targetConfig
+    )
     {
         var prefix = $"{schedule.Name} can lose records that its target {target.Name} would keep, because";
         var (replicas, targetReplicas) = (CountReplicas(schedule), CountReplicas(target));
@@ -47,10 +53,13 @@ internal static class TargetComparison
                 + "add replicas with 'barnabas cluster reassign'";
         }
 
-        var missing = targetConfig.Durability
-            .Where(setting => scheduleConfig.Durability.TryGetValue(setting.Key, out var own)
-                && IsWeaker(setting.Key, own.Value, setting.Value.Value))
-            .Select(setting => $"{setting.Key}={setting.Value.Value}").Order(StringComparer.Ordinal).ToList();
+        var missing = targetConfig
+            .Durability.Where(setting =>
+                scheduleConfig.Durability.TryGetValue(setting.Key, out var own) && IsWeaker(setting.Key, own.Value, setting.Value.Value)
+            )
+            .Select(setting => $"{setting.Key}={setting.Value.Value}")
+            .Order(StringComparer.Ordinal)
+            .ToList();
         if (missing.Count > 0)
         {
             yield return $"{prefix} its settings are weaker: run 'barnabas config set topic {schedule.Name} {string.Join(' ', missing)}'";
@@ -58,12 +67,15 @@ internal static class TargetComparison
     }
 
     /// <summary>Returns why the durability settings of a topic cannot be compared with those of its target, or null.</summary>
-    public static string? ExplainUnreadable(string schedule, ScheduleTopicConfig targetConfig) => targetConfig.Error == ErrorCode.None
-        ? null
-        : $"{schedule} may be less durable than its target, whose configuration cannot be read: "
-            + (targetConfig.Error == ErrorCode.TopicAuthorizationFailed
-                ? $"that needs DescribeConfigs on topic:{targetConfig.Topic}"
-                : targetConfig.Error.ProtocolName());
+    public static string? ExplainUnreadable(string schedule, ScheduleTopicConfig targetConfig) =>
+        targetConfig.Error == ErrorCode.None
+            ? null
+            : $"{schedule} may be less durable than its target, whose configuration cannot be read: "
+                + (
+                    targetConfig.Error == ErrorCode.TopicAuthorizationFailed
+                        ? $"that needs DescribeConfigs on topic:{targetConfig.Topic}"
+                        : targetConfig.Error.ProtocolName()
+                );
 
     /// <summary>Returns the lowest replica count of a topic's partitions.</summary>
     public static int CountReplicas(TopicInfo topic) => topic.Partitions.Min(partition => partition.Replicas.Count);

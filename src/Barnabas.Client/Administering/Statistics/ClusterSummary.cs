@@ -6,7 +6,11 @@ namespace Barnabas.Client.Administering.Statistics;
 /// <param name="Age">The age of the oldest figure, or null if there are no figures.</param>
 /// <param name="Coverage">The brokers that returned figures.</param>
 internal sealed record ClusterSummary(
-    IReadOnlyDictionary<string, TopicRates> Topics, IReadOnlyDictionary<string, GroupLagSummary> Groups, TimeSpan? Age, Coverage Coverage)
+    IReadOnlyDictionary<string, TopicRates> Topics,
+    IReadOnlyDictionary<string, GroupLagSummary> Groups,
+    TimeSpan? Age,
+    Coverage Coverage
+)
 {
     /// <summary>The brokers that returned rates. A broker without a console has none immediately after its first request.</summary>
     public IReadOnlyList<int> NodesWithRates { get; init; } = [];
@@ -14,7 +18,8 @@ internal sealed record ClusterSummary(
     /// <summary>Returns the rates of a topic, or null if they are unknown for one of its leaders. A leader of -1 is ignored.</summary>
     public TopicRates? GetRates(string topic, IEnumerable<int> leaders) =>
         NodesWithRates.Count > 0 && leaders.All(leader => leader < 0 || NodesWithRates.Contains(leader))
-            ? Topics.GetValueOrDefault(topic) : null;
+            ? Topics.GetValueOrDefault(topic)
+            : null;
 }
 
 /// <summary>The traffic of clients, per second. Immutable.</summary>
@@ -48,8 +53,8 @@ internal readonly record struct TopicLagSummary(string Topic, long? Records, dou
 internal sealed record GroupLagSummary(string Id, int MemberCount, IReadOnlyList<TopicLagSummary> Topics, IReadOnlyList<double> Trend)
 {
     /// <summary>The total lag in records, or null if it is unknown or the group has no committed offset.</summary>
-    public long? Records { get; } = Topics.Count > 0 && Topics.All(topic => topic.Records is not null)
-        ? Topics.Sum(topic => topic.Records) : null;
+    public long? Records { get; } =
+        Topics.Count > 0 && Topics.All(topic => topic.Records is not null) ? Topics.Sum(topic => topic.Records) : null;
 
     /// <summary>The age of the oldest unread record, or null if it is unknown or the group has no committed offset.</summary>
     public double? Seconds { get; } = Topics.All(topic => topic.Seconds is not null) ? Topics.Max(topic => topic.Seconds) : null;
@@ -73,7 +78,8 @@ internal sealed record GroupLagSummary(string Id, int MemberCount, IReadOnlyList
 
             var (before, after) = (known[..(known.Length / 2)].Average(), known[(known.Length / 2)..].Average());
             return known[^1] == 0 || Math.Abs(after - before) < Math.Max(1, 0.1 * Math.Max(before, after)) ? LagDirection.Steady
-                : after > before ? LagDirection.Rising : LagDirection.Falling;
+                : after > before ? LagDirection.Rising
+                : LagDirection.Falling;
         }
     }
 }

@@ -12,7 +12,8 @@ namespace Barnabas.Client.Administering.Statistics;
 /// <param name="onFailure">Receives a broker's ID, or -1, and the failure of a request to it. Returns the reason to report.</param>
 internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline, Func<int, BarnabasException, UnknownReason> onFailure)
 {
-    private const short FirstBatchedOffsetFetch = 8, LastOffsetFetchWithTopicNames = 9;
+    private const short FirstBatchedOffsetFetch = 8,
+        LastOffsetFetchWithTopicNames = 9;
     private const int MaxGroupsPerRequest = 1000;
 
     /// <summary>Returns one result per group, whose partitions have only their committed offsets.</summary>
@@ -26,9 +27,15 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
         FindCoordinatorResponse found;
         try
         {
-            found = await calls.SendAsync<FindCoordinatorResponse>(
-                RequestTarget.Any, version => FindCoordinatorMessages.CreateRequest(CoordinatorKind.Group, groups, version),
-                groups[0], _ => (ErrorCode.None, null), deadline).ConfigureAwait(false);
+            found = await calls
+                .SendAsync<FindCoordinatorResponse>(
+                    RequestTarget.Any,
+                    version => FindCoordinatorMessages.CreateRequest(CoordinatorKind.Group, groups, version),
+                    groups[0],
+                    _ => (ErrorCode.None, null),
+                    deadline
+                )
+                .ConfigureAwait(false);
         }
         catch (BarnabasException error)
         {
@@ -37,10 +44,16 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
         }
 
         // Groups without a batched result, because of a transient error or a broker before Kafka 3.0, are looked up one by one.
-        var coordinators = found.Coordinators.Where(each => each.ErrorCode == ErrorCode.None).DistinctBy(each => each.Key)
+        var coordinators = found
+            .Coordinators.Where(each => each.ErrorCode == ErrorCode.None)
+            .DistinctBy(each => each.Key)
             .ToDictionary(each => each.Key, each => each.NodeId);
-        var results = await Task.WhenAll(groups.GroupBy(group => coordinators.GetValueOrDefault(group, -1)).Select(batch => batch.Key < 0
-            ? Task.WhenAll(batch.Select(FetchOneAsync)) : FetchBatchAsync(batch.Key, [.. batch]))).ConfigureAwait(false);
+        var results = await Task.WhenAll(
+                groups
+                    .GroupBy(group => coordinators.GetValueOrDefault(group, -1))
+                    .Select(batch => batch.Key < 0 ? Task.WhenAll(batch.Select(FetchOneAsync)) : FetchBatchAsync(batch.Key, [.. batch]))
+            )
+            .ConfigureAwait(false);
         return [.. results.SelectMany(batch => batch)];
     }
 
@@ -48,8 +61,14 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
     /// <exception cref="BarnabasException">The broker did not list its groups.</exception>
     public async Task<IEnumerable<GroupBacklog>> RunForAllAsync(int coordinator)
     {
-        var listed = await calls.SendAsync<ListGroupsResponse>(
-            new RequestTarget.Node(coordinator), new ListGroupsRequest(), $"broker {coordinator}", each => (each.ErrorCode, null), deadline)
+        var listed = await calls
+            .SendAsync<ListGroupsResponse>(
+                new RequestTarget.Node(coordinator),
+                new ListGroupsRequest(),
+                $"broker {coordinator}",
+                each => (each.ErrorCode, null),
+                deadline
+            )
             .ConfigureAwait(false);
 
         // Share groups have no committed offsets.
@@ -58,30 +77,51 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
         return (await Task.WhenAll(batches).ConfigureAwait(false)).SelectMany(batch => batch);
     }
 
-    private static OffsetFetchRequest CreateRequest(string[] groups, short version) => version >= FirstBatchedOffsetFetch
-        ? new() { Groups = [.. groups.Select(id => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = id, Topics = null })] }
-        : new() { GroupId = groups[0], Topics = null };
+    private static OffsetFetchRequest CreateRequest(string[] groups, short version) =>
+        version >= FirstBatchedOffsetFetch
+            ? new() { Groups = [.. groups.Select(id => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = id, Topics = null })] }
+            : new() { GroupId = groups[0], Topics = null };
 
-    private static GroupBacklog ToBacklog(OffsetFetchResponse.OffsetFetchResponseGroup group) => ToBacklog(
-        group.GroupId, group.ErrorCode,
-        group.Topics.SelectMany(topic => topic.Partitions.Select(each => (topic.Name, each.PartitionIndex, each.CommittedOffset))));
+    private static GroupBacklog ToBacklog(OffsetFetchResponse.OffsetFetchResponseGroup group) =>
+        ToBacklog(
+            group.GroupId,
+            group.ErrorCode,
+            group.Topics.SelectMany(topic => topic.Partitions.Select(each => (topic.Name, each.PartitionIndex, each.CommittedOffset)))
+        );
 
-    private static GroupBacklog ToBacklog(string id, ErrorCode error, IEnumerable<(string Topic, int Index, long Offset)> offsets) => new(
-        id,
-        [.. offsets.Where(each => each.Offset >= 0).Select(each => new PartitionBacklog(new(each.Topic, each.Index), each.Offset))
-            .OrderBy(each => each.Partition)],
-        Coverage.GetReason(error));
+    private static GroupBacklog ToBacklog(string id, ErrorCode error, IEnumerable<(string Topic, int Index, long Offset)> offsets) =>
+        new(
+            id,
+            [
+                .. offsets
+                    .Where(each => each.Offset >= 0)
+                    .Select(each => new PartitionBacklog(new(each.Topic, each.Index), each.Offset))
+                    .OrderBy(each => each.Partition),
+            ],
+            Coverage.GetReason(error)
+        );
 
     private async Task<GroupBacklog[]> FetchBatchAsync(int coordinator, string[] groups)
     {
         try
         {
-            var response = await calls.SendAsync<OffsetFetchResponse>(
-                new RequestTarget.Node(coordinator), version => CreateRequest(groups, version), $"broker {coordinator}",
-                _ => (ErrorCode.None, null), deadline, LastOffsetFetchWithTopicNames).ConfigureAwait(false);
+            var response = await calls
+                .SendAsync<OffsetFetchResponse>(
+                    new RequestTarget.Node(coordinator),
+                    version => CreateRequest(groups, version),
+                    $"broker {coordinator}",
+                    _ => (ErrorCode.None, null),
+                    deadline,
+                    LastOffsetFetchWithTopicNames
+                )
+                .ConfigureAwait(false);
             var settled = response.Groups.Where(group => !group.ErrorCode.IsRetriable()).ToLookup(group => group.GroupId);
-            return await Task.WhenAll(groups.Select(group => settled[group].FirstOrDefault() is { } found
-                ? Task.FromResult(ToBacklog(found)) : FetchOneAsync(group))).ConfigureAwait(false);
+            return await Task.WhenAll(
+                    groups.Select(group =>
+                        settled[group].FirstOrDefault() is { } found ? Task.FromResult(ToBacklog(found)) : FetchOneAsync(group)
+                    )
+                )
+                .ConfigureAwait(false);
         }
         catch (BarnabasException error)
         {
@@ -94,13 +134,28 @@ internal sealed class CommittedOffsetsQuery(AdminCalls calls, Deadline deadline,
     {
         try
         {
-            var response = await calls.SendAsync<OffsetFetchResponse>(
-                new RequestTarget.Coordinator(CoordinatorKind.Group, group), version => CreateRequest([group], version), group,
-                each => (each.Groups is [var first, ..] ? first.ErrorCode : each.ErrorCode, null), deadline, LastOffsetFetchWithTopicNames)
+            var response = await calls
+                .SendAsync<OffsetFetchResponse>(
+                    new RequestTarget.Coordinator(CoordinatorKind.Group, group),
+                    version => CreateRequest([group], version),
+                    group,
+                    each => (each.Groups is [var first, ..] ? first.ErrorCode : each.ErrorCode, null),
+                    deadline,
+                    LastOffsetFetchWithTopicNames
+                )
                 .ConfigureAwait(false);
-            return response.Groups is [var found, ..] ? ToBacklog(found) with { Id = group } : ToBacklog(
-                group, ErrorCode.None, response.Topics.SelectMany(
-                    topic => topic.Partitions.Select(each => (topic.Name, each.PartitionIndex, each.CommittedOffset))));
+            return response.Groups is [var found, ..]
+                ? ToBacklog(found) with
+                {
+                    Id = group,
+                }
+                : ToBacklog(
+                    group,
+                    ErrorCode.None,
+                    response.Topics.SelectMany(topic =>
+                        topic.Partitions.Select(each => (topic.Name, each.PartitionIndex, each.CommittedOffset))
+                    )
+                );
         }
         catch (BarnabasException error)
         {

@@ -48,14 +48,15 @@ internal sealed record Coverage(IReadOnlyList<int> Responded, IReadOnlyList<Miss
     public bool IsDenied => Missing.Any(node => node.Reason == UnknownReason.NoPermission);
 
     /// <summary>Returns the reason that corresponds to an error code.</summary>
-    public static UnknownReason GetReason(ErrorCode error) => error switch
-    {
-        ErrorCode.None => UnknownReason.None,
-        ErrorCode.UnsupportedVersion => UnknownReason.NotSupported,
-        ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed =>
-            UnknownReason.NoPermission,
-        ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => UnknownReason.NotFound,
-        ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable => UnknownReason.NoLeader,
-        _ => error.IsRetriable() ? UnknownReason.NoResponse : UnknownReason.Failed,
-    };
+    public static UnknownReason GetReason(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.None => UnknownReason.None,
+            ErrorCode.UnsupportedVersion => UnknownReason.NotSupported,
+            ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed or ErrorCode.ClusterAuthorizationFailed =>
+                UnknownReason.NoPermission,
+            ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => UnknownReason.NotFound,
+            ErrorCode.LeaderNotAvailable or ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable => UnknownReason.NoLeader,
+            _ => error.IsRetriable() ? UnknownReason.NoResponse : UnknownReason.Failed,
+        };
 }

@@ -15,8 +15,8 @@ internal sealed record GroupBacklog(string Id, IReadOnlyList<PartitionBacklog> P
     public IReadOnlyList<TopicPartition> Uncommitted { get; init; } = [];
 
     /// <summary>The total lag in records, or null if it is unknown for a partition or the group has no committed offset.</summary>
-    public long? Records => Partitions.Count > 0 && Partitions.All(each => each.Records is not null)
-        ? Partitions.Sum(each => each.Records) : null;
+    public long? Records =>
+        Partitions.Count > 0 && Partitions.All(each => each.Records is not null) ? Partitions.Sum(each => each.Records) : null;
 
     /// <summary>The age of the oldest unread record, or null if it is unknown for a partition or there is no committed offset.</summary>
     public double? Seconds => Partitions.All(each => each.Seconds is not null) ? Partitions.Max(each => each.Seconds) : null;
@@ -49,7 +49,10 @@ internal sealed record PartitionBacklog(TopicPartition Partition, long Committed
     public UnknownReason Unknown { get; init; }
 
     /// <summary>The number of offsets that remain to be read; 0 if the group is caught up, and null if it is unknown.</summary>
-    public long? Records => IsCaughtUp ? 0 : (Start, End) is ({ } start, { } end) ? Math.Max(0, end - Math.Max(Committed, start)) : null;
+    public long? Records =>
+        IsCaughtUp ? 0
+        : (Start, End) is ({ } start, { } end) ? Math.Max(0, end - Math.Max(Committed, start))
+        : null;
 
     /// <summary>The number of offsets that were deleted before the group read them.</summary>
     public long ExpiredOffsets => Math.Max(0, (Start ?? 0) - Committed);

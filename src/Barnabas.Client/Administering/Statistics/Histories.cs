@@ -6,7 +6,8 @@ namespace Barnabas.Client.Administering.Statistics;
 /// </summary>
 internal readonly record struct TimeGrid(long EndMs, int StepMs, int Count)
 {
-    public static readonly TimeSpan MinRange = TimeSpan.FromMinutes(5), MaxRange = TimeSpan.FromDays(7);
+    public static readonly TimeSpan MinRange = TimeSpan.FromMinutes(5),
+        MaxRange = TimeSpan.FromDays(7);
 
     private const int MaxCount = 360;
 
@@ -49,8 +50,14 @@ internal sealed record TrafficHistory(double[] RecordsIn, double[] BytesIn, doub
 /// <param name="DiskBytes">The size of the partition logs.</param>
 /// <param name="Connections">The number of open connections.</param>
 internal sealed record NodeHistory(
-    TrafficHistory Traffic, double[] ProduceP50Ms, double[] ProduceP99Ms, double[] FetchP50Ms, double[] FetchP99Ms, double[] DiskBytes,
-    double[] Connections);
+    TrafficHistory Traffic,
+    double[] ProduceP50Ms,
+    double[] ProduceP99Ms,
+    double[] FetchP50Ms,
+    double[] FetchP99Ms,
+    double[] DiskBytes,
+    double[] Connections
+);
 
 /// <summary>The history of the cluster. Immutable.</summary>
 /// <param name="Grid">The times of the points.</param>
@@ -59,7 +66,12 @@ internal sealed record NodeHistory(
 /// <param name="Nodes">Every broker by ID. A missing broker has only gaps.</param>
 /// <param name="Coverage">The brokers that responded.</param>
 internal sealed record ClusterHistory(
-    TimeGrid Grid, NodeHistory Total, bool[] IsPartial, IReadOnlyDictionary<int, NodeHistory> Nodes, Coverage Coverage);
+    TimeGrid Grid,
+    NodeHistory Total,
+    bool[] IsPartial,
+    IReadOnlyDictionary<int, NodeHistory> Nodes,
+    Coverage Coverage
+);
 
 /// <summary>The history of a topic, which brokers keep for one day. Immutable.</summary>
 /// <param name="Grid">The times of the points.</param>

@@ -10,7 +10,8 @@ internal sealed record HistoryResponses(TimeGrid Grid, IReadOnlyDictionary<int, 
     /// <summary>Returns a series of one broker, or only gaps if the broker did not return it.</summary>
     public double[] Get(int nodeId, int series) =>
         Responses.GetValueOrDefault(nodeId)?.Series.ElementAtOrDefault(series)?.Values is { } values && values.Count == Grid.Count
-            ? [.. values] : CreateGaps();
+            ? [.. values]
+            : CreateGaps();
 
     /// <summary>Returns the sum of each point, or a gap where a broker that responded has no value, as before its last start.</summary>
     public double[] Sum(int series) => OmitIncomplete(Combine(series, (a, b) => a + b), series);
@@ -41,7 +42,10 @@ internal sealed record HistoryResponses(TimeGrid Grid, IReadOnlyDictionary<int, 
         {
             for (var i = 0; i < total.Length; i++)
             {
-                total[i] = double.IsNaN(total[i]) ? values[i] : double.IsNaN(values[i]) ? total[i] : combine(total[i], values[i]);
+                total[i] =
+                    double.IsNaN(total[i]) ? values[i]
+                    : double.IsNaN(values[i]) ? total[i]
+                    : combine(total[i], values[i]);
             }
         }
 

@@ -13,7 +13,10 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
     /// <summary>Returns the history of each broker and their total. It needs Describe on the cluster.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The range is not from 5 minutes to 7 days.</exception>
     public async Task<ClusterHistory> GetClusterHistoryAsync(
-        TimeSpan range, TimeSpan timeout, CancellationToken cancellationToken = default)
+        TimeSpan range,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    )
     {
         var history = await GetHistoryAsync(StatisticsKind.NodeHistory, "", range, timeout, cancellationToken).ConfigureAwait(false);
         var nodes = new SortedDictionary<int, NodeHistory>();
@@ -22,31 +25,49 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
             nodes[id] = CreateNodeHistory(series => history.Get(id, (int)series));
         }
 
-        var total = CreateNodeHistory(series => series is >= NodeSeries.ProduceP50Ms and <= NodeSeries.FetchP99Ms
-            ? history.OmitIncomplete(history.Max((int)series), (int)NodeSeries.RecordsIn) : history.Sum((int)series));
+        var total = CreateNodeHistory(series =>
+            series is >= NodeSeries.ProduceP50Ms and <= NodeSeries.FetchP99Ms
+                ? history.OmitIncomplete(history.Max((int)series), (int)NodeSeries.RecordsIn)
+                : history.Sum((int)series)
+        );
         return new ClusterHistory(history.Grid, total, history.FindPartialPoints(), nodes, history.Coverage);
     }
 
     /// <summary>Returns the history of a topic. It needs Describe on the topic.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The range is not from 5 minutes to 7 days.</exception>
     public async Task<TopicHistory> GetTopicHistoryAsync(
-        string topic, TimeSpan range, TimeSpan timeout, CancellationToken cancellationToken = default)
+        string topic,
+        TimeSpan range,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    )
     {
         var history = await GetHistoryAsync(StatisticsKind.TopicHistory, topic, range, timeout, cancellationToken).ConfigureAwait(false);
         var traffic = new TrafficHistory(
-            history.Sum((int)TopicSeries.RecordsIn), history.Sum((int)TopicSeries.BytesIn), history.Sum((int)TopicSeries.BytesOut));
+            history.Sum((int)TopicSeries.RecordsIn),
+            history.Sum((int)TopicSeries.BytesIn),
+            history.Sum((int)TopicSeries.BytesOut)
+        );
         return new TopicHistory(history.Grid, traffic, history.FindPartialPoints(), history.IsLimited, history.Coverage);
     }
 
     /// <summary>Returns the history of a group. It needs Describe on the group and on its topics.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The range is not from 5 minutes to 7 days.</exception>
     public async Task<GroupHistory> GetGroupHistoryAsync(
-        string group, TimeSpan range, TimeSpan timeout, CancellationToken cancellationToken = default)
+        string group,
+        TimeSpan range,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    )
     {
         var history = await GetHistoryAsync(StatisticsKind.GroupHistory, group, range, timeout, cancellationToken).ConfigureAwait(false);
         return new GroupHistory(
-            history.Grid, history.Max((int)GroupSeries.LagRecords), history.Max((int)GroupSeries.LagSeconds), history.IsLimited,
-            history.Coverage);
+            history.Grid,
+            history.Max((int)GroupSeries.LagRecords),
+            history.Max((int)GroupSeries.LagSeconds),
+            history.IsLimited,
+            history.Coverage
+        );
     }
 
     /// <summary>Returns the rates of all topics and the lag of all groups, from the brokers' latest samples.</summary>
@@ -86,7 +107,9 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         var (responses, coverage) = await SendToAllAsync(request, timeout, cancellationToken).ConfigureAwait(false);
         return new ConnectedClients(
             [.. responses.SelectMany(node => node.Value.Connections.Select(each => ToConnection(node.Key, each)))],
-            responses.Values.Sum(response => response.ConnectionCount), coverage);
+            responses.Values.Sum(response => response.ConnectionCount),
+            coverage
+        );
     }
 
     /// <summary>
@@ -94,13 +117,18 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
     /// <see cref="BarnabasException"/>.
     /// </summary>
     public Task<GroupBacklogs> GetBacklogsAsync(
-        IReadOnlyCollection<string> groups, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        GetBacklogsAsync(groups, [], timeout, cancellationToken);
+        IReadOnlyCollection<string> groups,
+        TimeSpan timeout,
+        CancellationToken cancellationToken = default
+    ) => GetBacklogsAsync(groups, [], timeout, cancellationToken);
 
     /// <summary>Returns the exact lag of groups that also consume some topics in which they may have no committed offset.</summary>
     public Task<GroupBacklogs> GetBacklogsAsync(
-        IReadOnlyCollection<string> groups, IReadOnlyCollection<string> assigned, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new BacklogQuery(calls, new Deadline((long)timeout.TotalMilliseconds, cancellationToken)).RunAsync(groups, assigned);
+        IReadOnlyCollection<string> groups,
+        IReadOnlyCollection<string> assigned,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    ) => new BacklogQuery(calls, new Deadline((long)timeout.TotalMilliseconds, cancellationToken)).RunAsync(groups, assigned);
 
     /// <summary>
     /// Returns all groups that have committed offsets for a topic. Their partitions have only <see cref="PartitionBacklog.Committed"/>. It
@@ -115,7 +143,10 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
 
     /// <summary>Sends a request to every broker, and returns the responses by broker ID.</summary>
     public async Task<(SortedDictionary<int, DescribeStatisticsResponse> Responses, Coverage Coverage)> SendToAllAsync(
-        DescribeStatisticsRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+        DescribeStatisticsRequest request,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var deadline = new Deadline((long)timeout.TotalMilliseconds, cancellationToken);
         var brokers = await GetBrokerIdsAsync(deadline).ConfigureAwait(false);
@@ -135,15 +166,25 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         }
 
         // Metadata responses omit fenced brokers.
-        missing.AddRange(responses.Values.SelectMany(response => response.Brokers).Except(brokers)
-            .Select(id => new MissingNode(id, UnknownReason.NoResponse, $"broker {id} is fenced")));
+        missing.AddRange(
+            responses
+                .Values.SelectMany(response => response.Brokers)
+                .Except(brokers)
+                .Select(id => new MissingNode(id, UnknownReason.NoResponse, $"broker {id} is fenced"))
+        );
         return (responses, new Coverage([.. responses.Keys], [.. missing.OrderBy(node => node.NodeId)]));
     }
 
-    private static NodeHistory CreateNodeHistory(Func<NodeSeries, double[]> get) => new(
-        new TrafficHistory(get(NodeSeries.RecordsIn), get(NodeSeries.BytesIn), get(NodeSeries.BytesOut)), get(NodeSeries.ProduceP50Ms),
-        get(NodeSeries.ProduceP99Ms), get(NodeSeries.FetchP50Ms), get(NodeSeries.FetchP99Ms), get(NodeSeries.DiskBytes),
-        get(NodeSeries.Connections));
+    private static NodeHistory CreateNodeHistory(Func<NodeSeries, double[]> get) =>
+        new(
+            new TrafficHistory(get(NodeSeries.RecordsIn), get(NodeSeries.BytesIn), get(NodeSeries.BytesOut)),
+            get(NodeSeries.ProduceP50Ms),
+            get(NodeSeries.ProduceP99Ms),
+            get(NodeSeries.FetchP50Ms),
+            get(NodeSeries.FetchP99Ms),
+            get(NodeSeries.DiskBytes),
+            get(NodeSeries.Connections)
+        );
 
     private static TopicLagSummary ToLag(DescribeStatisticsResponse.GroupTopic topic) =>
         new(topic.Name, topic.Records < 0 ? null : topic.Records, double.IsNaN(topic.Seconds) ? null : topic.Seconds, topic.HasExpired)
@@ -151,22 +192,40 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
             Uncommitted = topic.UncommittedPartitions,
         };
 
-    private static ClientConnection ToConnection(int nodeId, DescribeStatisticsResponse.Client each) => new()
-    {
-        NodeId = nodeId, Principal = each.Principal, Address = each.Address, Listener = each.Listener,
-        SecurityProtocol = each.SecurityProtocol, ClientId = each.ClientId, SoftwareName = each.SoftwareName,
-        SoftwareVersion = each.SoftwareVersion, ConnectedAt = DateTimeOffset.FromUnixTimeMilliseconds(each.ConnectedMs),
-        RequestRate = each.Requests, BytesInRate = each.BytesIn, BytesOutRate = each.BytesOut,
-        ThrottleTime = TimeSpan.FromMilliseconds(each.ThrottledMs),
-    };
+    private static ClientConnection ToConnection(int nodeId, DescribeStatisticsResponse.Client each) =>
+        new()
+        {
+            NodeId = nodeId,
+            Principal = each.Principal,
+            Address = each.Address,
+            Listener = each.Listener,
+            SecurityProtocol = each.SecurityProtocol,
+            ClientId = each.ClientId,
+            SoftwareName = each.SoftwareName,
+            SoftwareVersion = each.SoftwareVersion,
+            ConnectedAt = DateTimeOffset.FromUnixTimeMilliseconds(each.ConnectedMs),
+            RequestRate = each.Requests,
+            BytesInRate = each.BytesIn,
+            BytesOutRate = each.BytesOut,
+            ThrottleTime = TimeSpan.FromMilliseconds(each.ThrottledMs),
+        };
 
     private async Task<HistoryResponses> GetHistoryAsync(
-        StatisticsKind kind, string name, TimeSpan range, TimeSpan timeout, CancellationToken cancellationToken)
+        StatisticsKind kind,
+        string name,
+        TimeSpan range,
+        TimeSpan timeout,
+        CancellationToken cancellationToken
+    )
     {
         var grid = TimeGrid.Create(range, ClientClock.Instance.WallMs);
         var request = new DescribeStatisticsRequest
         {
-            Kind = (sbyte)kind, Name = name, EndMs = grid.EndMs, StepMs = grid.StepMs, PointCount = grid.Count,
+            Kind = (sbyte)kind,
+            Name = name,
+            EndMs = grid.EndMs,
+            StepMs = grid.StepMs,
+            PointCount = grid.Count,
         };
         var (responses, coverage) = await SendToAllAsync(request, timeout, cancellationToken).ConfigureAwait(false);
         return new HistoryResponses(grid, responses, coverage);
@@ -178,8 +237,8 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
         var known = await client.CallAsync(() => client.Metadata.View).ConfigureAwait(false);
         try
         {
-            return await calls.GetBrokerIdsAsync(
-                known.Brokers.Count == 0 ? deadline : new Deadline(deadline.RemainingMs / 3, deadline.CancellationToken))
+            return await calls
+                .GetBrokerIdsAsync(known.Brokers.Count == 0 ? deadline : new Deadline(deadline.RemainingMs / 3, deadline.CancellationToken))
                 .ConfigureAwait(false);
         }
         catch (BarnabasException) when (known.Brokers.Count > 0)
@@ -189,12 +248,22 @@ internal sealed class StatisticsAdmin(ClientCore client, AdminCalls calls)
     }
 
     private async Task<(DescribeStatisticsResponse? Response, MissingNode? Failure)> SendAsync(
-        int id, DescribeStatisticsRequest request, Deadline deadline)
+        int id,
+        DescribeStatisticsRequest request,
+        Deadline deadline
+    )
     {
         try
         {
-            var response = await calls.SendAsync<DescribeStatisticsResponse>(
-                new RequestTarget.Node(id), request, $"broker {id}", each => (each.ErrorCode, null), deadline).ConfigureAwait(false);
+            var response = await calls
+                .SendAsync<DescribeStatisticsResponse>(
+                    new RequestTarget.Node(id),
+                    request,
+                    $"broker {id}",
+                    each => (each.ErrorCode, null),
+                    deadline
+                )
+                .ConfigureAwait(false);
             return (response, null);
         }
         catch (BarnabasException error)

@@ -15,7 +15,10 @@ namespace Barnabas.Client.Administering.Statistics;
 /// </summary>
 internal sealed class UnreadRecordSearch
 {
-    private const int MinPartitionBytes = 8 << 10, MaxResponseBytes = 2 << 20, MaxTotalBytes = 32 << 20, MaxDecompressedBytes = 16 << 20;
+    private const int MinPartitionBytes = 8 << 10,
+        MaxResponseBytes = 2 << 20,
+        MaxTotalBytes = 32 << 20,
+        MaxDecompressedBytes = 16 << 20;
     private const int MaxRounds = 256;
     private const sbyte ReadCommitted = 1;
 
@@ -44,18 +47,33 @@ internal sealed class UnreadRecordSearch
     private bool IsAtLimit => _bytes >= MaxTotalBytes || _rounds >= MaxRounds;
 
     /// <summary>Returns the request of the next round, or null if all positions are settled or a limit is reached.</summary>
-    public FetchRequest? CreateRequest(ClusterView view) => _open.Count == 0 || IsAtLimit ? null : new()
-    {
-        MaxBytes = MaxResponseBytes, IsolationLevel = ReadCommitted,
-        Topics = [.. _open.GroupBy(each => each.Key.Topic).Select(topic => new FetchRequest.FetchTopic
-        {
-            Topic = topic.Key, TopicId = view.Topics[topic.Key].Id,
-            Partitions = [.. topic.Select(each => new FetchRequest.FetchPartition
+    public FetchRequest? CreateRequest(ClusterView view) =>
+        _open.Count == 0 || IsAtLimit
+            ? null
+            : new()
             {
-                Partition = each.Key.Partition, FetchOffset = each.Value.Offset, PartitionMaxBytes = each.Value.MaxBytes,
-            })],
-        })],
-    };
+                MaxBytes = MaxResponseBytes,
+                IsolationLevel = ReadCommitted,
+                Topics =
+                [
+                    .. _open
+                        .GroupBy(each => each.Key.Topic)
+                        .Select(topic => new FetchRequest.FetchTopic
+                        {
+                            Topic = topic.Key,
+                            TopicId = view.Topics[topic.Key].Id,
+                            Partitions =
+                            [
+                                .. topic.Select(each => new FetchRequest.FetchPartition
+                                {
+                                    Partition = each.Key.Partition,
+                                    FetchOffset = each.Value.Offset,
+                                    PartitionMaxBytes = each.Value.MaxBytes,
+                                }),
+                            ],
+                        }),
+                ],
+            };
 
     /// <summary>Processes the response of a round.</summary>
     public void Read(FetchResponse response, ClusterView view)
@@ -93,8 +111,7 @@ internal sealed class UnreadRecordSearch
             do
             {
                 _settled.Add(cursor.Positions.Dequeue() with { Unknown = Coverage.GetReason(data.ErrorCode) });
-            }
-            while (cursor.Positions.Count > 0 && data.ErrorCode != ErrorCode.OffsetOutOfRange);
+            } while (cursor.Positions.Count > 0 && data.ErrorCode != ErrorCode.OffsetOutOfRange);
             return;
         }
 
@@ -120,12 +137,19 @@ internal sealed class UnreadRecordSearch
 
     private void ReadBatches(Cursor cursor, ReadOnlySpan<byte> records, AbortedProducers aborted)
     {
-        for (; cursor.Positions.Count > 0 && RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length;
-            records = records[(int)header.SizeBytes..])
+        for (
+            ;
+            cursor.Positions.Count > 0 && RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length;
+            records = records[(int)header.SizeBytes..]
+        )
         {
             var batch = records[..(int)header.SizeBytes];
-            if (!aborted.IsAborted(header, batch) && !header.IsControl && header.LastOffset >= cursor.Offset
-                && header.BaseOffset < cursor.Positions.Peek().End)
+            if (
+                !aborted.IsAborted(header, batch)
+                && !header.IsControl
+                && header.LastOffset >= cursor.Offset
+                && header.BaseOffset < cursor.Positions.Peek().End
+            )
             {
                 ReadRecords(cursor, header, batch[RecordBatchHeader.HeaderBytes..]);
             }
@@ -143,21 +167,32 @@ internal sealed class UnreadRecordSearch
         using var decompressed = new ByteWriter();
         if (header.Compression != CompressionType.None)
         {
-            body = RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes) == ErrorCode.None
-                ? decompressed.Written : throw new MalformedException("the batch cannot be decompressed");
+            body =
+                RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes) == ErrorCode.None
+                    ? decompressed.Written
+                    : throw new MalformedException("the batch cannot be decompressed");
             _bytes += body.Length;
         }
 
         var reader = new RecordReader(body, header.RecordCount);
         while (cursor.Positions.Count > 0 && reader.TryRead(out var record))
         {
-            var writtenMs = header.TimestampType == TimestampType.LogAppendTime
-                ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
+            var writtenMs =
+                header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
             while (cursor.Positions.Count > 0 && cursor.Offset <= header.BaseOffset + record.OffsetDelta)
             {
                 var position = cursor.Positions.Dequeue();
-                _settled.Add(writtenMs < 0 ? position with { Unknown = UnknownReason.NoTimestamp }
-                    : position with { Seconds = Math.Max(0, ClientClock.Instance.WallMs - writtenMs) / 1000.0 });
+                _settled.Add(
+                    writtenMs < 0
+                        ? position with
+                        {
+                            Unknown = UnknownReason.NoTimestamp,
+                        }
+                        : position with
+                        {
+                            Seconds = Math.Max(0, ClientClock.Instance.WallMs - writtenMs) / 1000.0,
+                        }
+                );
             }
         }
     }

@@ -27,14 +27,15 @@ internal abstract record FilterNode
     {
         public override bool IsCondition => false;
 
-        public override FilterValue Evaluate(scoped in RecordView record) => Initial switch
-        {
-            'k' => FilterValue.From(record.Key),
-            'v' => FilterValue.From(record.Value),
-            'p' => FilterValue.From(record.Partition),
-            'o' => FilterValue.From(record.Offset),
-            _ => FilterValue.From(record.TimestampMs),
-        };
+        public override FilterValue Evaluate(scoped in RecordView record) =>
+            Initial switch
+            {
+                'k' => FilterValue.From(record.Key),
+                'v' => FilterValue.From(record.Value),
+                'p' => FilterValue.From(record.Partition),
+                'o' => FilterValue.From(record.Offset),
+                _ => FilterValue.From(record.TimestampMs),
+            };
     }
 
     /// <summary>The last header with a name.</summary>
@@ -71,20 +72,22 @@ internal abstract record FilterNode
     {
         public override bool IsCondition => false;
 
-        public override FilterValue Evaluate(scoped in RecordView record) => Operand.Evaluate(record) switch
-        {
-            { Kind: ValueKind.Text } text => FilterValue.From(text.Bytes.Length),
-            var other => other.IsMissing ? other : default,
-        };
+        public override FilterValue Evaluate(scoped in RecordView record) =>
+            Operand.Evaluate(record) switch
+            {
+                { Kind: ValueKind.Text } text => FilterValue.From(text.Bytes.Length),
+                var other => other.IsMissing ? other : default,
+            };
     }
 
     public sealed record Not(FilterNode Operand) : FilterNode
     {
-        public override FilterValue Evaluate(scoped in RecordView record) => Operand.Evaluate(record) switch
-        {
-            { Kind: ValueKind.True or ValueKind.False } value => FilterValue.From(!value.IsTrue),
-            var other => other.IsMissing ? other : default,
-        };
+        public override FilterValue Evaluate(scoped in RecordView record) =>
+            Operand.Evaluate(record) switch
+            {
+                { Kind: ValueKind.True or ValueKind.False } value => FilterValue.From(!value.IsTrue),
+                var other => other.IsMissing ? other : default,
+            };
     }
 
     /// <summary>A conjunction or a disjunction. One operand can decide it even if another is missing.</summary>
@@ -122,13 +125,15 @@ internal abstract record FilterNode
         {
             var left = Left.Evaluate(record);
             var right = Right.Evaluate(record);
-            return left.IsMissing ? left : right.IsMissing ? right : (Operator, FilterValue.Compare(left, right)) switch
-            {
-                ("==", var order) => FilterValue.From(order == 0),
-                ("!=", var order) => FilterValue.From(order != 0),
-                (_, null) => default,
-                (var name, var order) => FilterValue.From(order == 0 ? name.Length == 2 : order < 0 == (name[0] == '<')),
-            };
+            return left.IsMissing ? left
+                : right.IsMissing ? right
+                : (Operator, FilterValue.Compare(left, right)) switch
+                {
+                    ("==", var order) => FilterValue.From(order == 0),
+                    ("!=", var order) => FilterValue.From(order != 0),
+                    (_, null) => default,
+                    (var name, var order) => FilterValue.From(order == 0 ? name.Length == 2 : order < 0 == (name[0] == '<')),
+                };
         }
     }
 
@@ -138,12 +143,16 @@ internal abstract record FilterNode
         public override FilterValue Evaluate(scoped in RecordView record)
         {
             var subject = Subject.Evaluate(record);
-            return subject.IsMissing ? subject : FilterValue.From(Initial switch
-            {
-                'c' => JsonEscapes.Contains(subject.Bytes, Text),
-                's' => subject.Bytes.StartsWith(Text),
-                _ => subject.Bytes.EndsWith(Text),
-            });
+            return subject.IsMissing
+                ? subject
+                : FilterValue.From(
+                    Initial switch
+                    {
+                        'c' => JsonEscapes.Contains(subject.Bytes, Text),
+                        's' => subject.Bytes.StartsWith(Text),
+                        _ => subject.Bytes.EndsWith(Text),
+                    }
+                );
         }
     }
 

@@ -12,14 +12,16 @@ internal sealed partial class FilterParser(string text)
 
     private static readonly string[] Comparisons = ["==", "!=", "<=", ">=", "<", ">"];
 
-    private int _position, _depth;
+    private int _position,
+        _depth;
 
     /// <exception cref="ArgumentException">The expression is invalid.</exception>
     public FilterNode Parse()
     {
         var node = ParseLogical(isAnd: false);
         return SkipSpaces() < text.Length ? throw Fail(text[_position] == '=' ? "write == to compare" : "expected &&, || or the end")
-            : node.IsCondition ? node : throw Fail("expected a comparison, such as ==");
+            : node.IsCondition ? node
+            : throw Fail("expected a comparison, such as ==");
     }
 
     [GeneratedRegex(@"\G[A-Za-z_][A-Za-z0-9_]*")]
@@ -36,8 +38,7 @@ internal sealed partial class FilterParser(string text)
         do
         {
             operands.Add(isAnd ? ParseComparison() : ParseLogical(isAnd: true));
-        }
-        while (Accept(isAnd ? "&&" : "||"));
+        } while (Accept(isAnd ? "&&" : "||"));
 
         return operands is [var single] ? single
             : operands.TrueForAll(operand => operand.IsCondition) ? new FilterNode.Logical(isAnd, [.. operands])
@@ -62,9 +63,9 @@ internal sealed partial class FilterParser(string text)
         do
         {
             alternatives.Add(
-                new FilterNode.Comparison(left, "==", ParseOperand() as FilterNode.Literal ?? throw Fail("expected a constant")));
-        }
-        while (Accept(","));
+                new FilterNode.Comparison(left, "==", ParseOperand() as FilterNode.Literal ?? throw Fail("expected a constant"))
+            );
+        } while (Accept(","));
 
         Expect("]");
 
@@ -78,7 +79,10 @@ internal sealed partial class FilterParser(string text)
     {
         var outerDepth = _depth;
         Descend();
-        var node = Accept("!") ? new FilterNode.Not(ParseOperand()) : Accept("(") ? ParseEnclosed() : ParsePrimary();
+        var node =
+            Accept("!") ? new FilterNode.Not(ParseOperand())
+            : Accept("(") ? ParseEnclosed()
+            : ParsePrimary();
         _depth = outerDepth;
         return node;
     }
@@ -112,16 +116,27 @@ internal sealed partial class FilterParser(string text)
             "timestamp" when Accept("(") => RecordTime.TryParse(ParseStringArgument(), out var timeMs)
                 ? CreateLiteral(ValueKind.Number, timeMs.ToString(CultureInfo.InvariantCulture))
                 : throw Fail("expected a time such as \"2026-01-31T10:00:00Z\""),
-            "headers" => ParsePath(new FilterNode.Header(Encoding.UTF8.GetBytes(
-                (Accept(".") ? Accept(Name()) : Accept("[") ? ParseStringArgument("]") : null) ?? throw Fail("expected a header name")))),
+            "headers" => ParsePath(
+                new FilterNode.Header(
+                    Encoding.UTF8.GetBytes(
+                        (
+                            Accept(".") ? Accept(Name())
+                            : Accept("[") ? ParseStringArgument("]")
+                            : null
+                        ) ?? throw Fail("expected a header name")
+                    )
+                )
+            ),
             ("key" or "value" or "partition" or "offset" or "timestamp") and var field => ParsePath(new FilterNode.Field(field[0])),
             null => throw Fail($"expected a quoted string, a number, or {Fields}"),
             var unknown => throw Fail($"'{unknown}' is unknown; quote a string, or use {Fields}"),
         };
     }
 
-    private FilterNode ParsePathArgument() => ParseEnclosed() is (FilterNode.Field or FilterNode.Header or FilterNode.Member) and var path
-        ? path : throw Fail("the argument must be a field");
+    private FilterNode ParsePathArgument() =>
+        ParseEnclosed() is (FilterNode.Field or FilterNode.Header or FilterNode.Member) and var path
+            ? path
+            : throw Fail("the argument must be a field");
 
     private FilterNode ParsePath(FilterNode node)
     {
@@ -129,9 +144,11 @@ internal sealed partial class FilterParser(string text)
         {
             if (Accept("["))
             {
-                node = AcceptString() is { } property ? new FilterNode.Member(node, Encoding.UTF8.GetBytes(property))
+                node =
+                    AcceptString() is { } property ? new FilterNode.Member(node, Encoding.UTF8.GetBytes(property))
                     : int.TryParse(Accept(Number()), NumberStyles.None, CultureInfo.InvariantCulture, out var index)
-                        ? new FilterNode.Member(node, null, index) : throw Fail("expected a quoted name or an index");
+                        ? new FilterNode.Member(node, null, index)
+                    : throw Fail("expected a quoted name or an index");
                 Expect("]");
             }
             else if (Accept("."))
@@ -190,14 +207,18 @@ internal sealed partial class FilterParser(string text)
         while (_position < text.Length && text[_position] != quote)
         {
             var character = text[_position++];
-            value.Append(character != '\\' || _position == text.Length ? $"{character}" : text[_position++] switch
-            {
-                'n' => "\n",
-                'r' => "\r",
-                't' => "\t",
-                ('"' or '\'' or '\\') and var escaped => $"{escaped}",
-                var other => $"\\{other}",
-            });
+            value.Append(
+                character != '\\' || _position == text.Length
+                    ? $"{character}"
+                    : text[_position++] switch
+                    {
+                        'n' => "\n",
+                        'r' => "\r",
+                        't' => "\t",
+                        ('"' or '\'' or '\\') and var escaped => $"{escaped}",
+                        var other => $"\\{other}",
+                    }
+            );
         }
 
         Expect($"{quote}");

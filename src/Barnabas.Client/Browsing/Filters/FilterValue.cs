@@ -52,7 +52,8 @@ internal readonly ref struct FilterValue(ValueKind kind, ReadOnlySpan<byte> byte
     public static int? Compare(FilterValue left, FilterValue right) =>
         left.Kind is ValueKind.Integer or ValueKind.Number || right.Kind is ValueKind.Integer or ValueKind.Number
             ? CompareNumbers(left, right)
-            : left.Kind == right.Kind ? left.Bytes.SequenceCompareTo(right.Bytes) : null;
+        : left.Kind == right.Kind ? left.Bytes.SequenceCompareTo(right.Bytes)
+        : null;
 
     /// <summary>Reads this value as JSON, and returns a property or, without a name, an element of an array.</summary>
     public FilterValue Select(byte[]? name, int index)
@@ -119,9 +120,13 @@ internal readonly ref struct FilterValue(ValueKind kind, ReadOnlySpan<byte> byte
         : left.ToDouble() is { } large && right.ToDouble() is { } other ? large.CompareTo(other)
         : null;
 
-    private decimal? ToDecimal() => Kind == ValueKind.Integer ? _integer
-        : decimal.TryParse(Bytes, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private decimal? ToDecimal() =>
+        Kind == ValueKind.Integer ? _integer
+        : decimal.TryParse(Bytes, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
+        : null;
 
-    private double? ToDouble() => Kind == ValueKind.Integer ? _integer
-        : double.TryParse(Bytes, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && !double.IsNaN(number) ? number : null;
+    private double? ToDouble() =>
+        Kind == ValueKind.Integer ? _integer
+        : double.TryParse(Bytes, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && !double.IsNaN(number) ? number
+        : null;
 }

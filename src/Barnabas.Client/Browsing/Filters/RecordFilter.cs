@@ -45,7 +45,9 @@ internal sealed partial class RecordFilter
         }
 
         var value = _expression.Evaluate(record);
-        return value.IsTrue ? FilterResult.Match : value.Kind == ValueKind.Undecodable ? FilterResult.Undecodable : FilterResult.NoMatch;
+        return value.IsTrue ? FilterResult.Match
+            : value.Kind == ValueKind.Undecodable ? FilterResult.Undecodable
+            : FilterResult.NoMatch;
     }
 
     [GeneratedRegex(@"^[\s(!]*((has|size)\(|(key|value|headers|partition|offset|timestamp)(\.[A-Za-z_]|\[|\s*(!=|[=<>])|\s+in\s*\[))")]
@@ -54,7 +56,7 @@ internal sealed partial class RecordFilter
     private bool ContainsText(in RecordView record)
     {
         var isFound = JsonEscapes.Contains(record.Value.Span, _text) || JsonEscapes.Contains(record.Key.Span, _text);
-        for (var headers = record.Headers; !isFound && headers.TryRead(out var name, out var value);)
+        for (var headers = record.Headers; !isFound && headers.TryRead(out var name, out var value); )
         {
             isFound = name.IndexOf(_text) >= 0 || JsonEscapes.Contains(value.Span, _text);
         }

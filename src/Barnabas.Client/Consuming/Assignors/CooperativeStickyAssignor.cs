@@ -22,7 +22,10 @@ internal sealed class CooperativeStickyAssignor : StickyAssignor
     /// <summary>Older clients report their generation only in the user data.</summary>
     public override GroupMember ReadUserData(GroupMember member, ReadOnlyMemory<byte>? userData) =>
         member.Generation < 0 && userData is { Length: sizeof(int) } bytes
-            ? member with { Generation = BinaryPrimitives.ReadInt32BigEndian(bytes.Span) }
+            ? member with
+            {
+                Generation = BinaryPrimitives.ReadInt32BigEndian(bytes.Span),
+            }
             : member;
 
     public override List<TopicPartition>[] Assign(AssignorInput group)

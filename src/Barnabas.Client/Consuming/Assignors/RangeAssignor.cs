@@ -13,7 +13,8 @@ internal sealed class RangeAssignor : Assignor
     public override List<TopicPartition>[] Assign(AssignorInput group)
     {
         List<TopicPartition>[] assignment = [.. group.Members.Select(_ => new List<TopicPartition>())];
-        var subscribers = group.GetMemberOrder()
+        var subscribers = group
+            .GetMemberOrder()
             .SelectMany(member => group.Members[member].Topics.Distinct().Select(topic => (Topic: topic, Member: member)))
             .Where(subscription => group.Topics.ContainsKey(subscription.Topic))
             .ToLookup(subscription => subscription.Topic, subscription => subscription.Member);
@@ -23,7 +24,9 @@ internal sealed class RangeAssignor : Assignor
         {
             int[] members = [.. topics.First()];
             var owners = ChooseOwners(
-                [.. members.Select(member => group.Members[member].Rack)], [.. topics.Select(topic => group.Topics[topic.Key])]);
+                [.. members.Select(member => group.Members[member].Rack)],
+                [.. topics.Select(topic => group.Topics[topic.Key])]
+            );
             foreach (var topic in topics)
             {
                 for (var partition = 0; partition < owners.Length; partition++)

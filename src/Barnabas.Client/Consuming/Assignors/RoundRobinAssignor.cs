@@ -20,9 +20,7 @@ internal sealed class RoundRobinAssignor : Assignor
 
             for (var partition = 0; partition < partitions.Count; partition++)
             {
-                for (; !subscriptions[next].Contains(topic); next = (next + 1) % order.Length)
-                {
-                }
+                for (; !subscriptions[next].Contains(topic); next = (next + 1) % order.Length) { }
 
                 assigned[order[next]].Add(new TopicPartition(topic, partition));
                 next = (next + 1) % order.Length;

@@ -56,7 +56,11 @@ internal class StickyAssignor : Assignor
             owned.Clear();
         }
 
-        return member with { Owned = owned, Generation = generation };
+        return member with
+        {
+            Owned = owned,
+            Generation = generation,
+        };
     }
 
     public override List<TopicPartition>[] Assign(AssignorInput group)

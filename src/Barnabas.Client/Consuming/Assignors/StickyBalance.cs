@@ -10,7 +10,9 @@ internal sealed class StickyBalance
     // group leader.
     private readonly int[] _order;
     private readonly TopicPartition[] _partitions;
-    private readonly int[] _topicIndex, _previousOwner, _owner;
+    private readonly int[] _topicIndex,
+        _previousOwner,
+        _owner;
     private readonly List<int>[] _subscribers;
     private readonly int[] _load;
     private readonly bool _hasUniformSubscriptions;
@@ -20,15 +22,21 @@ internal sealed class StickyBalance
         _order = group.GetMemberOrder();
         var members = Array.ConvertAll(_order, member => group.Members[member]);
         var subscriptions = Array.ConvertAll(members, member => member.Topics.ToHashSet());
-        var names = group.Topics.Keys.Where(topic => subscriptions.Any(topics => topics.Contains(topic))).Order(StringComparer.Ordinal)
+        var names = group
+            .Topics.Keys.Where(topic => subscriptions.Any(topics => topics.Contains(topic)))
+            .Order(StringComparer.Ordinal)
             .ToArray();
-        _subscribers = Array.ConvertAll(
-            names, topic => Enumerable.Range(0, subscriptions.Length).Where(i => subscriptions[i].Contains(topic)).ToList());
+        _subscribers = Array.ConvertAll(names, topic =>
+            Enumerable.Range(0, subscriptions.Length).Where(i => subscriptions[i].Contains(topic)).ToList()
+        );
         _hasUniformSubscriptions = _subscribers.All(subscribers => subscribers.Count == members.Length);
         _partitions =
-            [.. names.SelectMany(topic => Enumerable.Range(0, group.Topics[topic].Count).Select(p => new TopicPartition(topic, p)))];
-        _topicIndex =
-            Array.ConvertAll(_partitions, topicPartition => Array.BinarySearch(names, topicPartition.Topic, StringComparer.Ordinal));
+        [
+            .. names.SelectMany(topic => Enumerable.Range(0, group.Topics[topic].Count).Select(p => new TopicPartition(topic, p))),
+        ];
+        _topicIndex = Array.ConvertAll(_partitions, topicPartition =>
+            Array.BinarySearch(names, topicPartition.Topic, StringComparer.Ordinal)
+        );
         _load = new int[members.Length];
         _owner = new int[_partitions.Length];
         Array.Fill(_owner, -1);
@@ -56,8 +64,13 @@ internal sealed class StickyBalance
     /// </summary>
     public void AssignRemaining()
     {
-        foreach (var p in Enumerable.Range(0, _partitions.Length).Where(p => _owner[p] < 0).OrderBy(p => _subscribers[_topicIndex[p]].Count)
-            .ToList())
+        foreach (
+            var p in Enumerable
+                .Range(0, _partitions.Length)
+                .Where(p => _owner[p] < 0)
+                .OrderBy(p => _subscribers[_topicIndex[p]].Count)
+                .ToList()
+        )
         {
             Assign(p, _subscribers[_topicIndex[p]].MinBy(member => _load[member]));
         }
@@ -76,7 +89,7 @@ internal sealed class StickyBalance
         }
 
         var paths = new StickyPathFinder(_topicIndex, _previousOwner, _owner, _subscribers, _load.Length);
-        for (var moved = true; moved;)
+        for (var moved = true; moved; )
         {
             moved = false;
             foreach (var from in Enumerable.Range(0, _load.Length).OrderByDescending(member => _load[member]).ToList())
@@ -108,8 +121,11 @@ internal sealed class StickyBalance
         for (var member = 0; member < _load.Length; member++)
         {
             var gain = _load[from] - _load[member];
-            if (paths.CanReach(member) && (gain >= 2 || (gain == 1 && paths.GetCost(member) < 0))
-                && (to < 0 || (_load[member], paths.GetCost(member)).CompareTo((_load[to], paths.GetCost(to))) < 0))
+            if (
+                paths.CanReach(member)
+                && (gain >= 2 || (gain == 1 && paths.GetCost(member) < 0))
+                && (to < 0 || (_load[member], paths.GetCost(member)).CompareTo((_load[to], paths.GetCost(to))) < 0)
+            )
             {
                 to = member;
             }

@@ -8,13 +8,17 @@ internal sealed class StickyPathFinder
 {
     private const int Unreachable = int.MaxValue;
 
-    private readonly int[] _topicIndex, _previousOwner, _owner;
+    private readonly int[] _topicIndex,
+        _previousOwner,
+        _owner;
     private readonly List<int>[] _subscribers;
     private readonly List<int>[] _partitions;
     private readonly int _members;
 
     // The graph's nodes are the members, then the topics. Routing through topic nodes avoids an edge between every pair of members.
-    private readonly int[] _cost, _predecessor, _movedPartition;
+    private readonly int[] _cost,
+        _predecessor,
+        _movedPartition;
     private readonly bool[] _queued;
     private readonly Queue<int> _queue = new();
 
@@ -67,7 +71,7 @@ internal sealed class StickyPathFinder
     public List<(int Partition, int Member)> TakePathTo(int member)
     {
         var steps = new List<(int Partition, int Member)>();
-        for (var node = member; _predecessor[node] >= 0;)
+        for (var node = member; _predecessor[node] >= 0; )
         {
             steps.Add((_movedPartition[node], node));
             node = _predecessor[node] < _members ? _predecessor[node] : _predecessor[_predecessor[node]];

@@ -39,8 +39,12 @@ internal sealed class AbortedProducers
             return header.IsTransactional && _aborted.Contains(header.ProducerId);
         }
 
-        if (_aborted.Contains(header.ProducerId) && new RecordReader(batch, header).TryRead(out var marker)
-            && ControlRecords.TryReadType(marker.Key, out var type) && type == ControlRecordType.Abort)
+        if (
+            _aborted.Contains(header.ProducerId)
+            && new RecordReader(batch, header).TryRead(out var marker)
+            && ControlRecords.TryReadType(marker.Key, out var type)
+            && type == ControlRecordType.Abort
+        )
         {
             // Later batches of this producer belong to another transaction.
             _aborted.Remove(header.ProducerId);

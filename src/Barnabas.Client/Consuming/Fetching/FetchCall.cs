@@ -9,8 +9,17 @@ namespace Barnabas.Client.Consuming.Fetching;
 
 /// <summary>The result for one partition in a fetch response. Immutable.</summary>
 internal readonly record struct FetchedPartitionResult(
-    Uuid TopicId, int Partition, ErrorCode Error, long HighWatermark, long LastStableOffset, long LogStartOffset, int DivergingEpoch,
-    long DivergingEndOffset, int PreferredReplica, AbortedTransaction[] Aborted)
+    Uuid TopicId,
+    int Partition,
+    ErrorCode Error,
+    long HighWatermark,
+    long LastStableOffset,
+    long LogStartOffset,
+    int DivergingEpoch,
+    long DivergingEndOffset,
+    int PreferredReplica,
+    AbortedTransaction[] Aborted
+)
 {
     /// <summary>The topic name in a response without topic IDs; otherwise null.</summary>
     public required string? Topic { get; init; }
@@ -34,7 +43,8 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
     : ConnectionCall(ApiKey.Fetch, LastVersionWithTopicNames, hasTopicIds ? MaxKnownVersion : LastVersionWithTopicNames)
 {
     /// <summary>Version 12 is the last Fetch version with topic names, and the highest that Kafka 2.8 and 3.0 support.</summary>
-    private const short LastVersionWithTopicNames = 12, MaxKnownVersion = 18;
+    private const short LastVersionWithTopicNames = 12,
+        MaxKnownVersion = 18;
 
     public ErrorCode Error { get; private set; }
 
@@ -53,7 +63,7 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
         var frame = Frame.Span[..end];
         var view = FetchResponseView.Parse(frame, start, Version);
         (Error, SessionId) = (view.Error, view.SessionId);
-        for (var topics = view.Cursor(); topics.NextTopic();)
+        for (var topics = view.Cursor(); topics.NextTopic(); )
         {
             var name = Version == LastVersionWithTopicNames ? Encoding.UTF8.GetString(topics.TopicName) : null;
             while (topics.NextPartition())
@@ -63,13 +73,27 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
                 // Brokers always return a complete first batch. Records without one are corrupt, or use a message format from before Kafka
                 // 0.11.
                 var error = length == 0 && topics.RecordsLength > 0 ? ErrorCode.CorruptMessage : topics.Error;
-                Partitions.Add(new FetchedPartitionResult(
-                    topics.TopicId, topics.Partition, error, topics.HighWatermark, topics.LastStableOffset, topics.LogStartOffset,
-                    topics.DivergingEpoch, topics.DivergingEndOffset, topics.PreferredReadReplica, topics.CopyAborted())
-                {
-                    RecordsPosition = topics.RecordsAt, Length = length, EndOffset = length > 0 ? last.NextOffset : -1,
-                    EndEpoch = last.PartitionLeaderEpoch, Topic = name,
-                });
+                Partitions.Add(
+                    new FetchedPartitionResult(
+                        topics.TopicId,
+                        topics.Partition,
+                        error,
+                        topics.HighWatermark,
+                        topics.LastStableOffset,
+                        topics.LogStartOffset,
+                        topics.DivergingEpoch,
+                        topics.DivergingEndOffset,
+                        topics.PreferredReadReplica,
+                        topics.CopyAborted()
+                    )
+                    {
+                        RecordsPosition = topics.RecordsAt,
+                        Length = length,
+                        EndOffset = length > 0 ? last.NextOffset : -1,
+                        EndEpoch = last.PartitionLeaderEpoch,
+                        Topic = name,
+                    }
+                );
             }
         }
     }

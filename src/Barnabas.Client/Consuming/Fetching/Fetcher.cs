@@ -36,15 +36,21 @@ internal sealed class Fetcher
     private readonly IReadOnlyDictionary<TopicPartition, AssignedPartition> _assigned;
     private readonly IFetchListener _listener;
     private readonly LoopTimer _retryTimer;
-    private long _bufferedBytes, _expectedBytes;
-    private bool _isClosed, _awaitsMetadata;
+    private long _bufferedBytes,
+        _expectedBytes;
+    private bool _isClosed,
+        _awaitsMetadata;
 
     // The listener's callbacks can re-enter the fetcher while it builds a request or applies a response.
-    private bool _isBusy, _hasChanged;
+    private bool _isBusy,
+        _hasChanged;
 
     public Fetcher(
-        ClientCore core, ConsumerSettings settings, IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned,
-        IFetchListener listener)
+        ClientCore core,
+        ConsumerSettings settings,
+        IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned,
+        IFetchListener listener
+    )
     {
         (_core, _settings, _assigned, _listener) = (core, settings, assigned, listener);
         _retryTimer = new LoopTimer(core.Loop, SendFetches);
@@ -93,8 +99,9 @@ internal sealed class Fetcher
     /// Whether a response still applies to the partition. False if a seek, a pause or a rebalance happened after the request was sent.
     /// </summary>
     private static bool IsCurrent(in RequestedPartition requested) =>
-        ReferenceEquals(requested.Assigned.Run, requested.Run) && requested.Assigned.IsFetchable
-            && requested.Offset == requested.Assigned.FetchOffset;
+        ReferenceEquals(requested.Assigned.Run, requested.Run)
+        && requested.Assigned.IsFetchable
+        && requested.Offset == requested.Assigned.FetchOffset;
 
     private void SendRequests()
     {
@@ -132,8 +139,14 @@ internal sealed class Fetcher
                 }
 
                 partitions[assigned.TopicPartition] = new RequestedPartition(
-                    assigned, assigned.Run!, topic.Id, assigned.FetchOffset, assigned.FetchEpoch, partition.LeaderEpoch,
-                    IsLeader: source.Node == partition.Leader);
+                    assigned,
+                    assigned.Run!,
+                    topic.Id,
+                    assigned.FetchOffset,
+                    assigned.FetchEpoch,
+                    partition.LeaderEpoch,
+                    IsLeader: source.Node == partition.Leader
+                );
             }
         }
 
@@ -152,8 +165,12 @@ internal sealed class Fetcher
     private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
     {
         var (at, run) = (assigned.TopicPartition, assigned.Run!);
-        if (!view.Topics.TryGetValue(at.Topic, out var topic) || at.Partition >= topic.Partitions.Length
-            || !view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader) || assigned.IsDeleted(topic.Id))
+        if (
+            !view.Topics.TryGetValue(at.Topic, out var topic)
+            || at.Partition >= topic.Partitions.Length
+            || !view.Brokers.ContainsKey(topic.Partitions[at.Partition].Leader)
+            || assigned.IsDeleted(topic.Id)
+        )
         {
             BackOff(assigned);
             RequestMetadata(at.Topic);
@@ -202,8 +219,12 @@ internal sealed class Fetcher
     private int ChooseReplica(ClusterView view, AssignedPartition assigned, PartitionView partition)
     {
         var preferred = assigned.PreferredReplica;
-        if (preferred >= 0 && _core.Loop.NowUs < assigned.PreferredReplicaExpiresUs && view.Brokers.ContainsKey(preferred)
-            && preferred != partition.Leader)
+        if (
+            preferred >= 0
+            && _core.Loop.NowUs < assigned.PreferredReplicaExpiresUs
+            && view.Brokers.ContainsKey(preferred)
+            && preferred != partition.Leader
+        )
         {
             return preferred;
         }
@@ -227,8 +248,11 @@ internal sealed class Fetcher
         var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.MaxBufferedBytes - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
         {
-            MaxWaitMs = _settings.MaxFetchWaitMs, MinBytes = _settings.MinFetchBytes, MaxBytes = maxBytes,
-            IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0), RackId = _settings.Rack ?? "",
+            MaxWaitMs = _settings.MaxFetchWaitMs,
+            MinBytes = _settings.MinFetchBytes,
+            MaxBytes = maxBytes,
+            IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0),
+            RackId = _settings.Rack ?? "",
         };
         source.Session.Write(request, partitions, _settings.MaxPartitionFetchBytes);
 
@@ -236,13 +260,13 @@ internal sealed class Fetcher
         var expected = Math.Min(maxBytes, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
         (source.IsInFlight, _expectedBytes) = (true, _expectedBytes + expected);
         var endpoint = _core.Endpoints.GetOrAdd(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
-        endpoint.Open().Send(
-            new FetchCall(request, partitions.Values.All(requested => requested.TopicId != Uuid.Zero), call =>
-            {
-                (source.IsInFlight, _expectedBytes) = (false, _expectedBytes - expected);
-                OnResponse(source, call);
-            }),
-            (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
+        endpoint
+            .Open()
+            .Send(new FetchCall(request, partitions.Values.All(requested => requested.TopicId != Uuid.Zero), call =>
+                {
+                    (source.IsInFlight, _expectedBytes) = (false, _expectedBytes - expected);
+                    OnResponse(source, call);
+                }), (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
     }
 
     private void OnResponse(Source source, FetchCall call)
@@ -339,8 +363,10 @@ internal sealed class Fetcher
         _bufferedBytes += result.Length;
         var fetched = new CompletedFetch(run, call.Frame, result.RecordsPosition, result.Length, result.Aborted)
         {
-            Position = assigned.FetchOffset, PositionEpoch = assigned.FetchEpoch,
-            EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset), EndEpoch = result.EndEpoch,
+            Position = assigned.FetchOffset,
+            PositionEpoch = assigned.FetchEpoch,
+            EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset),
+            EndEpoch = result.EndEpoch,
         };
         (assigned.FetchOffset, assigned.FetchEpoch) = (fetched.EndOffset, result.EndEpoch);
         _listener.OnFetched(fetched);
@@ -357,7 +383,9 @@ internal sealed class Fetcher
         else if (result.Error == ErrorCode.CorruptMessage || (result.Error != ErrorCode.None && IsFinal(result.Error)))
         {
             _listener.OnFetchFailed(
-                assigned, NonRetriableErrors.Create("Fetch", $"{assigned.TopicPartition} at offset {assigned.FetchOffset}", result.Error));
+                assigned,
+                NonRetriableErrors.Create("Fetch", $"{assigned.TopicPartition} at offset {assigned.FetchOffset}", result.Error)
+            );
         }
         else
         {

@@ -15,7 +15,11 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     private readonly ByteWriter _decompressed = new(0);
     private CompletedFetch? _fetched;
     private RecordBatchHeader _batch;
-    private int _nextBatchPosition, _recordsStart, _recordsEnd, _nextRecordPosition, _recordsLeft;
+    private int _nextBatchPosition,
+        _recordsStart,
+        _recordsEnd,
+        _nextRecordPosition,
+        _recordsLeft;
     private (long ReadTo, int ReadEpoch) _beforeRecord;
 
     /// <summary>A counter that changes with each batch, so that references into an earlier batch can be detected.</summary>
@@ -130,7 +134,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         if (batchNumber != BatchNumber)
         {
             throw new InvalidOperationException(
-                "A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer.");
+                "A record's headers and bytes are valid only until the next record is requested. Copy them to keep them longer."
+            );
         }
 
         new RecordReader(Records[recordPosition..], 2).TryRead(out var record);
@@ -210,13 +215,19 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             try
             {
                 var error = RecordCompression.Decompress(
-                    _batch.Compression, batch[RecordBatchHeader.HeaderBytes..], _decompressed, settings.MaxDecompressedBytes);
+                    _batch.Compression,
+                    batch[RecordBatchHeader.HeaderBytes..],
+                    _decompressed,
+                    settings.MaxDecompressedBytes
+                );
                 if (error != ErrorCode.None)
                 {
                     throw CreateRecordException(
                         error == ErrorCode.MessageTooLarge
                             ? $"its batch exceeds {settings.MaxDecompressedBytes} bytes when decompressed"
-                            : "its compression codec is unknown", null);
+                            : "its compression codec is unknown",
+                        null
+                    );
                 }
             }
             catch (MalformedException malformed)

@@ -21,7 +21,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
     private IReadOnlyCollection<string> _topics = [];
     private List<TopicPartition> _lastAssignment = [];
     private Stage _stage = Stage.Unjoined;
-    private bool _isHeartbeatInFlight, _needsRejoin;
+    private bool _isHeartbeatInFlight,
+        _needsRejoin;
 
     // The number of JoinGroup requests in flight without a member ID. The coordinator allocates an ID for each and then waits for that
     // member, so leaving must release those IDs.
@@ -140,13 +141,16 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         return _assignedTopics.ContainsValue(0);
     }
 
-    private void Leave(string member, Action onLeft) => Host.Send<LeaveGroupResponse>(
-        new LeaveGroupRequest
-        {
-            GroupId = Settings.GroupId, Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }],
-        },
-        LeaveTimeoutMs,
-        (_, _) => onLeft());
+    private void Leave(string member, Action onLeft) =>
+        Host.Send<LeaveGroupResponse>(
+            new LeaveGroupRequest
+            {
+                GroupId = Settings.GroupId,
+                Members = [new() { MemberId = member, Reason = "the consumer is leaving the group" }],
+            },
+            LeaveTimeoutMs,
+            (_, _) => onLeft()
+        );
 
     /// <summary>
     /// Handles a stale response to a JoinGroup without a member ID, by sending LeaveGroup for the ID that the coordinator allocated.
@@ -185,12 +189,20 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         };
         foreach (var assignor in Settings.Assignors)
         {
-            request.Protocols.Add(new()
-            {
-                Name = assignor.Name,
-                Metadata = ConsumerProtocol.WriteSubscription(
-                    assignor, _topics, OwnedPartitions, _lastAssignment, Generation, Settings.Rack),
-            });
+            request.Protocols.Add(
+                new()
+                {
+                    Name = assignor.Name,
+                    Metadata = ConsumerProtocol.WriteSubscription(
+                        assignor,
+                        _topics,
+                        OwnedPartitions,
+                        _lastAssignment,
+                        Generation,
+                        Settings.Rack
+                    ),
+                }
+            );
         }
 
         Send<JoinGroupResponse>(request, Settings.RebalanceTimeoutMs + JoinGraceMs, OnJoinResponse);
@@ -216,8 +228,10 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         var assignor = Settings.Assignors.FirstOrDefault(assignor => assignor.Name == response.ProtocolName);
         if (assignor is null)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol,
-                $"the coordinator chose the assignor {response.ProtocolName}, which is not in partition.assignment.strategy");
+            Fail(
+                ErrorCode.InconsistentGroupProtocol,
+                $"the coordinator chose the assignor {response.ProtocolName}, which is not in partition.assignment.strategy"
+            );
         }
         else if (response.Leader == response.MemberId && !response.SkipAssignment)
         {
@@ -234,13 +248,19 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         GroupMember[] members;
         try
         {
-            members = [.. response.Members.Select(
-                member => ConsumerProtocol.ReadSubscription(assignor, member.MemberId, member.GroupInstanceId, member.Metadata))];
+            members =
+            [
+                .. response.Members.Select(member =>
+                    ConsumerProtocol.ReadSubscription(assignor, member.MemberId, member.GroupInstanceId, member.Metadata)
+                ),
+            ];
         }
         catch (MalformedException malformed)
         {
-            Fail(ErrorCode.InconsistentGroupProtocol,
-                $"cannot compute the assignment, because a member's subscription is malformed: {malformed.Message}");
+            Fail(
+                ErrorCode.InconsistentGroupProtocol,
+                $"cannot compute the assignment, because a member's subscription is malformed: {malformed.Message}"
+            );
             return;
         }
 
@@ -259,27 +279,36 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             }
 
             var assigned = assignor.Assign(new AssignorInput(members, topics));
-            Sync(assignor, [.. members.Zip(assigned, (member, partitions) => new SyncGroupRequest.SyncGroupRequestAssignment
-            {
-                MemberId = member.Id,
-                Assignment = ConsumerProtocol.WriteAssignment(partitions),
-            })]);
+            Sync(
+                assignor,
+                [
+                    .. members.Zip(assigned, (member, partitions) =>
+                        new SyncGroupRequest.SyncGroupRequestAssignment
+                        {
+                            MemberId = member.Id,
+                            Assignment = ConsumerProtocol.WriteAssignment(partitions),
+                        }
+                    ),
+                ]
+            );
         });
     }
 
-    private void Sync(Assignor assignor, List<SyncGroupRequest.SyncGroupRequestAssignment> assignments) => Send<SyncGroupResponse>(
-        new SyncGroupRequest
-        {
-            GroupId = Settings.GroupId,
-            GenerationId = Generation,
-            MemberId = MemberId,
-            GroupInstanceId = Settings.InstanceId,
-            ProtocolType = ConsumerProtocol.Type,
-            ProtocolName = assignor.Name,
-            Assignments = assignments,
-        },
-        Settings.RebalanceTimeoutMs + JoinGraceMs,
-        OnSyncResponse);
+    private void Sync(Assignor assignor, List<SyncGroupRequest.SyncGroupRequestAssignment> assignments) =>
+        Send<SyncGroupResponse>(
+            new SyncGroupRequest
+            {
+                GroupId = Settings.GroupId,
+                GenerationId = Generation,
+                MemberId = MemberId,
+                GroupInstanceId = Settings.InstanceId,
+                ProtocolType = ConsumerProtocol.Type,
+                ProtocolName = assignor.Name,
+                Assignments = assignments,
+            },
+            Settings.RebalanceTimeoutMs + JoinGraceMs,
+            OnSyncResponse
+        );
 
     private void OnSyncResponse(SyncGroupResponse response)
     {
@@ -382,7 +411,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
                 {
                     HandleError(response.ErrorCode);
                 }
-            });
+            }
+        );
     }
 
     private void HandleError(ErrorCode error)

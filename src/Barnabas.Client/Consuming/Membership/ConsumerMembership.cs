@@ -10,16 +10,22 @@ namespace Barnabas.Client.Consuming.Membership;
 /// </summary>
 internal sealed class ConsumerMembership : GroupMembership
 {
-    private const int JoinEpoch = 0, LeaveEpoch = -1, StaticLeaveEpoch = -2;
+    private const int JoinEpoch = 0,
+        LeaveEpoch = -1,
+        StaticLeaveEpoch = -2;
 
     private readonly Dictionary<string, Uuid> _ids = new(StringComparer.Ordinal);
     private IReadOnlyCollection<string> _topics = [];
     private string? _pattern;
     private List<ConsumerGroupHeartbeatResponse.TopicPartitions>? _target;
-    private bool _isJoined, _isHeartbeatInFlight, _isReconciling;
+    private bool _isJoined,
+        _isHeartbeatInFlight,
+        _isReconciling;
 
     // The fields that the next heartbeat must include.
-    private bool _sendFull, _sendTopics, _sendPartitions;
+    private bool _sendFull,
+        _sendTopics,
+        _sendPartitions;
     private int _intervalMs;
 
     // Increases with each join or leave, so that stale responses and revocations are ignored.
@@ -88,7 +94,8 @@ internal sealed class ConsumerMembership : GroupMembership
                 InstanceId = Settings.InstanceId,
             },
             LeaveTimeoutMs,
-            (_, _) => onLeft());
+            (_, _) => onLeft()
+        );
     }
 
     public override void OnCommitRejected(ErrorCode error)
@@ -144,11 +151,15 @@ internal sealed class ConsumerMembership : GroupMembership
         if (sendFull || _sendPartitions)
         {
             request.TopicPartitions =
-                [.. OwnedPartitions.GroupBy(owned => owned.Topic).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
-            {
-                TopicId = _ids[topic.Key],
-                Partitions = [.. topic.Select(owned => owned.Partition)],
-            })];
+            [
+                .. OwnedPartitions
+                    .GroupBy(owned => owned.Topic)
+                    .Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
+                    {
+                        TopicId = _ids[topic.Key],
+                        Partitions = [.. topic.Select(owned => owned.Partition)],
+                    }),
+            ];
         }
 
         _sendFull = _sendTopics = _sendPartitions = false;

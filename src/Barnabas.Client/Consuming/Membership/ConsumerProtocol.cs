@@ -13,23 +13,34 @@ internal static class ConsumerProtocol
 
     /// <summary>Encodes a member's topics, its owned partitions and its previous assignment.</summary>
     public static byte[] WriteSubscription(
-        Assignor assignor, IEnumerable<string> topics, IEnumerable<TopicPartition> owned, IReadOnlyList<TopicPartition> previous,
+        Assignor assignor,
+        IEnumerable<string> topics,
+        IEnumerable<TopicPartition> owned,
+        IReadOnlyList<TopicPartition> previous,
         int generation,
-        string? rack) => Write(
-        new ConsumerProtocolSubscription
-        {
-            Topics = [.. topics.Order(StringComparer.Ordinal)],
-            UserData = assignor.WriteUserData(previous, generation),
-            OwnedPartitions = [.. owned.GroupBy(partition => partition.Topic).OrderBy(topic => topic.Key, StringComparer.Ordinal).Select(
-                topic => new ConsumerProtocolSubscription.TopicPartition
-                {
-                    Topic = topic.Key,
-                    Partitions = [.. topic.Select(partition => partition.Partition).Order()],
-                })],
-            GenerationId = generation,
-            RackId = rack,
-        },
-        ConsumerProtocolSubscription.HighestVersion);
+        string? rack
+    ) =>
+        Write(
+            new ConsumerProtocolSubscription
+            {
+                Topics = [.. topics.Order(StringComparer.Ordinal)],
+                UserData = assignor.WriteUserData(previous, generation),
+                OwnedPartitions =
+                [
+                    .. owned
+                        .GroupBy(partition => partition.Topic)
+                        .OrderBy(topic => topic.Key, StringComparer.Ordinal)
+                        .Select(topic => new ConsumerProtocolSubscription.TopicPartition
+                        {
+                            Topic = topic.Key,
+                            Partitions = [.. topic.Select(partition => partition.Partition).Order()],
+                        }),
+                ],
+                GenerationId = generation,
+                RackId = rack,
+            },
+            ConsumerProtocolSubscription.HighestVersion
+        );
 
     /// <summary>Decodes a subscription.</summary>
     /// <exception cref="MalformedException">The bytes are not a subscription.</exception>
@@ -39,27 +50,39 @@ internal static class ConsumerProtocol
         var owned = subscription.OwnedPartitions.SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Topic, p)));
         return assignor.ReadUserData(
             new GroupMember(member, instance, subscription.RackId, subscription.Topics, [.. owned], subscription.GenerationId),
-            subscription.UserData);
+            subscription.UserData
+        );
     }
 
     /// <summary>Encodes a member's assignment.</summary>
-    public static byte[] WriteAssignment(IEnumerable<TopicPartition> partitions) => Write(
-        new ConsumerProtocolAssignment
-        {
-            AssignedPartitions = [.. partitions.GroupBy(partition => partition.Topic)
-                .Select(topic => new ConsumerProtocolAssignment.TopicPartition
+    public static byte[] WriteAssignment(IEnumerable<TopicPartition> partitions) =>
+        Write(
+            new ConsumerProtocolAssignment
             {
-                Topic = topic.Key,
-                Partitions = [.. topic.Select(partition => partition.Partition)],
-            })],
-        },
-        ConsumerProtocolAssignment.HighestVersion);
+                AssignedPartitions =
+                [
+                    .. partitions
+                        .GroupBy(partition => partition.Topic)
+                        .Select(topic => new ConsumerProtocolAssignment.TopicPartition
+                        {
+                            Topic = topic.Key,
+                            Partitions = [.. topic.Select(partition => partition.Partition)],
+                        }),
+                ],
+            },
+            ConsumerProtocolAssignment.HighestVersion
+        );
 
     /// <summary>Decodes an assignment.</summary>
     /// <exception cref="MalformedException">The bytes are not an assignment.</exception>
     public static List<TopicPartition> ReadAssignment(ReadOnlySpan<byte> bytes) =>
-        bytes.IsEmpty ? [] : [.. Read<ConsumerProtocolAssignment>(bytes, ConsumerProtocolAssignment.HighestVersion).AssignedPartitions
-            .SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Topic, p)))];
+        bytes.IsEmpty
+            ? []
+            :
+            [
+                .. Read<ConsumerProtocolAssignment>(bytes, ConsumerProtocolAssignment.HighestVersion)
+                    .AssignedPartitions.SelectMany(topic => topic.Partitions.Select(p => new TopicPartition(topic.Topic, p))),
+            ];
 
     private static byte[] Write(IMessage message, short version)
     {

@@ -63,7 +63,9 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
     }
 
     public void DescribeTopics(
-        IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback)
+        IReadOnlyCollection<string> topics,
+        Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback
+    )
     {
         // Include the topics in later metadata refreshes, to detect changed partition counts.
         foreach (var topic in topics)
@@ -79,18 +81,33 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
             }
 
             var racks = response.Brokers.ToDictionary(broker => broker.NodeId, broker => broker.Rack);
-            callback(response.Topics.Where(topic => topic.ErrorCode == ErrorCode.None).ToDictionary(
-                topic => topic.Name!,
-                topic =>
-                    (IReadOnlyList<IReadOnlyCollection<string>>)[.. topic.Partitions.OrderBy(partition => partition.PartitionIndex).Select(
-                    partition =>
-                        partition.ReplicaNodes.Select(node => racks.GetValueOrDefault(node)).OfType<string>().Distinct().ToArray())]));
+            callback(
+                response
+                    .Topics.Where(topic => topic.ErrorCode == ErrorCode.None)
+                    .ToDictionary(
+                        topic => topic.Name!,
+                        topic =>
+                            (IReadOnlyList<IReadOnlyCollection<string>>)
+                                [
+                                    .. topic
+                                        .Partitions.OrderBy(partition => partition.PartitionIndex)
+                                        .Select(partition =>
+                                            partition
+                                                .ReplicaNodes.Select(node => racks.GetValueOrDefault(node))
+                                                .OfType<string>()
+                                                .Distinct()
+                                                .ToArray()
+                                        ),
+                                ]
+                    )
+            );
         });
     }
 
     public void ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback)
     {
-        var names = core.Metadata.View.Topics.Values.Where(topic => ids.Contains(topic.Id))
+        var names = core
+            .Metadata.View.Topics.Values.Where(topic => ids.Contains(topic.Id))
             .ToDictionary(topic => topic.Id, topic => topic.Name);
         Uuid[] unknown = [.. ids.Where(id => !names.ContainsKey(id))];
         if (unknown.Length == 0)
@@ -131,25 +148,25 @@ internal sealed class GroupMemberHost(ClientCore core, string groupId, Action ti
     /// <summary>Requests metadata, and retries indefinitely, because the member cannot continue without it.</summary>
     private void RequestMetadata(List<MetadataRequest.MetadataRequestTopic> topics, Action<MetadataResponse> callback) =>
         new RetryingRequest<MetadataResponse>
-    {
-        Target = RequestTarget.Any,
-        MinVersion = topics.Exists(topic => topic.Name is null) ? FirstVersionWithTopicIdLookup : (short)0,
-        CreateRequest = _ => new MetadataRequest { Topics = topics, AllowAutoTopicCreation = false },
-        GetError = response => response.ErrorCode,
-        OnCompleted = (response, failure) =>
         {
-            if (failure is null)
+            Target = RequestTarget.Any,
+            MinVersion = topics.Exists(topic => topic.Name is null) ? FirstVersionWithTopicIdLookup : (short)0,
+            CreateRequest = _ => new MetadataRequest { Topics = topics, AllowAutoTopicCreation = false },
+            GetError = response => response.ErrorCode,
+            OnCompleted = (response, failure) =>
             {
-                callback(response!);
-            }
-            else if (failure.Error.IsRetriable())
-            {
-                new LoopTimer(core.Loop, () => RequestMetadata(topics, callback)).Set(core.Settings.RetryBackoffMs);
-            }
-            else
-            {
-                fail(failure);
-            }
-        },
-    }.Start(core, core.Settings.RequestTimeoutMs);
+                if (failure is null)
+                {
+                    callback(response!);
+                }
+                else if (failure.Error.IsRetriable())
+                {
+                    new LoopTimer(core.Loop, () => RequestMetadata(topics, callback)).Set(core.Settings.RetryBackoffMs);
+                }
+                else
+                {
+                    fail(failure);
+                }
+            },
+        }.Start(core, core.Settings.RequestTimeoutMs);
 }

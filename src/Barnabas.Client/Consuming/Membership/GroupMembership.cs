@@ -102,14 +102,19 @@ internal abstract class GroupMembership(MemberSettings settings, IMemberHost hos
     }
 
     /// <summary>Fails the membership permanently, with a message that explains the error.</summary>
-    protected void FailWithHint(ErrorCode error, string? text) => Fail(error, error switch
-    {
-        ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId =>
-            $"another member uses group.instance.id {settings.InstanceId}: give each instance a unique ID, and stop the old instance first",
-        ErrorCode.UnsupportedVersion =>
-            "the broker does not support group.protocol=consumer, which needs Kafka 4.0 or later: set group.protocol=classic",
-        ErrorCode.InconsistentGroupProtocol =>
-            "the group's members have no assignor in common: add an assignor of the other members to partition.assignment.strategy",
-        _ => $"{error.ProtocolName()}{(text is null ? "" : ": " + text)}",
-    });
+    protected void FailWithHint(ErrorCode error, string? text) =>
+        Fail(
+            error,
+            error switch
+            {
+                ErrorCode.FencedInstanceId or ErrorCode.UnreleasedInstanceId =>
+                    $"another member uses group.instance.id {settings.InstanceId}: give each instance a unique ID, "
+                        + "and stop the old instance first",
+                ErrorCode.UnsupportedVersion =>
+                    "the broker does not support group.protocol=consumer, which needs Kafka 4.0 or later: set group.protocol=classic",
+                ErrorCode.InconsistentGroupProtocol =>
+                    "the group's members have no assignor in common: add an assignor of the other members to partition.assignment.strategy",
+                _ => $"{error.ProtocolName()}{(text is null ? "" : ": " + text)}",
+            }
+        );
 }

@@ -27,7 +27,9 @@ internal interface IMemberHost
     /// Looks up the replica racks of topics for the group leader, and starts watching those topics. Missing topics are omitted.
     /// </summary>
     void DescribeTopics(
-        IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback);
+        IReadOnlyCollection<string> topics,
+        Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback
+    );
 
     /// <summary>Resolves topic IDs to names. Missing topics are omitted.</summary>
     void ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback);

@@ -18,7 +18,9 @@ internal sealed class MembershipManager
     private string[] _topics = [];
     private string? _pattern;
     private TopicPattern? _matcher;
-    private bool _hasJoined, _hasTimedOut, _hasWarned;
+    private bool _hasJoined,
+        _hasTimedOut,
+        _hasWarned;
     private int _timeouts;
 
     /// <summary>Creates the membership without joining.</summary>
@@ -29,8 +31,12 @@ internal sealed class MembershipManager
     /// warnings.</param>
     /// <param name="commit">Commits the processed records, then calls its argument.</param>
     public MembershipManager(
-        ClientCore core, ConsumerSettings settings, IAssignmentListener listener, Func<(long IdleMs, string Activity)> getReaderStatus,
-        Action<Action> commit)
+        ClientCore core,
+        ConsumerSettings settings,
+        IAssignmentListener listener,
+        Func<(long IdleMs, string Activity)> getReaderStatus,
+        Action<Action> commit
+    )
     {
         (_core, _settings, _getReaderStatus, _commit, _fail) = (core, settings, getReaderStatus, commit, listener.Fail);
         var host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail);
@@ -47,9 +53,10 @@ internal sealed class MembershipManager
     public void Subscribe(string[] topics, string? pattern)
     {
         // With the consumer protocol, the broker matches the pattern.
-        var matcher = pattern is null || _settings.UsesConsumerProtocol
-            ? null
-            : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
+        var matcher =
+            pattern is null || _settings.UsesConsumerProtocol
+                ? null
+                : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
         _matcher?.Close();
         (_topics, _pattern, _matcher) = (topics, pattern, matcher);
         if (_hasJoined)
@@ -112,8 +119,10 @@ internal sealed class MembershipManager
         if (idleMs >= _settings.MaxPollIntervalMs)
         {
             _hasTimedOut = true;
-            _core.Settings.OnWarning($"{activity} for {idleMs} ms: the consumer leaves its group until the next read. "
-                + "Do less work per record, or raise max.poll.interval.ms");
+            _core.Settings.OnWarning(
+                $"{activity} for {idleMs} ms: the consumer leaves its group until the next read. "
+                    + "Do less work per record, or raise max.poll.interval.ms"
+            );
             var timeout = ++_timeouts;
             _commit(() =>
             {
@@ -130,10 +139,12 @@ internal sealed class MembershipManager
         {
             _hasWarned = true;
             _core.Settings.OnWarning(
-                $"{activity} for {idleMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group");
+                $"{activity} for {idleMs} ms; at {_settings.MaxPollIntervalMs} ms (max.poll.interval.ms) the consumer leaves its group"
+            );
         }
 
         _pollTimer.Set(
-            idleMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - idleMs : _settings.MaxPollIntervalMs - idleMs);
+            idleMs < _settings.MaxPollIntervalMs / 2 ? (_settings.MaxPollIntervalMs / 2) - idleMs : _settings.MaxPollIntervalMs - idleMs
+        );
     }
 }

@@ -38,46 +38,51 @@ internal sealed class TopicPattern
     }
 
     /// <summary>Matches now, and then periodically until <see cref="Close"/>.</summary>
-    public void Refresh() => new RetryingRequest<MetadataResponse>
-    {
-        Target = RequestTarget.Any,
-        CreateRequest = _ => new MetadataRequest { Topics = null, AllowAutoTopicCreation = false },
-        GetError = response => response.ErrorCode,
-        OnCompleted = (response, failure) =>
+    public void Refresh() =>
+        new RetryingRequest<MetadataResponse>
         {
-            if (_isClosed)
+            Target = RequestTarget.Any,
+            CreateRequest = _ => new MetadataRequest { Topics = null, AllowAutoTopicCreation = false },
+            GetError = response => response.ErrorCode,
+            OnCompleted = (response, failure) =>
             {
-                return;
-            }
-
-            if (failure is not null && !failure.Error.IsRetriable())
-            {
-                _fail(failure);
-                return;
-            }
-
-            _refreshTimer.Set(failure is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);
-            if (failure is not null)
-            {
-                return;
-            }
-
-            string[] topics = [.. response!.Topics
-                .Where(topic => !(topic.IsInternal && _excludesInternal))
-                .Where(topic => topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
-                .Select(topic => topic.Name!).Order(StringComparer.Ordinal)];
-            if (_known is null || !topics.AsSpan().SequenceEqual(_known))
-            {
-                _known = topics;
-                if (topics.Length == 0)
+                if (_isClosed)
                 {
-                    _core.Settings.OnWarning($"No topic matches the pattern '{_pattern}' yet. The pattern must match the whole name");
+                    return;
                 }
 
-                _changed(topics);
-            }
-        },
-    }.Start(_core, _core.Settings.RequestTimeoutMs);
+                if (failure is not null && !failure.Error.IsRetriable())
+                {
+                    _fail(failure);
+                    return;
+                }
+
+                _refreshTimer.Set(failure is null ? _core.Settings.MaxMetadataAgeMs : _core.Settings.MaxBackoffMs);
+                if (failure is not null)
+                {
+                    return;
+                }
+
+                string[] topics =
+                [
+                    .. response!
+                        .Topics.Where(topic => !(topic.IsInternal && _excludesInternal))
+                        .Where(topic => topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
+                        .Select(topic => topic.Name!)
+                        .Order(StringComparer.Ordinal),
+                ];
+                if (_known is null || !topics.AsSpan().SequenceEqual(_known))
+                {
+                    _known = topics;
+                    if (topics.Length == 0)
+                    {
+                        _core.Settings.OnWarning($"No topic matches the pattern '{_pattern}' yet. The pattern must match the whole name");
+                    }
+
+                    _changed(topics);
+                }
+            },
+        }.Start(_core, _core.Settings.RequestTimeoutMs);
 
     /// <summary>Stops matching, and drops the result of a request in flight.</summary>
     public void Close()

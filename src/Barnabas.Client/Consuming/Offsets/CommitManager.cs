@@ -41,13 +41,18 @@ internal sealed class CommitManager
     private bool EnableAutoCommit => _committer is not null && _settings.AutoCommitIntervalMs > 0;
 
     /// <summary>Creates the failure for records whose partition was revoked or lost.</summary>
-    public static CallFailure CreateUnassignedFailure(TopicPartition partition) => new(
-        ErrorCode.IllegalGeneration,
-        $"Cannot commit the offset of {partition}: the partition was revoked or lost, and its uncommitted records are delivered again");
+    public static CallFailure CreateUnassignedFailure(TopicPartition partition) =>
+        new(
+            ErrorCode.IllegalGeneration,
+            $"Cannot commit the offset of {partition}: the partition was revoked or lost, and its uncommitted records are delivered again"
+        );
 
     /// <summary>Whether the offsets of a run belong to a topic that has since been recreated.</summary>
-    public bool IsOfDeletedTopic(PartitionRun run) => run.TopicId != Uuid.Zero
-        && _core.Metadata.View.Topics.GetValueOrDefault(run.TopicPartition.Topic)?.Id is { } id && id != Uuid.Zero && id != run.TopicId;
+    public bool IsOfDeletedTopic(PartitionRun run) =>
+        run.TopicId != Uuid.Zero
+        && _core.Metadata.View.Topics.GetValueOrDefault(run.TopicPartition.Topic)?.Id is { } id
+        && id != Uuid.Zero
+        && id != run.TopicId;
 
     /// <summary>Starts the periodic commits, if they are enabled.</summary>
     public void StartAutoCommit()
@@ -67,8 +72,10 @@ internal sealed class CommitManager
             {
                 if (failure is not null)
                 {
-                    _core.Settings.OnWarning($"the offsets of {partitions.Count} partitions were not committed, "
-                        + $"so their uncommitted records will be delivered again: {failure.Message}");
+                    _core.Settings.OnWarning(
+                        $"the offsets of {partitions.Count} partitions were not committed, "
+                            + $"so their uncommitted records will be delivered again: {failure.Message}"
+                    );
                 }
 
                 done();
@@ -126,7 +133,8 @@ internal sealed class CommitManager
 
                 // The group is rebalancing. Retry in the next generation, for the partitions that this member still owns.
                 new LoopTimer(_core.Loop, () => Send(offsets, deadlineUs, done)).Set(_core.Settings.RetryBackoffMs);
-            });
+            }
+        );
     }
 
     /// <summary>
@@ -142,23 +150,35 @@ internal sealed class CommitManager
     private void AutoCommit()
     {
         _autoCommitTimer.Set(_settings.AutoCommitIntervalMs);
-        if (!_isCommitting && !_queue.IsBusy
-            && Ledger.GetUncommitted().FindAll(each => FindCommitError(each.Run) is null) is { Count: > 0 } uncommitted)
+        if (
+            !_isCommitting
+            && !_queue.IsBusy
+            && Ledger.GetUncommitted().FindAll(each => FindCommitError(each.Run) is null) is { Count: > 0 } uncommitted
+        )
         {
             _isCommitting = true;
-            _periodic = _committer!.Commit(uncommitted, _settings.CallTimeoutMs, offset => Ledger.Confirm(offset), failure =>
-            {
-                _isCommitting = false;
-                if (failure is not null && NonRetriableErrors.IsDenial(failure.Error))
+            _periodic = _committer!.Commit(
+                uncommitted,
+                _settings.CallTimeoutMs,
+                offset => Ledger.Confirm(offset),
+                failure =>
                 {
-                    _fail(failure);
+                    _isCommitting = false;
+                    if (failure is not null && NonRetriableErrors.IsDenial(failure.Error))
+                    {
+                        _fail(failure);
+                    }
+                    else if (
+                        failure is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) }
+                        && failure != Superseded
+                    )
+                    {
+                        _core.Settings.OnWarning(
+                            $"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}"
+                        );
+                    }
                 }
-                else if (failure is { Error: not (ErrorCode.RebalanceInProgress or ErrorCode.StaleMemberEpoch) } && failure != Superseded)
-                {
-                    _core.Settings.OnWarning(
-                        $"an automatic commit failed, and will be retried in {_settings.AutoCommitIntervalMs} ms: {failure.Message}");
-                }
-            });
+            );
         }
     }
 }

@@ -31,8 +31,12 @@ internal sealed class CommitQueue(Loop loop)
         var expiry = new LoopTimer(loop, () =>
         {
             _waiting.Remove(node);
-            done(new CallFailure(
-                ErrorCode.RequestTimedOut, $"OffsetCommit was not sent: an earlier commit did not complete within {timeoutMs} ms"));
+            done(
+                new CallFailure(
+                    ErrorCode.RequestTimedOut,
+                    $"OffsetCommit was not sent: an earlier commit did not complete within {timeoutMs} ms"
+                )
+            );
         });
         expiry.Set(timeoutMs);
         node.Value = () =>

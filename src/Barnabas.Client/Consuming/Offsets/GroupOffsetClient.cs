@@ -15,7 +15,8 @@ internal readonly record struct CommittedOffset(long Offset, int LeaderEpoch);
 internal sealed class GroupOffsetClient(ClientCore core, string groupId, string? instanceId, Func<GroupMembership?> member)
 {
     /// <summary>The last version with topic names, and the first one of OffsetFetch with a list of groups.</summary>
-    private const short LastVersionWithTopicNames = 9, FirstVersionWithGroupList = 8;
+    private const short LastVersionWithTopicNames = 9,
+        FirstVersionWithGroupList = 8;
 
     /// <summary>The first version of OffsetFetch with RequireStable, which waits for offsets in open transactions.</summary>
     private const short FirstVersionWithStableOffsets = 7;
@@ -29,7 +30,11 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     /// <param name="done">Called once, with a failure if any offset was rejected.</param>
     /// <returns>The request, or null if there is nothing to send.</returns>
     public IPendingRequest? Commit(
-        List<ProcessedOffset> offsets, long timeoutMs, Action<ProcessedOffset> confirmed, Action<CallFailure?> done)
+        List<ProcessedOffset> offsets,
+        long timeoutMs,
+        Action<ProcessedOffset> confirmed,
+        Action<CallFailure?> done
+    )
     {
         if (offsets.Count == 0)
         {
@@ -52,17 +57,28 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                 FindRetriableError(response.Topics.SelectMany(topic => topic.Partitions.Select(partition => partition.ErrorCode))),
             CreateRequest = _ => new OffsetCommitRequest
             {
-                GroupId = groupId, GroupInstanceId = instanceId, MemberId = memberId, GenerationIdOrMemberEpoch = generation,
-                Topics = [.. topics.Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
-                {
-                    Name = topic.Key.Name, TopicId = topic.Key.Id,
-                    Partitions = [.. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
+                GroupId = groupId,
+                GroupInstanceId = instanceId,
+                MemberId = memberId,
+                GenerationIdOrMemberEpoch = generation,
+                Topics =
+                [
+                    .. topics.Select(topic => new OffsetCommitRequest.OffsetCommitRequestTopic
                     {
-                        PartitionIndex = each.Run.TopicPartition.Partition, CommittedOffset = each.Offset,
-                        CommittedLeaderEpoch = each.LeaderEpoch,
-                        CommittedMetadata = "",
-                    })],
-                })],
+                        Name = topic.Key.Name,
+                        TopicId = topic.Key.Id,
+                        Partitions =
+                        [
+                            .. topic.Select(each => new OffsetCommitRequest.OffsetCommitRequestPartition
+                            {
+                                PartitionIndex = each.Run.TopicPartition.Partition,
+                                CommittedOffset = each.Offset,
+                                CommittedLeaderEpoch = each.LeaderEpoch,
+                                CommittedMetadata = "",
+                            }),
+                        ],
+                    }),
+                ],
             },
             OnCompleted = (response, failure) =>
             {
@@ -75,7 +91,10 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                         if (partition.ErrorCode != ErrorCode.None)
                         {
                             failure ??= NonRetriableErrors.Create(
-                                "OffsetCommit", $"{topicPartition} in group {groupId}", partition.ErrorCode);
+                                "OffsetCommit",
+                                $"{topicPartition} in group {groupId}",
+                                partition.ErrorCode
+                            );
                         }
                         else if (sent.TryGetValue(topicPartition, out var offset))
                         {
@@ -92,9 +111,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
                         current.OnCommitRejected(failure.Error);
                     }
 
-                    failure = failure.Error == ErrorCode.IllegalGeneration
-                        ? failure with { Error = ErrorCode.RebalanceInProgress }
-                        : failure;
+                    failure =
+                        failure.Error == ErrorCode.IllegalGeneration ? failure with { Error = ErrorCode.RebalanceInProgress } : failure;
                 }
 
                 done(failure);
@@ -105,16 +123,20 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
     }
 
     /// <summary>Fetches committed offsets. Partitions without one are omitted.</summary>
-    public void Fetch(IReadOnlyCollection<TopicPartition> partitions, long timeoutMs,
-        Action<Dictionary<TopicPartition, CommittedOffset>, CallFailure?> done) =>
+    public void Fetch(
+        IReadOnlyCollection<TopicPartition> partitions,
+        long timeoutMs,
+        Action<Dictionary<TopicPartition, CommittedOffset>, CallFailure?> done
+    ) =>
         new RetryingRequest<OffsetFetchResponse>
         {
             Target = _coordinator,
             MinVersion = FirstVersionWithStableOffsets,
             MaxVersion = LastVersionWithTopicNames,
-            GetError = response => GetGroupError(response) is not ErrorCode.None and var error
-                ? error
-                : GetPartitions(response).FirstOrDefault(partition => partition.Error != ErrorCode.None).Error,
+            GetError = response =>
+                GetGroupError(response) is not ErrorCode.None and var error
+                    ? error
+                    : GetPartitions(response).FirstOrDefault(partition => partition.Error != ErrorCode.None).Error,
             CreateRequest = version => CreateFetchRequest(version, partitions),
             OnCompleted = (response, failure) =>
             {
@@ -143,16 +165,23 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
 
     /// <summary>Returns the partitions of an OffsetFetch response, with or without a list of groups.</summary>
     private static IEnumerable<(TopicPartition At, CommittedOffset Committed, ErrorCode Error)> GetPartitions(
-        OffsetFetchResponse response) =>
+        OffsetFetchResponse response
+    ) =>
         response.Groups is [var found, ..]
             ? from topic in found.Topics
-              from each in topic.Partitions
-              select (new TopicPartition(topic.Name, each.PartitionIndex),
-                  new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch), each.ErrorCode)
+            from each in topic.Partitions
+            select (
+                new TopicPartition(topic.Name, each.PartitionIndex),
+                new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch),
+                each.ErrorCode
+            )
             : from topic in response.Topics
-              from each in topic.Partitions
-              select (new TopicPartition(topic.Name, each.PartitionIndex),
-                  new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch), each.ErrorCode);
+            from each in topic.Partitions
+            select (
+                new TopicPartition(topic.Name, each.PartitionIndex),
+                new CommittedOffset(each.CommittedOffset, each.CommittedLeaderEpoch),
+                each.ErrorCode
+            );
 
     private OffsetFetchRequest CreateFetchRequest(short version, IReadOnlyCollection<TopicPartition> partitions)
     {
@@ -162,26 +191,52 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
         if (version < FirstVersionWithGroupList)
         {
             request.GroupId = groupId;
-            request.Topics = [.. topics.Select(
-                topic => new OffsetFetchRequest.OffsetFetchRequestTopic { Name = topic.Key, PartitionIndexes = [.. topic] })];
+            request.Topics =
+            [
+                .. topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopic
+                {
+                    Name = topic.Key,
+                    PartitionIndexes = [.. topic],
+                }),
+            ];
             return request;
         }
 
-        request.Groups.Add(new OffsetFetchRequest.OffsetFetchRequestGroup
-        {
-            GroupId = groupId, MemberEpoch = -1,
-            Topics = [.. topics.Select(
-                topic => new OffsetFetchRequest.OffsetFetchRequestTopics { Name = topic.Key, PartitionIndexes = [.. topic] })],
-        });
+        request.Groups.Add(
+            new OffsetFetchRequest.OffsetFetchRequestGroup
+            {
+                GroupId = groupId,
+                MemberEpoch = -1,
+                Topics =
+                [
+                    .. topics.Select(topic => new OffsetFetchRequest.OffsetFetchRequestTopics
+                    {
+                        Name = topic.Key,
+                        PartitionIndexes = [.. topic],
+                    }),
+                ],
+            }
+        );
         return request;
     }
 
     /// <summary>Returns the first error that a retry can fix, possibly at another coordinator.</summary>
     private static ErrorCode FindRetriableError(IEnumerable<ErrorCode> errors) =>
-        errors.FirstOrDefault(error => error is ErrorCode.NotCoordinator
-        or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress or ErrorCode.UnstableOffsetCommit
-        or ErrorCode.RequestTimedOut);
+        errors.FirstOrDefault(error =>
+            error
+                is ErrorCode.NotCoordinator
+                    or ErrorCode.CoordinatorNotAvailable
+                    or ErrorCode.CoordinatorLoadInProgress
+                    or ErrorCode.UnstableOffsetCommit
+                    or ErrorCode.RequestTimedOut
+        );
 
-    private static bool IsMembershipError(ErrorCode error) => error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration
-        or ErrorCode.RebalanceInProgress or ErrorCode.FencedInstanceId or ErrorCode.FencedMemberEpoch or ErrorCode.StaleMemberEpoch;
+    private static bool IsMembershipError(ErrorCode error) =>
+        error
+            is ErrorCode.UnknownMemberId
+                or ErrorCode.IllegalGeneration
+                or ErrorCode.RebalanceInProgress
+                or ErrorCode.FencedInstanceId
+                or ErrorCode.FencedMemberEpoch
+                or ErrorCode.StaleMemberEpoch;
 }

@@ -14,7 +14,8 @@ internal readonly record struct FoundOffset(long Offset, int LeaderEpoch, long T
 internal sealed class OffsetLookup
 {
     /// <summary>The special timestamps for the start and the end of the log.</summary>
-    public const long Earliest = -2, Latest = -1;
+    public const long Earliest = -2,
+        Latest = -1;
 
     private readonly ClientCore _core;
     private readonly HashSet<TopicPartition> _remaining;
@@ -24,12 +25,20 @@ internal sealed class OffsetLookup
     private readonly Action<CallFailure?> _done;
     private readonly LoopTimer _retryTimer;
     private readonly long _deadlineUs;
-    private CallFailure? _lastFailure, _finalFailure;
-    private int _inFlight, _attempts;
+    private CallFailure? _lastFailure,
+        _finalFailure;
+    private int _inFlight,
+        _attempts;
 
     private OffsetLookup(
-        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long timeoutMs,
-        Action<TopicPartition, FoundOffset> found, Action<CallFailure?> done)
+        ClientCore core,
+        IEnumerable<TopicPartition> partitions,
+        Func<TopicPartition, long> getTime,
+        bool readsCommitted,
+        long timeoutMs,
+        Action<TopicPartition, FoundOffset> found,
+        Action<CallFailure?> done
+    )
     {
         (_core, _remaining, _getTime, _found, _done) = (core, [.. partitions], getTime, found, done);
         _isolation = (sbyte)(readsCommitted ? 1 : 0);
@@ -44,30 +53,53 @@ internal sealed class OffsetLookup
     /// <param name="timeoutMs">The time limit for all attempts.</param>
     /// <param name="done">Called once with the offsets found, and with a failure if some are missing.</param>
     public static void Start(
-        ClientCore core, IReadOnlyDictionary<TopicPartition, long> times, bool readsCommitted, long timeoutMs,
-        Action<Dictionary<TopicPartition, FoundOffset>, CallFailure?> done)
+        ClientCore core,
+        IReadOnlyDictionary<TopicPartition, long> times,
+        bool readsCommitted,
+        long timeoutMs,
+        Action<Dictionary<TopicPartition, FoundOffset>, CallFailure?> done
+    )
     {
         var found = new Dictionary<TopicPartition, FoundOffset>();
-        Start(core, times.Keys, topicPartition => times[topicPartition], readsCommitted, timeoutMs,
-            (topicPartition, offset) => found[topicPartition] = offset, failure => done(found, failure));
+        Start(
+            core,
+            times.Keys,
+            topicPartition => times[topicPartition],
+            readsCommitted,
+            timeoutMs,
+            (topicPartition, offset) => found[topicPartition] = offset,
+            failure => done(found, failure)
+        );
     }
 
     /// <summary>
     /// Starts a lookup that reports each offset immediately, so that a partition without a leader does not delay the others.
     /// </summary>
     public static void Start(
-        ClientCore core, IEnumerable<TopicPartition> partitions, Func<TopicPartition, long> getTime, bool readsCommitted, long timeoutMs,
-        Action<TopicPartition, FoundOffset> found, Action<CallFailure?> done) =>
-        new OffsetLookup(core, partitions, getTime, readsCommitted, timeoutMs, found, done).StartRound();
+        ClientCore core,
+        IEnumerable<TopicPartition> partitions,
+        Func<TopicPartition, long> getTime,
+        bool readsCommitted,
+        long timeoutMs,
+        Action<TopicPartition, FoundOffset> found,
+        Action<CallFailure?> done
+    ) => new OffsetLookup(core, partitions, getTime, readsCommitted, timeoutMs, found, done).StartRound();
 
     private void StartRound()
     {
         var remainingMs = (_deadlineUs - _core.Loop.NowUs) / 1000;
         if (_remaining.Count == 0 || remainingMs <= 0 || _finalFailure is not null)
         {
-            _done(_remaining.Count == 0 ? null : _finalFailure ?? _lastFailure
-                ?? new CallFailure(
-                    ErrorCode.RequestTimedOut, $"timed out waiting for a leader of {string.Join(", ", _remaining.Take(5))}"));
+            _done(
+                _remaining.Count == 0
+                    ? null
+                    : _finalFailure
+                        ?? _lastFailure
+                        ?? new CallFailure(
+                            ErrorCode.RequestTimedOut,
+                            $"timed out waiting for a leader of {string.Join(", ", _remaining.Take(5))}"
+                        )
+            );
             return;
         }
 
@@ -83,8 +115,12 @@ internal sealed class OffsetLookup
             }
 
             _inFlight++;
-            SendListOffsets(view, leader.Key,
-                [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))], remainingMs);
+            SendListOffsets(
+                view,
+                leader.Key,
+                [.. leader.Select(topicPartition => KeyValuePair.Create(topicPartition, _getTime(topicPartition)))],
+                remainingMs
+            );
         }
 
         OnResponse();
@@ -105,39 +141,49 @@ internal sealed class OffsetLookup
 
     private void SendListOffsets(ClusterView view, int node, KeyValuePair<TopicPartition, long>[] partitions, long timeoutMs) =>
         new RetryingRequest<ListOffsetsResponse>
-    {
-        Target = new RequestTarget.Node(node),
-        CreateRequest = _ => new ListOffsetsRequest
         {
-            ReplicaId = -1, IsolationLevel = _isolation,
-            Topics = [.. partitions.GroupBy(each => each.Key.Topic).Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+            Target = new RequestTarget.Node(node),
+            CreateRequest = _ => new ListOffsetsRequest
             {
-                Name = topic.Key,
-                Partitions = [.. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+                ReplicaId = -1,
+                IsolationLevel = _isolation,
+                Topics =
+                [
+                    .. partitions
+                        .GroupBy(each => each.Key.Topic)
+                        .Select(topic => new ListOffsetsRequest.ListOffsetsTopic
+                        {
+                            Name = topic.Key,
+                            Partitions =
+                            [
+                                .. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
+                                {
+                                    PartitionIndex = each.Key.Partition,
+                                    Timestamp = each.Value,
+                                    CurrentLeaderEpoch = view.Topics[topic.Key].Partitions[each.Key.Partition].LeaderEpoch,
+                                }),
+                            ],
+                        }),
+                ],
+            },
+            OnCompleted = (response, failure) =>
+            {
+                if (failure is not null)
                 {
-                    PartitionIndex = each.Key.Partition, Timestamp = each.Value,
-                    CurrentLeaderEpoch = view.Topics[topic.Key].Partitions[each.Key.Partition].LeaderEpoch,
-                })],
-            })],
-        },
-        OnCompleted = (response, failure) =>
-        {
-            if (failure is not null)
-            {
-                RecordFailure(failure);
-            }
-
-            foreach (var topic in response?.Topics ?? [])
-            {
-                foreach (var partition in topic.Partitions)
-                {
-                    ApplyResult(new TopicPartition(topic.Name, partition.PartitionIndex), partition);
+                    RecordFailure(failure);
                 }
-            }
 
-            OnResponse();
-        },
-    }.Start(_core, Math.Min(timeoutMs, _core.Settings.RequestTimeoutMs));
+                foreach (var topic in response?.Topics ?? [])
+                {
+                    foreach (var partition in topic.Partitions)
+                    {
+                        ApplyResult(new TopicPartition(topic.Name, partition.PartitionIndex), partition);
+                    }
+                }
+
+                OnResponse();
+            },
+        }.Start(_core, Math.Min(timeoutMs, _core.Settings.RequestTimeoutMs));
 
     private void ApplyResult(TopicPartition topicPartition, ListOffsetsResponse.ListOffsetsPartitionResponse partition)
     {
@@ -177,8 +223,9 @@ internal sealed class OffsetLookup
     }
 
     private static int FindLeader(ClusterView view, TopicPartition topicPartition) =>
-        view.Topics.TryGetValue(topicPartition.Topic, out var topic) && topicPartition.Partition < topic.Partitions.Length
-            && view.Brokers.ContainsKey(topic.Partitions[topicPartition.Partition].Leader)
-                ? topic.Partitions[topicPartition.Partition].Leader
-                : -1;
+        view.Topics.TryGetValue(topicPartition.Topic, out var topic)
+        && topicPartition.Partition < topic.Partitions.Length
+        && view.Brokers.ContainsKey(topic.Partitions[topicPartition.Partition].Leader)
+            ? topic.Partitions[topicPartition.Partition].Leader
+            : -1;
 }

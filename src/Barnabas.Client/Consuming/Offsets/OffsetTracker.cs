@@ -10,7 +10,8 @@ internal sealed class OffsetTracker(PartitionRun run)
 {
     private readonly Lock _lock = new();
     private Entry[] _ring = new Entry[16];
-    private int _first, _count;
+    private int _first,
+        _count;
     private long _readTo = run.Start;
     private int _epoch = -1;
 

@@ -28,7 +28,8 @@ internal enum RunState
 /// <param name="epoch">The leader epoch of the record before <paramref name="start"/>, or -1 if it is unknown.</param>
 internal sealed class PartitionRun(TopicPartition partition, long start, int epoch)
 {
-    private long _processedTo = start, _deliveredTo = start;
+    private long _processedTo = start,
+        _deliveredTo = start;
     private int _processedEpoch = epoch;
     private volatile RunState _state;
     private int _activeWork;

@@ -14,9 +14,11 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     private readonly Dictionary<string, (Uuid Id, int Partitions)> _firstSeen = new(StringComparer.Ordinal);
 
     /// <summary>Creates the failure for an invalid position under <c>auto.offset.reset=none</c>.</summary>
-    public static CallFailure CreateNoPolicyFailure(TopicPartition partition, string reason) => new(
-        ErrorCode.OffsetOutOfRange,
-        $"Cannot read {partition}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset");
+    public static CallFailure CreateNoPolicyFailure(TopicPartition partition, string reason) =>
+        new(
+            ErrorCode.OffsetOutOfRange,
+            $"Cannot read {partition}: {reason}, and auto.offset.reset=none. Seek to an offset, or set auto.offset.reset"
+        );
 
     /// <summary>
     /// Records the initial partition counts. A partition that is added later is read from its beginning, because all its records are new.
@@ -74,16 +76,16 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         else if (divergingOffset < 0)
         {
             Lookup(partition, OffsetLookup.Earliest, done, first => Lookup(partition, OffsetLookup.Latest, done, end =>
-            {
-                if (offset >= first && offset <= end)
                 {
-                    done(offset, null);
-                }
-                else
-                {
-                    ResetOutOfRange(partition, $"offset {offset} is out of range (the log has offsets {first} to {end})", done);
-                }
-            }));
+                    if (offset >= first && offset <= end)
+                    {
+                        done(offset, null);
+                    }
+                    else
+                    {
+                        ResetOutOfRange(partition, $"offset {offset} is out of range (the log has offsets {first} to {end})", done);
+                    }
+                }));
         }
         else if (settings.Reset == OffsetReset.None)
         {
@@ -92,13 +94,17 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         else
         {
             core.Settings.OnWarning(
-                $"{partition}: the log was truncated before the position {offset}. Reading continues at offset {divergingOffset}");
+                $"{partition}: the log was truncated before the position {offset}. Reading continues at offset {divergingOffset}"
+            );
             done(divergingOffset, null);
         }
     }
 
     private void FindInitial(
-        IReadOnlyCollection<TopicPartition> partitions, Action<TopicPartition, Position> found, Action<CallFailure?> done)
+        IReadOnlyCollection<TopicPartition> partitions,
+        Action<TopicPartition, Position> found,
+        Action<CallFailure?> done
+    )
     {
         if (partitions.Count > 0 && settings.Reset == OffsetReset.None)
         {
@@ -117,12 +123,14 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
                     warns = false;
                     core.Settings.OnWarning(
                         $"Group {settings.Member!.GroupId} has no committed offset for {partition} and starts at the end, "
-                        + $"offset {offset}. To read existing records, set auto.offset.reset=earliest");
+                            + $"offset {offset}. To read existing records, set auto.offset.reset=earliest"
+                    );
                 }
 
                 found(partition, new Position(offset, -1, IsCommitted: false));
             },
-            done);
+            done
+        );
     }
 
     private void ResetOutOfRange(TopicPartition partition, string reason, Action<long, CallFailure?> done)
@@ -134,21 +142,29 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         }
 
         var target = -1L;
-        Reset([partition], _ => GetPolicyTime(), (_, offset) => target = offset, failure =>
-        {
-            if (failure is null)
+        Reset(
+            [partition],
+            _ => GetPolicyTime(),
+            (_, offset) => target = offset,
+            failure =>
             {
-                core.Settings.OnWarning($"{partition}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
-            }
+                if (failure is null)
+                {
+                    core.Settings.OnWarning($"{partition}: {reason}. Reading continues at offset {target}, as auto.offset.reset specifies");
+                }
 
-            done(target, failure);
-        });
+                done(target, failure);
+            }
+        );
     }
 
     /// <summary>Looks up offsets by time. A partition without a record at or after its time gets its end offset.</summary>
     private void Reset(
-        IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, long> getTime, Action<TopicPartition, long> found,
-        Action<CallFailure?> done)
+        IReadOnlyCollection<TopicPartition> partitions,
+        Func<TopicPartition, long> getTime,
+        Action<TopicPartition, long> found,
+        Action<CallFailure?> done
+    )
     {
         var (running, firstFailure) = (0, (CallFailure?)null);
         Start(partitions, getTime, (partition, offset) =>
@@ -159,17 +175,21 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
                 return;
             }
 
-            Start([partition], _ => OffsetLookup.Latest, (_, end) =>
-            {
-                if (end.Offset >= 0)
+            Start(
+                [partition],
+                _ => OffsetLookup.Latest,
+                (_, end) =>
                 {
-                    found(partition, end.Offset);
+                    if (end.Offset >= 0)
+                    {
+                        found(partition, end.Offset);
+                    }
+                    else
+                    {
+                        firstFailure ??= NonRetriableErrors.Create("ListOffsets", partition.ToString(), ErrorCode.OffsetNotAvailable);
+                    }
                 }
-                else
-                {
-                    firstFailure ??= NonRetriableErrors.Create("ListOffsets", partition.ToString(), ErrorCode.OffsetNotAvailable);
-                }
-            });
+            );
         });
 
         void Start(IEnumerable<TopicPartition> subset, Func<TopicPartition, long> time, Action<TopicPartition, FoundOffset> onFound)
@@ -187,28 +207,37 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
     }
 
     /// <summary>Whether the partition was added, or its topic recreated, while this consumer was running.</summary>
-    private bool IsNew(TopicPartition partition) => _firstSeen.TryGetValue(partition.Topic, out var first)
-        && (partition.Partition >= first.Partitions
-            || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(partition.Topic)?.Id != first.Id));
+    private bool IsNew(TopicPartition partition) =>
+        _firstSeen.TryGetValue(partition.Topic, out var first)
+        && (
+            partition.Partition >= first.Partitions
+            || (first.Id != Uuid.Zero && core.Metadata.View.Topics.GetValueOrDefault(partition.Topic)?.Id != first.Id)
+        );
 
-    private long GetPolicyTime() => settings.Reset switch
-    {
-        OffsetReset.Earliest => OffsetLookup.Earliest,
-        OffsetReset.Latest => OffsetLookup.Latest,
-        _ => Math.Max(0, core.Loop.NowWallMs - settings.ResetDurationMs),
-    };
-
-    private void Lookup(TopicPartition partition, long time, Action<long, CallFailure?> failed, Action<long> found) => OffsetLookup.Start(
-        core, new Dictionary<TopicPartition, long> { [partition] = time }, readsCommitted: false, settings.CallTimeoutMs,
-        (offsets, failure) =>
+    private long GetPolicyTime() =>
+        settings.Reset switch
         {
-            if (failure is null)
+            OffsetReset.Earliest => OffsetLookup.Earliest,
+            OffsetReset.Latest => OffsetLookup.Latest,
+            _ => Math.Max(0, core.Loop.NowWallMs - settings.ResetDurationMs),
+        };
+
+    private void Lookup(TopicPartition partition, long time, Action<long, CallFailure?> failed, Action<long> found) =>
+        OffsetLookup.Start(
+            core,
+            new Dictionary<TopicPartition, long> { [partition] = time },
+            readsCommitted: false,
+            settings.CallTimeoutMs,
+            (offsets, failure) =>
             {
-                found(offsets[partition].Offset);
+                if (failure is null)
+                {
+                    found(offsets[partition].Offset);
+                }
+                else
+                {
+                    failed(-1, failure);
+                }
             }
-            else
-            {
-                failed(-1, failure);
-            }
-        });
+        );
 }

@@ -21,8 +21,10 @@ internal sealed class AcknowledgementResults(ShareSettings settings, Action<stri
         _results[partition] = _results.GetValueOrDefault(partition) ?? error;
         foreach (var ranges in error is null ? [] : sent.Reported.GroupBy(range => (AcknowledgeType)range.Type))
         {
-            long[] offsets = [.. ranges.SelectMany(
-                range => Enumerable.Range(0, (int)(range.Last - range.First + 1)).Select(step => range.First + step))];
+            long[] offsets =
+            [
+                .. ranges.SelectMany(range => Enumerable.Range(0, (int)(range.Last - range.First + 1)).Select(step => range.First + step)),
+            ];
             Report(new AcknowledgementFailure(partition, offsets, ranges.Key, error!));
         }
     }

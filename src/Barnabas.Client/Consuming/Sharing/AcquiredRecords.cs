@@ -41,7 +41,10 @@ internal sealed class AcquiredRecords
         var first = ranges[0].FirstOffset;
         var fetched = new CompletedFetch(new PartitionRun(partition.TopicPartition, first, -1), frame, 0, length, [])
         {
-            Position = first, PositionEpoch = -1, EndOffset = length > 0 ? last.NextOffset : first, EndEpoch = -1,
+            Position = first,
+            PositionEpoch = -1,
+            EndOffset = length > 0 ? last.NextOffset : first,
+            EndEpoch = -1,
         };
         using var cursor = new RecordCursor(settings);
         try
@@ -93,9 +96,16 @@ internal sealed class AcquiredRecords
                 if (cursor.Offset >= next)
                 {
                     AddMissing(next, cursor.Offset - 1, isProven: true);
-                    _records.Add(new AcquiredRecord(
-                        cursor.Offset, timestampMs, cursor.Batch.PartitionLeaderEpoch, range.DeliveryCount, _bytes.WrittenCount,
-                        cursor.RecordBytes.Length));
+                    _records.Add(
+                        new AcquiredRecord(
+                            cursor.Offset,
+                            timestampMs,
+                            cursor.Batch.PartitionLeaderEpoch,
+                            range.DeliveryCount,
+                            _bytes.WrittenCount,
+                            cursor.RecordBytes.Length
+                        )
+                    );
                     _bytes.Write(cursor.RecordBytes);
                     next = cursor.Offset + 1;
                 }

@@ -17,13 +17,17 @@ internal sealed record Acknowledgements(Acquisition Acquisition, List<Acknowledg
 internal sealed class Acquisition
 {
     // The other states are the values of AcknowledgeType. A returned record is released without having been delivered.
-    private const int Buffered = 0, Delivered = -1, Returned = -2, Sent = -3;
+    private const int Buffered = 0,
+        Delivered = -1,
+        Returned = -2,
+        Sent = -3;
 
     private readonly int[] _states;
     private readonly CancellationTokenSource _lost = new();
     private CallFailure? _failure;
     private long _lastProgressMs = Environment.TickCount64;
-    private int _nextToDeliver, _sentCount;
+    private int _nextToDeliver,
+        _sentCount;
     private bool _hasUnsentMissing;
 
     public Acquisition(AcquiredRecords records, ShareConsumerCore owner)

@@ -6,7 +6,8 @@ namespace Barnabas.Client.Consuming.Sharing;
 /// </summary>
 internal sealed class FetchPacer
 {
-    private const int TargetMs = 1000, MaxGrowth = 4;
+    private const int TargetMs = 1000,
+        MaxGrowth = 4;
 
     /// <summary>The number of records for the next fetch.</summary>
     public int Limit { get; private set; } = 1;

@@ -15,7 +15,8 @@ internal sealed record SharePartitionResult(ErrorCode AcknowledgeError, ErrorCod
 internal sealed class ShareCall : ConnectionCall
 {
     /// <summary>Version 2 adds renewals and the acquire mode.</summary>
-    private const short LowestVersion = 1, HighestVersion = 2;
+    private const short LowestVersion = 1,
+        HighestVersion = 2;
 
     private readonly IMessage _request;
     private readonly ConsumerSettings _settings;
@@ -30,29 +31,54 @@ internal sealed class ShareCall : ConnectionCall
     /// <param name="settings">The settings for reading records.</param>
     /// <param name="onCompleted">Called on the loop.</param>
     public ShareCall(
-        ShareFetchRequest request, HashSet<SharePartition> wanted, HashSet<SharePartition> current, List<Acknowledgements> sent,
-        ConsumerSettings settings, Action<ShareCall> onCompleted)
+        ShareFetchRequest request,
+        HashSet<SharePartition> wanted,
+        HashSet<SharePartition> current,
+        List<Acknowledgements> sent,
+        ConsumerSettings settings,
+        Action<ShareCall> onCompleted
+    )
         : this(ApiKey.ShareFetch, request, wanted, sent, settings, onCompleted)
     {
         var ranges = GetRanges(sent);
-        request.Topics = [.. wanted.Where(each => !current.Contains(each) || ranges.Contains(each)).GroupBy(each => each.TopicId).Select(
-            topic => new ShareFetchRequest.FetchTopic
-            {
-                TopicId = topic.Key,
-                Partitions = [.. topic.Select(each => new ShareFetchRequest.FetchPartition
+        request.Topics =
+        [
+            .. wanted
+                .Where(each => !current.Contains(each) || ranges.Contains(each))
+                .GroupBy(each => each.TopicId)
+                .Select(topic => new ShareFetchRequest.FetchTopic
                 {
-                    PartitionIndex = each.TopicPartition.Partition,
-                    AcknowledgementBatches = [.. ranges[each].Select(range => new ShareFetchRequest.AcknowledgementBatch
-                    {
-                        FirstOffset = range.First, LastOffset = range.Last, AcknowledgeTypes = [range.Type],
-                    })],
-                })],
-            })];
-        request.ForgottenTopicsData = [.. current.Except(wanted).GroupBy(each => each.TopicId).Select(
-            topic => new ShareFetchRequest.ForgottenTopic
-            {
-                TopicId = topic.Key, Partitions = [.. topic.Select(each => each.TopicPartition.Partition)],
-            })];
+                    TopicId = topic.Key,
+                    Partitions =
+                    [
+                        .. topic.Select(each => new ShareFetchRequest.FetchPartition
+                        {
+                            PartitionIndex = each.TopicPartition.Partition,
+                            AcknowledgementBatches =
+                            [
+                                .. ranges[each]
+                                    .Select(range => new ShareFetchRequest.AcknowledgementBatch
+                                    {
+                                        FirstOffset = range.First,
+                                        LastOffset = range.Last,
+                                        AcknowledgeTypes = [range.Type],
+                                    }),
+                            ],
+                        }),
+                    ],
+                }),
+        ];
+        request.ForgottenTopicsData =
+        [
+            .. current
+                .Except(wanted)
+                .GroupBy(each => each.TopicId)
+                .Select(topic => new ShareFetchRequest.ForgottenTopic
+                {
+                    TopicId = topic.Key,
+                    Partitions = [.. topic.Select(each => each.TopicPartition.Partition)],
+                }),
+        ];
     }
 
     /// <summary>Creates an acknowledgement without a fetch, and adds the partitions to the request.</summary>
@@ -60,23 +86,41 @@ internal sealed class ShareCall : ConnectionCall
         : this(ApiKey.ShareAcknowledge, request, sent.Select(each => each.Acquisition.Records.Partition), sent, settings, onCompleted)
     {
         IsRenewal = request.IsRenewAck;
-        request.Topics = [.. GetRanges(sent).GroupBy(each => each.Key.TopicId).Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
-        {
-            TopicId = topic.Key,
-            Partitions = [.. topic.Select(each => new ShareAcknowledgeRequest.AcknowledgePartition
-            {
-                PartitionIndex = each.Key.TopicPartition.Partition,
-                AcknowledgementBatches = [.. each.Select(range => new ShareAcknowledgeRequest.AcknowledgementBatch
+        request.Topics =
+        [
+            .. GetRanges(sent)
+                .GroupBy(each => each.Key.TopicId)
+                .Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
                 {
-                    FirstOffset = range.First, LastOffset = range.Last, AcknowledgeTypes = [range.Type],
-                })],
-            })],
-        })];
+                    TopicId = topic.Key,
+                    Partitions =
+                    [
+                        .. topic.Select(each => new ShareAcknowledgeRequest.AcknowledgePartition
+                        {
+                            PartitionIndex = each.Key.TopicPartition.Partition,
+                            AcknowledgementBatches =
+                            [
+                                .. each.Select(range => new ShareAcknowledgeRequest.AcknowledgementBatch
+                                {
+                                    FirstOffset = range.First,
+                                    LastOffset = range.Last,
+                                    AcknowledgeTypes = [range.Type],
+                                }),
+                            ],
+                        }),
+                    ],
+                }),
+        ];
     }
 
     private ShareCall(
-        ApiKey api, IMessage request, IEnumerable<SharePartition> partitions, List<Acknowledgements> sent, ConsumerSettings settings,
-        Action<ShareCall> onCompleted)
+        ApiKey api,
+        IMessage request,
+        IEnumerable<SharePartition> partitions,
+        List<Acknowledgements> sent,
+        ConsumerSettings settings,
+        Action<ShareCall> onCompleted
+    )
         : base(api, LowestVersion, HighestVersion)
     {
         (_request, Sent, _settings, _onCompleted) = (request, sent, settings, onCompleted);
@@ -107,15 +151,25 @@ internal sealed class ShareCall : ConnectionCall
         {
             var fetched = MessageCodec.Decode<ShareFetchResponse>(response.Body, Version);
             (Error, LockMs) = (fetched.ErrorCode, fetched.AcquisitionLockTimeoutMs);
-            fetched.Responses.ForEach(topic => topic.Partitions.ForEach(data => AddResult(topic.TopicId, data.PartitionIndex, partition =>
-                new(data.AcknowledgeErrorCode, data.ErrorCode, data.AcquiredRecords.Count == 0 ? null : new(partition, data, _settings)))));
+            fetched.Responses.ForEach(topic =>
+                topic.Partitions.ForEach(data =>
+                    AddResult(topic.TopicId, data.PartitionIndex, partition =>
+                        new(
+                            data.AcknowledgeErrorCode,
+                            data.ErrorCode,
+                            data.AcquiredRecords.Count == 0 ? null : new(partition, data, _settings)
+                        )
+                    )
+                )
+            );
         }
         else
         {
             var confirmed = MessageCodec.Decode<ShareAcknowledgeResponse>(response.Body, Version);
             (Error, LockMs) = (confirmed.ErrorCode, confirmed.AcquisitionLockTimeoutMs);
-            confirmed.Responses.ForEach(
-                topic => topic.Partitions.ForEach(data => AddResult(topic.TopicId, data.PartitionIndex, _ => new(data.ErrorCode))));
+            confirmed.Responses.ForEach(topic =>
+                topic.Partitions.ForEach(data => AddResult(topic.TopicId, data.PartitionIndex, _ => new(data.ErrorCode)))
+            );
         }
     }
 
@@ -124,7 +178,8 @@ internal sealed class ShareCall : ConnectionCall
     /// <summary>Returns the ranges of each partition in ascending order, which brokers require.</summary>
     private static ILookup<SharePartition, AcknowledgedRange> GetRanges(List<Acknowledgements> sent) =>
         sent.SelectMany(each => each.Ranges, (each, range) => (each.Acquisition.Records.Partition, Range: range))
-            .OrderBy(each => each.Range.First).ToLookup(each => each.Partition, each => each.Range);
+            .OrderBy(each => each.Range.First)
+            .ToLookup(each => each.Partition, each => each.Range);
 
     private void AddResult(Uuid topicId, int index, Func<SharePartition, SharePartitionResult> create)
     {

@@ -19,13 +19,19 @@ internal sealed class ShareConsumerCore
     private readonly Queue<Acquisition> _buffered = new();
     private readonly ShareFetcher _fetcher;
     private readonly TopicWatch _topics;
-    private readonly LoopTimer _lingerTimer, _releaseTimer, _pollTimer, _closeTimer;
+    private readonly LoopTimer _lingerTimer,
+        _releaseTimer,
+        _pollTimer,
+        _closeTimer;
     private TaskCompletionSource<Acquisition?>? _waiter;
     private CallFailure? _failure;
     private Action? _onClosed;
-    private int _demand, _isLingering, _isReading;
+    private int _demand,
+        _isLingering,
+        _isReading;
     private bool _wantsRecords;
-    private volatile bool _isClosing, _isSubscribed;
+    private volatile bool _isClosing,
+        _isSubscribed;
     private volatile int _lockMs;
 
     public ShareConsumerCore(ClientCore client, ShareSettings settings)
@@ -68,7 +74,11 @@ internal sealed class ShareConsumerCore
     public int Demand => _waiter is null ? 0 : _demand;
 
     /// <summary>The lock duration that a broker last reported, or 0. Safe on any thread.</summary>
-    public int LockMs { get => _lockMs; set => _lockMs = value; }
+    public int LockMs
+    {
+        get => _lockMs;
+        set => _lockMs = value;
+    }
 
     /// <summary>Whether disposal has begun. Safe on any thread.</summary>
     public bool IsClosing => _isClosing;
@@ -97,9 +107,11 @@ internal sealed class ShareConsumerCore
     {
         if (!_isSubscribed || Interlocked.Exchange(ref _isReading, 1) == 1)
         {
-            throw new InvalidOperationException(_isSubscribed
-                ? "Another loop is already reading from this consumer. Use HandleAsync to process records concurrently."
-                : "The consumer has no topics. Call Subscribe before reading.");
+            throw new InvalidOperationException(
+                _isSubscribed
+                    ? "Another loop is already reading from this consumer. Use HandleAsync to process records concurrently."
+                    : "The consumer has no topics. Call Subscribe before reading."
+            );
         }
 
         Client.Run(() =>
@@ -129,12 +141,13 @@ internal sealed class ShareConsumerCore
     }
 
     /// <summary>Withdraws the read loop's demand, while its records remain in progress. Safe on any thread.</summary>
-    public void StopFetching() => Client.Run(() =>
-    {
-        (_waiter, _failure, _wantsRecords) = (null, null, false);
-        _releaseTimer.Set(KeepWithoutReaderMs);
-        _pollTimer.Set(Settings.Consumer.MaxPollIntervalMs);
-    });
+    public void StopFetching() =>
+        Client.Run(() =>
+        {
+            (_waiter, _failure, _wantsRecords) = (null, null, false);
+            _releaseTimer.Set(KeepWithoutReaderMs);
+            _pollTimer.Set(Settings.Consumer.MaxPollIntervalMs);
+        });
 
     /// <summary>Frees the consumer for another read loop. Safe on any thread.</summary>
     public void EndReading()
@@ -158,22 +171,24 @@ internal sealed class ShareConsumerCore
     }
 
     /// <summary>Renews the locks of an acquisition now. Safe on any thread.</summary>
-    public void Renew(Acquisition acquisition) => Client.Run(() =>
-    {
-        acquisition.NoteProgress();
-        acquisition.IsRenewalRequested = true;
-        _fetcher.SendRequests();
-        if (acquisition is { Failure: not null, IsRenewalRequested: true })
+    public void Renew(Acquisition acquisition) =>
+        Client.Run(() =>
         {
-            Results.Add(acquisition.CollectRenewals(), acquisition.Failure);
-        }
-    });
+            acquisition.NoteProgress();
+            acquisition.IsRenewalRequested = true;
+            _fetcher.SendRequests();
+            if (acquisition is { Failure: not null, IsRenewalRequested: true })
+            {
+                Results.Add(acquisition.CollectRenewals(), acquisition.Failure);
+            }
+        });
 
     /// <summary>Sends the pending acknowledgements, and returns the results since the last commit. Safe on any thread.</summary>
     public Task<IReadOnlyDictionary<TopicPartition, BarnabasException?>> CommitAsync()
     {
         var committed = new TaskCompletionSource<IReadOnlyDictionary<TopicPartition, BarnabasException?>>(
-            TaskCreationOptions.RunContinuationsAsynchronously);
+            TaskCreationOptions.RunContinuationsAsynchronously
+        );
         Client.Run(() =>
         {
             Results.BeginCommit();
@@ -199,7 +214,8 @@ internal sealed class ShareConsumerCore
             _onClosed = closed.SetResult;
             _closeTimer.Set(IsReading ? Settings.Consumer.CloseTimeoutMs / 2 : 0);
         });
-        await Task.WhenAll(left.Task, closed.Task).WaitAsync(TimeSpan.FromMilliseconds(Settings.Consumer.CloseTimeoutMs))
+        await Task.WhenAll(left.Task, closed.Task)
+            .WaitAsync(TimeSpan.FromMilliseconds(Settings.Consumer.CloseTimeoutMs))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var failure = new CallFailure(ErrorCode.RequestTimedOut, "the consumer was disposed before the broker responded");
         Client.Run(() => _fetcher.Abort(failure));

@@ -11,8 +11,11 @@ namespace Barnabas.Client.Consuming.Sharing;
 /// <param name="onFailure">Receives a handler's exception, and the acknowledgement that follows from it.</param>
 /// <param name="abort">Cancels the running handlers.</param>
 internal sealed class ShareDispatcher<TKey, TValue>(
-    ShareConsumerCore core, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
-    Action<ConsumeRecord<TKey, TValue>, Exception, AcknowledgeType> onFailure, CancellationToken abort)
+    ShareConsumerCore core,
+    Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask> handle,
+    Action<ConsumeRecord<TKey, TValue>, Exception, AcknowledgeType> onFailure,
+    CancellationToken abort
+)
 {
     /// <summary>Dispatches records until the read loop ends or <paramref name="stop"/> is canceled, then waits for the handlers.</summary>
     public async Task RunAsync(ShareReadLoop<TKey, TValue> reader, int concurrency, CancellationToken stop)

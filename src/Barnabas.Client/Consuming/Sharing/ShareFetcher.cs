@@ -29,13 +29,15 @@ internal sealed class ShareFetcher
     public void Flush(Action? done = null)
     {
         var remaining = _sessions.Count + 1;
-        var countDown = done is null ? null : new Action(() =>
-        {
-            if (--remaining == 0)
+        var countDown = done is null
+            ? null
+            : new Action(() =>
             {
-                done();
-            }
-        });
+                if (--remaining == 0)
+                {
+                    done();
+                }
+            });
         foreach (var session in _sessions.Values)
         {
             session.Flush(countDown);
@@ -146,8 +148,10 @@ internal sealed class ShareFetcher
 
     private void Fetch(ClusterView view, Dictionary<int, HashSet<SharePartition>> wanted)
     {
-        var sources = wanted.Keys.Select(node => (Node: node, Session: _sessions[node]))
-            .Where(each => !IsBackingOff(each.Session.BackoffUntilUs) && each.Session is { IsDraining: false, IsOverdue: false }).ToList();
+        var sources = wanted
+            .Keys.Select(node => (Node: node, Session: _sessions[node]))
+            .Where(each => !IsBackingOff(each.Session.BackoffUntilUs) && each.Session is { IsDraining: false, IsOverdue: false })
+            .ToList();
         var waitMs = _core.Settings.Consumer.MaxFetchWaitMs;
         if (_core.Settings.AcquireMode == ShareAcquireMode.RecordLimit && sources.Count > 0)
         {
@@ -205,8 +209,14 @@ internal sealed class ShareFetcher
         var isNotable = !failure.Error.IsRetriable() || failure.Error is ErrorCode.ShareSessionLimitReached or ErrorCode.CorruptMessage;
         if (isNotable && failures is 1 or 10 or 100)
         {
-            _client.Settings.OnWarning($"{failure.Message}. The consumer retries. " + (failure.Error == ErrorCode.ShareSessionLimitReached
-                ? "Raise the broker's group.share.max.share.sessions" : "Check the broker's log"));
+            _client.Settings.OnWarning(
+                $"{failure.Message}. The consumer retries. "
+                    + (
+                        failure.Error == ErrorCode.ShareSessionLimitReached
+                            ? "Raise the broker's group.share.max.share.sessions"
+                            : "Check the broker's log"
+                    )
+            );
         }
 
         _client.Metadata.Refresh();

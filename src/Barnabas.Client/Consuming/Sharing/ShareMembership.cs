@@ -12,7 +12,10 @@ namespace Barnabas.Client.Consuming.Sharing;
 /// </summary>
 internal sealed class ShareMembership
 {
-    private const int JoinEpoch = 0, LeaveEpoch = -1, HeartbeatTimeoutMs = 45_000, LeaveTimeoutMs = 5000;
+    private const int JoinEpoch = 0,
+        LeaveEpoch = -1,
+        HeartbeatTimeoutMs = 45_000,
+        LeaveTimeoutMs = 5000;
 
     /// <summary>
     /// The coordinator assigns a topic only after it has initialized the topic's state, and announces that in a later heartbeat. The first
@@ -25,8 +28,10 @@ internal sealed class ShareMembership
     private readonly GroupMemberHost _host;
     private readonly Action _onAssigned;
     private readonly Action<CallFailure> _fail;
-    private int _epoch, _heartbeats;
-    private bool _isJoined, _isInFlight;
+    private int _epoch,
+        _heartbeats;
+    private bool _isJoined,
+        _isInFlight;
 
     // Increases with each join or leave, so that stale responses are ignored.
     private int _attempt;
@@ -76,8 +81,15 @@ internal sealed class ShareMembership
 
         Reset();
         _host.Send<ShareGroupHeartbeatResponse>(
-            new ShareGroupHeartbeatRequest { GroupId = _settings.GroupId, MemberId = MemberId, MemberEpoch = LeaveEpoch }, LeaveTimeoutMs,
-            (_, _) => onLeft());
+            new ShareGroupHeartbeatRequest
+            {
+                GroupId = _settings.GroupId,
+                MemberId = MemberId,
+                MemberEpoch = LeaveEpoch,
+            },
+            LeaveTimeoutMs,
+            (_, _) => onLeft()
+        );
     }
 
     private void Reset()
@@ -97,7 +109,10 @@ internal sealed class ShareMembership
         // Every heartbeat has the subscription. The coordinator then repeats the assignment, so a lost response does not matter.
         var request = new ShareGroupHeartbeatRequest
         {
-            GroupId = _settings.GroupId, MemberId = MemberId, MemberEpoch = _epoch, RackId = _settings.Consumer.Rack,
+            GroupId = _settings.GroupId,
+            MemberId = MemberId,
+            MemberEpoch = _epoch,
+            RackId = _settings.Consumer.Rack,
             SubscribedTopicNames = [.. Topics],
         };
         var (attempt, topics) = (_attempt, Topics);
@@ -134,13 +149,15 @@ internal sealed class ShareMembership
         else
         {
             Reset();
-            _fail(failure
-                ?? new CallFailure(error, $"Cannot join share group {_settings.GroupId}: {Explain(error, response!.ErrorMessage)}"));
+            _fail(
+                failure ?? new CallFailure(error, $"Cannot join share group {_settings.GroupId}: {Explain(error, response!.ErrorMessage)}")
+            );
         }
     }
 
     private static string Explain(ErrorCode error, string? text) =>
-        $"{error.ProtocolName()}{(string.IsNullOrEmpty(text) ? "" : ": " + text.TrimEnd('.'))}" + error switch
+        $"{error.ProtocolName()}{(string.IsNullOrEmpty(text) ? "" : ": " + text.TrimEnd('.'))}"
+        + error switch
         {
             ErrorCode.GroupIdNotFound => ". A group of another type has this ID: choose another group.id, or delete that group",
             ErrorCode.UnsupportedVersion => ". Enable share groups by upgrading the cluster's feature share.version to 1 or higher",

@@ -25,8 +25,12 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
     /// <summary>Claims the consumer.</summary>
     /// <inheritdoc cref="ShareConsumerCore.BeginReading" path="/exception"/>
     public ShareReadLoop(
-        ShareConsumerCore core, IDeserializer<TKey> keys, IDeserializer<TValue> values, ShareAcknowledgementMode mode,
-        CancellationToken cancellationToken)
+        ShareConsumerCore core,
+        IDeserializer<TKey> keys,
+        IDeserializer<TValue> values,
+        ShareAcknowledgementMode mode,
+        CancellationToken cancellationToken
+    )
     {
         core.BeginReading();
         (_core, _keys, _values, _cancellationToken) = (core, keys, values, cancellationToken);
@@ -53,7 +57,9 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
 
             _pacer.OnProcessed(_delivered, Environment.TickCount64 - _takenMs);
             Detach();
-            _acquisition = await _core.TakeAsync(isPaced ? Math.Min(maxCount, _pacer.Limit) : maxCount).WaitAsync(_cancellationToken)
+            _acquisition = await _core
+                .TakeAsync(isPaced ? Math.Min(maxCount, _pacer.Limit) : maxCount)
+                .WaitAsync(_cancellationToken)
                 .ConfigureAwait(false);
             (_takenMs, maxCount) = (Environment.TickCount64, _acquisition is null ? 0 : maxCount);
         }
@@ -116,8 +122,14 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
             var key = _keys.Deserialize(record.Key.Span, !record.Key.HasValue);
             type = typeof(TValue);
             Current = new ConsumeRecord<TKey, TValue>(
-                acquisition.Run, acquired.Offset, acquired.LeaderEpoch, acquired.TimestampMs, key,
-                _values.Deserialize(record.Value.Span, !record.Value.HasValue), ConsumeHeaders.FromRecord(bytes, record.HeaderCount))
+                acquisition.Run,
+                acquired.Offset,
+                acquired.LeaderEpoch,
+                acquired.TimestampMs,
+                key,
+                _values.Deserialize(record.Value.Span, !record.Value.HasValue),
+                ConsumeHeaders.FromRecord(bytes, record.HeaderCount)
+            )
             {
                 DeliveryCount = acquired.DeliveryCount,
             };

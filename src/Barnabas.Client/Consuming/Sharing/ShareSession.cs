@@ -12,18 +12,21 @@ namespace Barnabas.Client.Consuming.Sharing;
 /// <param name="onResponse">Called after each request, with the failure of the whole request or null.</param>
 internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, ShareCall, CallFailure?> onResponse)
 {
-    private const int OpenEpoch = 0, CloseEpoch = -1;
+    private const int OpenEpoch = 0,
+        CloseEpoch = -1;
 
     /// <summary>The longest fetch wait while records are held, because their acknowledgements and renewals wait for the fetch.</summary>
     private const int MaxWaitWhileHoldingMs = 200;
 
     private readonly List<Acquisition> _held = [];
-    private List<Action> _awaitingNext = [], _awaitingCurrent = [];
+    private List<Action> _awaitingNext = [],
+        _awaitingCurrent = [];
     private HashSet<SharePartition> _partitions = [];
     private Connection? _connection;
     private ShareCall? _call;
     private int _epoch = OpenEpoch;
-    private bool _isFlushDue, _isEnding;
+    private bool _isFlushDue,
+        _isEnding;
 
     public bool IsBusy => _call is not null;
 
@@ -51,8 +54,10 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     public long BackoffUntilUs { get; private set; }
 
     /// <summary>When a lock next expires or needs a renewal.</summary>
-    public long NextDueUs => _held.Count == 0 ? long.MaxValue
-        : _held.Min(held => IsBusy || !core.MayRenew(held) ? held.ExpiresUs : Math.Min(held.ExpiresUs, held.RenewAtUs));
+    public long NextDueUs =>
+        _held.Count == 0
+            ? long.MaxValue
+            : _held.Min(held => IsBusy || !core.MayRenew(held) ? held.ExpiresUs : Math.Min(held.ExpiresUs, held.RenewAtUs));
 
     private long NowUs => core.Client.Loop.NowUs;
 
@@ -96,9 +101,15 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         }
 
         // The broker rejects all acknowledgements of a partition if one concerns an expired lock, so those are never sent.
-        Lose(held => held.ExpiresUs <= NowUs, static () => new CallFailure(
-            ErrorCode.InvalidRecordState, "the acquisition lock has expired. Process records faster, or raise the group's "
-            + "share.record.lock.duration.ms or the consumer's max.poll.interval.ms"));
+        Lose(
+            held => held.ExpiresUs <= NowUs,
+            static () =>
+                new CallFailure(
+                    ErrorCode.InvalidRecordState,
+                    "the acquisition lock has expired. Process records faster, or raise the group's "
+                        + "share.record.lock.duration.ms or the consumer's max.poll.interval.ms"
+                )
+        );
         if (IsBusy)
         {
             return;
@@ -147,8 +158,14 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         waitMs = _held.Count > 0 ? Math.Min(waitMs, MaxWaitWhileHoldingMs) : waitMs;
         var request = new ShareFetchRequest
         {
-            GroupId = core.Settings.GroupId, MemberId = core.MemberId, ShareSessionEpoch = _epoch, MaxWaitMs = waitMs,
-            MinBytes = settings.MinFetchBytes, MaxBytes = settings.MaxFetchBytes, MaxRecords = maxRecords, BatchSize = maxRecords,
+            GroupId = core.Settings.GroupId,
+            MemberId = core.MemberId,
+            ShareSessionEpoch = _epoch,
+            MaxWaitMs = waitMs,
+            MinBytes = settings.MinFetchBytes,
+            MaxBytes = settings.MaxFetchBytes,
+            MaxRecords = maxRecords,
+            BatchSize = maxRecords,
             ShareAcquireMode = (sbyte)core.Settings.AcquireMode,
         };
         var call = new ShareCall(request, wanted, _partitions, sent, settings, OnCompleted);
@@ -179,17 +196,25 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     private static CallFailure Describe(ShareCall call, string subject, ErrorCode error)
     {
         var failure = NonRetriableErrors.Create($"{call.Api}", subject, error);
-        return error != ErrorCode.InvalidRecordState ? failure : failure with
-        {
-            Message = $"{failure.Message}. The acquisition lock has ended"
-                + (call.IsRenewal ? ", or the group sets share.renew.acknowledge.enable=false" : ""),
-        };
+        return error != ErrorCode.InvalidRecordState
+            ? failure
+            : failure with
+            {
+                Message =
+                    $"{failure.Message}. The acquisition lock has ended"
+                    + (call.IsRenewal ? ", or the group sets share.renew.acknowledge.enable=false" : ""),
+            };
     }
 
     private List<Acknowledgements> Collect(HashSet<SharePartition>? only = null)
     {
-        List<Acknowledgements> sent = [.. _held.Where(held => only?.Contains(held.Records.Partition) != false)
-            .Select(held => held.Collect()).OfType<Acknowledgements>()];
+        List<Acknowledgements> sent =
+        [
+            .. _held
+                .Where(held => only?.Contains(held.Records.Partition) != false)
+                .Select(held => held.Collect())
+                .OfType<Acknowledgements>(),
+        ];
         _held.RemoveAll(held => held.IsFinished);
         _isFlushDue &= only is not null;
         _awaitingCurrent.AddRange(_awaitingNext);
@@ -198,14 +223,21 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     }
 
     private List<Acknowledgements> CollectRenewals() =>
-        [.. _held.Where(held => held.IsRenewalRequested || (held.RenewAtUs <= NowUs && core.MayRenew(held)))
-            .Select(held => held.CollectRenewals()).OfType<Acknowledgements>()];
+        [
+            .. _held
+                .Where(held => held.IsRenewalRequested || (held.RenewAtUs <= NowUs && core.MayRenew(held)))
+                .Select(held => held.CollectRenewals())
+                .OfType<Acknowledgements>(),
+        ];
 
     private void SendAcknowledge(List<Acknowledgements> sent, int epoch, bool isRenewal = false)
     {
         var request = new ShareAcknowledgeRequest
         {
-            GroupId = core.Settings.GroupId, MemberId = core.MemberId, ShareSessionEpoch = _epoch = epoch, IsRenewAck = isRenewal,
+            GroupId = core.Settings.GroupId,
+            MemberId = core.MemberId,
+            ShareSessionEpoch = _epoch = epoch,
+            IsRenewAck = isRenewal,
         };
         Send(new ShareCall(request, sent, core.Settings.Consumer, OnCompleted), 0);
     }
@@ -219,9 +251,10 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     private void OnCompleted(ShareCall call)
     {
         _call = null;
-        var failure = call.Failure is { } broken
-            ? broken with { Message = $"{call.Api} to {call.Connection.Broker}: {broken.Message}" }
-            : call.Error == ErrorCode.None ? null : Describe(call, $"group {core.Settings.GroupId}", call.Error);
+        var failure =
+            call.Failure is { } broken ? broken with { Message = $"{call.Api} to {call.Connection.Broker}: {broken.Message}" }
+            : call.Error == ErrorCode.None ? null
+            : Describe(call, $"group {core.Settings.GroupId}", call.Error);
         call.Sent.ForEach(sent => ApplyAcknowledgements(call, sent, failure));
         if (call is { IsRenewal: true, WasSent: false, Failure.Error: ErrorCode.UnsupportedVersion })
         {
@@ -293,8 +326,13 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
     /// <summary>Locks exist only in the memory of the leader that granted them.</summary>
     private void LoseIfLeaderMoved(ShareCall call, SharePartition partition, ErrorCode error)
     {
-        if (error is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownTopicId
-            or ErrorCode.UnknownTopicOrPartition)
+        if (
+            error
+            is ErrorCode.NotLeaderOrFollower
+                or ErrorCode.FencedLeaderEpoch
+                or ErrorCode.UnknownTopicId
+                or ErrorCode.UnknownTopicOrPartition
+        )
         {
             Lose(held => held.Records.Partition == partition, () => Describe(call, $"{partition.TopicPartition}", error));
         }

@@ -10,7 +10,8 @@ namespace Barnabas.Client.Producing.Transactions;
 internal sealed class AddedPartitions(BatchSender sender, TransactionManager manager)
 {
     private const short LastVersionForClients = 3;
-    private readonly HashSet<PartitionQueue> _added = [], _pending = [];
+    private readonly HashSet<PartitionQueue> _added = [],
+        _pending = [];
     private readonly List<Action> _onIdle = [];
     private bool _isInFlight;
 
@@ -71,13 +72,18 @@ internal sealed class AddedPartitions(BatchSender sender, TransactionManager man
             MaxVersion = LastVersionForClients,
             CreateRequest = _ => new AddPartitionsToTxnRequest
             {
-                V3AndBelowTransactionalId = manager.Id, V3AndBelowProducerId = producerId, V3AndBelowProducerEpoch = epoch,
+                V3AndBelowTransactionalId = manager.Id,
+                V3AndBelowProducerId = producerId,
+                V3AndBelowProducerEpoch = epoch,
                 V3AndBelowTopics =
                 [
-                    .. partitions.GroupBy(queue => queue.Topic).Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
-                    {
-                        Name = topic.Key, Partitions = [.. topic.Select(queue => queue.Index)],
-                    }),
+                    .. partitions
+                        .GroupBy(queue => queue.Topic)
+                        .Select(topic => new AddPartitionsToTxnRequest.AddPartitionsToTxnTopic
+                        {
+                            Name = topic.Key,
+                            Partitions = [.. topic.Select(queue => queue.Index)],
+                        }),
                 ],
             },
             GetError = GetMostSevereError,
@@ -86,9 +92,14 @@ internal sealed class AddedPartitions(BatchSender sender, TransactionManager man
     }
 
     private static ErrorCode GetMostSevereError(AddPartitionsToTxnResponse response) =>
-        (response.ResultsByTopicV3AndBelow ?? []).SelectMany(topic => topic.ResultsByPartition ?? [])
+        (response.ResultsByTopicV3AndBelow ?? [])
+            .SelectMany(topic => topic.ResultsByPartition ?? [])
             .Select(partition => partition.PartitionErrorCode)
-            .OrderBy(error => error is ErrorCode.None or ErrorCode.OperationNotAttempted ? 2 : error.IsRetriable() ? 1 : 0)
+            .OrderBy(error =>
+                error is ErrorCode.None or ErrorCode.OperationNotAttempted ? 2
+                : error.IsRetriable() ? 1
+                : 0
+            )
             .FirstOrDefault();
 
     private void OnResponse(PartitionQueue[] partitions, CallFailure? failure)

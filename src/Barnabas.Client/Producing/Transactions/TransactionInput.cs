@@ -26,13 +26,16 @@ internal sealed class TransactionInput
         {
             throw new InvalidOperationException(
                 "A consumer whose offsets a transaction commits needs a group and no automatic commits: "
-                + "set its group.id, and enable.auto.commit=false.");
+                    + "set its group.id, and enable.auto.commit=false."
+            );
         }
 
         if (consumer.Mode == ReadMode.Handlers)
         {
-            throw new InvalidOperationException("A transaction cannot commit the offsets of records that HandleAsync is processing. "
-                + "Read the input with ReadAsync or ReadBatchesAsync.");
+            throw new InvalidOperationException(
+                "A transaction cannot commit the offsets of records that HandleAsync is processing. "
+                    + "Read the input with ReadAsync or ReadBatchesAsync."
+            );
         }
 
         _consumer = consumer;
@@ -59,16 +62,25 @@ internal sealed class TransactionInput
         var offsets = _offsets!;
         if (offsets.Count > 0)
         {
-            await manager.SendOffsetsAsync(
-                transaction, group,
-                [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
-                (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)).ConfigureAwait(false);
+            await manager
+                .SendOffsetsAsync(
+                    transaction,
+                    group,
+                    [.. offsets.Select(each => new KeyValuePair<TopicPartition, long>(each.Run.TopicPartition, each.Offset))],
+                    (rejected, error) => WaitForNextGenerationAsync(offsets, rejected, error)
+                )
+                .ConfigureAwait(false);
 
             // A fenced member can rejoin under the same member ID, so the coordinator may still accept these offsets. If the member was
             // assigned the partition again, it may have fetched the old committed offset in the meantime, and would read the records twice.
-            var reassigned = await _consumer.CallAsync(() => offsets
-                .Where(each => each.Run.IsInvalid && _consumer.Assigned.ContainsKey(each.Run.TopicPartition))
-                .Select(each => (TopicPartition?)each.Run.TopicPartition).FirstOrDefault()).ConfigureAwait(false);
+            var reassigned = await _consumer
+                .CallAsync(() =>
+                    offsets
+                        .Where(each => each.Run.IsInvalid && _consumer.Assigned.ContainsKey(each.Run.TopicPartition))
+                        .Select(each => (TopicPartition?)each.Run.TopicPartition)
+                        .FirstOrDefault()
+                )
+                .ConfigureAwait(false);
             if (reassigned is { } partition)
             {
                 _failure = CommitManager.CreateUnassignedFailure(partition);
@@ -80,32 +92,38 @@ internal sealed class TransactionInput
     }
 
     /// <summary>Records that the transaction and its offsets are committed.</summary>
-    public void Confirm() => _consumer.Loop.PostOrRun(new ActionTask(() =>
-    {
-        _offsets?.ForEach(offsets => _consumer.Commits.Ledger.Confirm(offsets));
-        (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
-    }));
+    public void Confirm() =>
+        _consumer.Loop.PostOrRun(
+            new ActionTask(() =>
+            {
+                _offsets?.ForEach(offsets => _consumer.Commits.Ledger.Confirm(offsets));
+                (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+            })
+        );
 
     /// <summary>Rewinds the consumer to its last commit.</summary>
     public async Task RewindAsync()
     {
         var failure = await ResolveEarlierCommitAsync().ConfigureAwait(false);
-        await _consumer.CallAsync(() =>
-        {
-            if (failure is not null && _consumer.Transactions.InDoubt is not null)
+        await _consumer
+            .CallAsync(() =>
             {
-                // The earlier transaction may or may not have committed, so neither continuing nor rewinding is safe.
-                _consumer.Fail(
-                    failure with
-                    {
-                        Message = $"The outcome of an earlier transaction is unknown. Create a new consumer. {failure.Message}",
-                    });
-            }
+                if (failure is not null && _consumer.Transactions.InDoubt is not null)
+                {
+                    // The earlier transaction may or may not have committed, so neither continuing nor rewinding is safe.
+                    _consumer.Fail(
+                        failure with
+                        {
+                            Message = $"The outcome of an earlier transaction is unknown. Create a new consumer. {failure.Message}",
+                        }
+                    );
+                }
 
-            (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
-            _consumer.RewindUncommitted();
-            return true;
-        }).ConfigureAwait(false);
+                (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+                _consumer.RewindUncommitted();
+                return true;
+            })
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -115,14 +133,19 @@ internal sealed class TransactionInput
     private ConsumerGroup CollectOffsets()
     {
         var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
-        _failure ??= ledger.Unassigned is { } partition ? CommitManager.CreateUnassignedFailure(partition)
-            : ledger.AwaitsReread ? new CallFailure(
-                ErrorCode.TransactionAbortable, "Cannot commit: the previous transaction was aborted, and its input was not read again")
+        _failure ??=
+            ledger.Unassigned is { } partition ? CommitManager.CreateUnassignedFailure(partition)
+            : ledger.AwaitsReread
+                ? new CallFailure(
+                    ErrorCode.TransactionAbortable,
+                    "Cannot commit: the previous transaction was aborted, and its input was not read again"
+                )
             : null;
         if (_failure is null)
         {
             // Skip partitions from which nothing was read, since they may move to another member in the meantime.
-            ledger.InDoubt = _offsets = commits.Ledger.GetUncommitted()
+            ledger.InDoubt = _offsets = commits
+                .Ledger.GetUncommitted()
                 .FindAll(each => (each.Offset != each.Run.Start || each.Run.HasInheritedRecords) && !commits.IsOfDeletedTopic(each.Run));
         }
 
@@ -137,30 +160,41 @@ internal sealed class TransactionInput
     private async Task<CallFailure?> ResolveEarlierCommitAsync()
     {
         var resolved = new TaskCompletionSource<CallFailure?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _consumer.Loop.PostOrRun(new ActionTask(() =>
-        {
-            if (_consumer.Transactions.InDoubt is not { Count: > 0 } sent || ReferenceEquals(sent, _offsets))
+        _consumer.Loop.PostOrRun(
+            new ActionTask(() =>
             {
-                resolved.SetResult(null);
-                return;
-            }
-
-            _consumer.Commits.Committer!.Fetch(
-                [.. sent.Select(each => each.Run.TopicPartition)], _consumer.Settings.CallTimeoutMs, (found, failure) =>
-            {
-                if (failure is null)
+                if (_consumer.Transactions.InDoubt is not { Count: > 0 } sent || ReferenceEquals(sent, _offsets))
                 {
-                    _consumer.Transactions.InDoubt = null;
-                    var committed =
-                        sent.FindAll(each => found.TryGetValue(each.Run.TopicPartition, out var stored) && stored.Offset == each.Offset);
-                    committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
-                    failure = committed.Count == sent.Count ? null : new CallFailure(
-                        ErrorCode.TransactionAbortable, "Cannot commit: an earlier transaction of this consumer did not commit");
+                    resolved.SetResult(null);
+                    return;
                 }
 
-                resolved.SetResult(failure);
-            });
-        }));
+                _consumer.Commits.Committer!.Fetch(
+                    [.. sent.Select(each => each.Run.TopicPartition)],
+                    _consumer.Settings.CallTimeoutMs,
+                    (found, failure) =>
+                    {
+                        if (failure is null)
+                        {
+                            _consumer.Transactions.InDoubt = null;
+                            var committed = sent.FindAll(each =>
+                                found.TryGetValue(each.Run.TopicPartition, out var stored) && stored.Offset == each.Offset
+                            );
+                            committed.ForEach(each => _consumer.Commits.Ledger.Confirm(each));
+                            failure =
+                                committed.Count == sent.Count
+                                    ? null
+                                    : new CallFailure(
+                                        ErrorCode.TransactionAbortable,
+                                        "Cannot commit: an earlier transaction of this consumer did not commit"
+                                    );
+                        }
+
+                        resolved.SetResult(failure);
+                    }
+                );
+            })
+        );
         return await resolved.Task.ConfigureAwait(false);
     }
 
@@ -182,17 +216,19 @@ internal sealed class TransactionInput
             return null;
         }
 
-        for (var deadlineMs = Environment.TickCount64 + _consumer.Settings.CallTimeoutMs; Environment.TickCount64 < deadlineMs;)
+        for (var deadlineMs = Environment.TickCount64 + _consumer.Settings.CallTimeoutMs; Environment.TickCount64 < deadlineMs; )
         {
-            var current = await _consumer.CallAsync(() =>
-            {
-                if (_consumer.Group?.Member is { } member && member.Generation == rejected.Generation)
+            var current = await _consumer
+                .CallAsync(() =>
                 {
-                    member.OnCommitRejected(error);
-                }
+                    if (_consumer.Group?.Member is { } member && member.Generation == rejected.Generation)
+                    {
+                        member.OnCommitRejected(error);
+                    }
 
-                return offsets.Exists(each => each.Run.IsInvalid) ? null : GetGroupMetadata();
-            }).ConfigureAwait(false);
+                    return offsets.Exists(each => each.Run.IsInvalid) ? null : GetGroupMetadata();
+                })
+                .ConfigureAwait(false);
             if (current is null || current.Generation != rejected.Generation)
             {
                 return current;

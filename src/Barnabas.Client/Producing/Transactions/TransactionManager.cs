@@ -92,9 +92,13 @@ internal sealed class TransactionManager
         {
             if (_state != ProducerTransactionState.None)
             {
-                completion.SetException(new InvalidOperationException(_state == ProducerTransactionState.InDoubt
-                    ? $"The last commit of {Id} is in doubt: commit it again, or dispose of the producer."
-                    : $"The producer {Id} has an open transaction: commit or abort it first."));
+                completion.SetException(
+                    new InvalidOperationException(
+                        _state == ProducerTransactionState.InDoubt
+                            ? $"The last commit of {Id} is in doubt: commit it again, or dispose of the producer."
+                            : $"The producer {Id} has an open transaction: commit or abort it first."
+                    )
+                );
                 return;
             }
 
@@ -103,7 +107,8 @@ internal sealed class TransactionManager
                 if (_state != ProducerTransactionState.None)
                 {
                     completion.SetException(
-                        new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first."));
+                        new InvalidOperationException($"The producer {Id} has an open transaction: commit or abort it first.")
+                    );
                 }
                 else if (failure is null)
                 {
@@ -128,15 +133,20 @@ internal sealed class TransactionManager
     /// <param name="offsets">The offsets.</param>
     /// <param name="onRejected">After a rejection, returns newer group metadata for a retry, or null to fail.</param>
     public async Task SendOffsetsAsync(
-        Transaction transaction, ConsumerGroup group, KeyValuePair<TopicPartition, long>[] offsets,
-        Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? onRejected = null)
+        Transaction transaction,
+        ConsumerGroup group,
+        KeyValuePair<TopicPartition, long>[] offsets,
+        Func<ConsumerGroup, ErrorCode, Task<ConsumerGroup?>>? onRejected = null
+    )
     {
-        await _sender.Core.CallAsync(() =>
-        {
-            ThrowIfNotCurrent(transaction);
-            ThrowIfNotOpen();
-            return HasBegun = true;
-        }).ConfigureAwait(false);
+        await _sender
+            .Core.CallAsync(() =>
+            {
+                ThrowIfNotCurrent(transaction);
+                ThrowIfNotOpen();
+                return HasBegun = true;
+            })
+            .ConfigureAwait(false);
         var sending = SendAsync();
         _offsets = sending;
         if (await sending.ConfigureAwait(false) is { } failure)
@@ -168,31 +178,36 @@ internal sealed class TransactionManager
     /// Commits the transaction. If a commit is already running, for example because its caller was canceled, waits for that commit. Safe on
     /// any thread.
     /// </summary>
-    public async Task CommitAsync(Transaction transaction) => await (await _sender.Core.CallAsync(() =>
-    {
-        ThrowIfNotCurrent(transaction);
-        if (_state != ProducerTransactionState.Committing)
-        {
-            var isRetry = _state == ProducerTransactionState.InDoubt;
-            if (!isRetry)
-            {
-                ThrowIfNotOpen();
-            }
+    public async Task CommitAsync(Transaction transaction) =>
+        await (
+            await _sender
+                .Core.CallAsync(() =>
+                {
+                    ThrowIfNotCurrent(transaction);
+                    if (_state != ProducerTransactionState.Committing)
+                    {
+                        var isRetry = _state == ProducerTransactionState.InDoubt;
+                        if (!isRetry)
+                        {
+                            ThrowIfNotOpen();
+                        }
 
-            _state = ProducerTransactionState.Committing;
-            _ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            if (isRetry)
-            {
-                SendEndTxn(isCommit: true);
-            }
-            else
-            {
-                FlushAndThen(() => FailOrContinue(_failure, ProducerTransactionState.Failed, () => SendEndTxn(isCommit: true)));
-            }
-        }
+                        _state = ProducerTransactionState.Committing;
+                        _ending = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                        if (isRetry)
+                        {
+                            SendEndTxn(isCommit: true);
+                        }
+                        else
+                        {
+                            FlushAndThen(() => FailOrContinue(_failure, ProducerTransactionState.Failed, () => SendEndTxn(isCommit: true)));
+                        }
+                    }
 
-        return _ending!.Task;
-    }).ConfigureAwait(false)).ConfigureAwait(false);
+                    return _ending!.Task;
+                })
+                .ConfigureAwait(false)
+        ).ConfigureAwait(false);
 
     /// <summary>
     /// Waits for a pending offset request, then aborts the transaction or waits for the abort that is already running. Safe on any thread.
@@ -211,7 +226,8 @@ internal sealed class TransactionManager
         {
             // Check again on the loop, because an abort in progress may have completed since.
             await RunAfterOffsetsAsync(() => IsAbortable(transaction) ? Abort(transaction) : Task.CompletedTask)
-                .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeTimeoutMs)).ConfigureAwait(false);
+                .WaitAsync(TimeSpan.FromMilliseconds(_sender.Settings.DisposeTimeoutMs))
+                .ConfigureAwait(false);
         }
         catch (Exception error) when (error is BarnabasException or TimeoutException)
         {
@@ -226,23 +242,23 @@ internal sealed class TransactionManager
     public ValueTask DisposeAsync() => _current is { } current ? current.DisposeAsync() : ValueTask.CompletedTask;
 
     /// <summary>Adds the likely cause to an error that means fencing or a timeout.</summary>
-    public CallFailure Explain(CallFailure failure) => failure with
-    {
-        Message = failure.Error switch
+    public CallFailure Explain(CallFailure failure) =>
+        failure with
         {
-            ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch =>
-                $"another producer with the transactional.id {Id} has fenced this one (each running instance needs a unique ID), "
-                + $"or the transaction exceeded transaction.timeout.ms ({failure.Message})",
-            ErrorCode.InvalidTxnState =>
-                $"{failure.Message}: "
+            Message = failure.Error switch
+            {
+                ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch =>
+                    $"another producer with the transactional.id {Id} has fenced this one (each running instance needs a unique ID), "
+                        + $"or the transaction exceeded transaction.timeout.ms ({failure.Message})",
+                ErrorCode.InvalidTxnState => $"{failure.Message}: "
                     + $"the coordinator aborts a transaction after transaction.timeout.ms ({_sender.Settings.TransactionTimeoutMs})",
-            _ => failure.Message,
-        },
-    };
+                _ => failure.Message,
+            },
+        };
 
     private bool IsAbortable(Transaction transaction) =>
         ReferenceEquals(transaction, _current)
-            && _state is ProducerTransactionState.Open or ProducerTransactionState.Failed or ProducerTransactionState.Aborting;
+        && _state is ProducerTransactionState.Open or ProducerTransactionState.Failed or ProducerTransactionState.Aborting;
 
     private async Task RunAfterOffsetsAsync(Func<Task> onLoop)
     {
@@ -293,8 +309,13 @@ internal sealed class TransactionManager
         {
             Target = Coordinator,
             MaxVersion = IsImplicit ? short.MaxValue : LastVersionWithoutNewEpoch,
-            CreateRequest = _ =>
-                new EndTxnRequest { TransactionalId = Id, ProducerId = producerId, ProducerEpoch = epoch, Committed = isCommit },
+            CreateRequest = _ => new EndTxnRequest
+            {
+                TransactionalId = Id,
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                Committed = isCommit,
+            },
             GetError = response => response.ErrorCode,
             OnAttempt = error => _mayBeCommitted |= isCommit && LeavesOutcomeOpen(error),
             OnCompleted = (response, failure) =>
@@ -326,12 +347,19 @@ internal sealed class TransactionManager
         else if (isCommit && (failure.Error.IsRetriable() || failure.Error == ErrorCode.UnknownServerError))
         {
             _mayBeCommitted = true; // An attempt may still be in flight.
-            FailOrContinue(failure with { Message = $"the commit of {Id} is in doubt, and may only be repeated: {failure.Message}" },
-                ProducerTransactionState.InDoubt, End);
+            FailOrContinue(
+                failure with
+                {
+                    Message = $"the commit of {Id} is in doubt, and may only be repeated: {failure.Message}",
+                },
+                ProducerTransactionState.InDoubt,
+                End
+            );
         }
         else if (isCommit && _mayBeCommitted)
         {
-            var text = $"the commit of {Id} is in doubt: an earlier attempt may have succeeded, and the coordinator rejects the retry. "
+            var text =
+                $"the commit of {Id} is in doubt: an earlier attempt may have succeeded, and the coordinator rejects the retry. "
                 + $"Dispose of the producer and its consumer, and resume from the committed offsets: {Explain(failure).Message}";
             FailOrContinue(failure with { Message = text }, ProducerTransactionState.InDoubt, End);
         }
@@ -359,7 +387,8 @@ internal sealed class TransactionManager
     /// Whether the transaction may have been committed despite this EndTxn error. False for errors that the coordinator returns before it
     /// writes anything.
     /// </summary>
-    private static bool LeavesOutcomeOpen(ErrorCode error) => error == ErrorCode.UnknownServerError
+    private static bool LeavesOutcomeOpen(ErrorCode error) =>
+        error == ErrorCode.UnknownServerError
         || (error.IsRetriable() && error is not (ErrorCode.CoordinatorLoadInProgress or ErrorCode.ConcurrentTransactions));
 
     private CallFailure CreateAbortedFailure() => new(ErrorCode.TransactionAbortable, $"the transaction of {Id} was aborted");
@@ -367,13 +396,15 @@ internal sealed class TransactionManager
     private void FlushAndThen(Action next)
     {
         var ending = _ending;
-        _flush(() => _added.WhenIdle(() =>
-        {
-            if (ReferenceEquals(ending, _ending))
+        _flush(() =>
+            _added.WhenIdle(() =>
             {
-                next();
-            }
-        }));
+                if (ReferenceEquals(ending, _ending))
+                {
+                    next();
+                }
+            })
+        );
     }
 
     /// <summary>Abandons the transaction. Requesting a new epoch makes the coordinator abort it.</summary>
@@ -419,7 +450,10 @@ internal sealed class TransactionManager
     }
 
     private CallFailure CreateMustAbortFailure() =>
-        _failure! with { Message = $"the transaction of {Id} can only be aborted: {_failure!.Message}" };
+        _failure! with
+        {
+            Message = $"the transaction of {Id} can only be aborted: {_failure!.Message}",
+        };
 
     private void ThrowIfNotCurrent(Transaction transaction)
     {

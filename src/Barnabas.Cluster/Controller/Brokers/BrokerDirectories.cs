@@ -3,6 +3,7 @@ using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>Decides AssignReplicasToDirs, which records the log directory of each replica. Stateless.</summary>
@@ -10,7 +11,10 @@ public static class BrokerDirectories
 {
     /// <summary>Records the directory assignments. Each partition succeeds or fails independently.</summary>
     public static AssignReplicasToDirsResponse Assign(
-        ControllerStateMachine stateMachine, AssignReplicasToDirsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        AssignReplicasToDirsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var response = new AssignReplicasToDirsResponse();
         if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
@@ -21,26 +25,34 @@ public static class BrokerDirectories
 
         foreach (var directory in request.Directories)
         {
-            response.Directories.Add(new AssignReplicasToDirsResponse.DirectoryData
-            {
-                Id = directory.Id,
-                Topics = directory.Topics.ConvertAll(topic => new AssignReplicasToDirsResponse.TopicData
+            response.Directories.Add(
+                new AssignReplicasToDirsResponse.DirectoryData
                 {
-                    TopicId = topic.TopicId,
-                    Partitions = topic.Partitions.ConvertAll(partition => new AssignReplicasToDirsResponse.PartitionData
+                    Id = directory.Id,
+                    Topics = directory.Topics.ConvertAll(topic => new AssignReplicasToDirsResponse.TopicData
                     {
-                        PartitionIndex = partition.PartitionIndex,
-                        ErrorCode = Assign(stateMachine, broker, directory.Id, topic.TopicId, partition.PartitionIndex, decision),
+                        TopicId = topic.TopicId,
+                        Partitions = topic.Partitions.ConvertAll(partition => new AssignReplicasToDirsResponse.PartitionData
+                        {
+                            PartitionIndex = partition.PartitionIndex,
+                            ErrorCode = Assign(stateMachine, broker, directory.Id, topic.TopicId, partition.PartitionIndex, decision),
+                        }),
                     }),
-                }),
-            });
+                }
+            );
         }
 
         return response;
     }
 
     private static ErrorCode Assign(
-        ControllerStateMachine stateMachine, BrokerImage broker, Uuid directory, Uuid topicId, int index, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        BrokerImage broker,
+        Uuid directory,
+        Uuid topicId,
+        int index,
+        Decision<MetadataRecord> decision
+    )
     {
         var image = stateMachine.Image;
         if (image.Topics.Find(topicId) is not { } topic)
@@ -65,10 +77,18 @@ public static class BrokerDirectories
         }
 
         var moved = partition with { Directories = partition.Directories.SetItem(replicaIndex, directory) };
-        decision.Add(new MetadataRecord(
-            PartitionChangeRecord.RecordType,
-            image.Features.MetadataVersion.PartitionRecordVersion,
-            new PartitionChangeRecord { TopicId = topicId, PartitionId = index, Directories = [.. moved.Directories] }));
+        decision.Add(
+            new MetadataRecord(
+                PartitionChangeRecord.RecordType,
+                image.Features.MetadataVersion.PartitionRecordVersion,
+                new PartitionChangeRecord
+                {
+                    TopicId = topicId,
+                    PartitionId = index,
+                    Directories = [.. moved.Directories],
+                }
+            )
+        );
 
         // Elect immediately. Kafka leaves a recovered replica leaderless until the next event that triggers an election.
         new LeaderElection(image, stateMachine.Settings).Run(topic, index, moved, decision);

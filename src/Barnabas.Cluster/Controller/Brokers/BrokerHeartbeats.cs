@@ -18,7 +18,10 @@ public static class BrokerHeartbeats
     /// unfenced only after it has replayed its registration.
     /// </summary>
     public static BrokerHeartbeatResponse Decide(
-        ControllerStateMachine stateMachine, BrokerHeartbeatRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        BrokerHeartbeatRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var image = stateMachine.Image;
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
@@ -31,7 +34,8 @@ public static class BrokerHeartbeats
         var after = GetNextState(stateMachine, broker, request, isCaughtUp) with
         {
             Directories = image.Features.MetadataVersion.HasDirectories
-                ? broker.Directories.RemoveAll(request.OfflineLogDirs.Contains) : broker.Directories,
+                ? broker.Directories.RemoveAll(request.OfflineLogDirs.Contains)
+                : broker.Directories,
         };
         AddState(broker, after, decision);
         if (image.IsActive(broker.Id) != after.IsActive || after.Directories.Length < broker.Directories.Length)
@@ -52,7 +56,12 @@ public static class BrokerHeartbeats
             stateMachine.Sessions.End(broker.Id);
         }
 
-        return new BrokerHeartbeatResponse { IsCaughtUp = isCaughtUp, IsFenced = after.IsFenced, ShouldShutDown = shouldShutDown };
+        return new BrokerHeartbeatResponse
+        {
+            IsCaughtUp = isCaughtUp,
+            IsFenced = after.IsFenced,
+            ShouldShutDown = shouldShutDown,
+        };
     }
 
     /// <summary>
@@ -94,7 +103,11 @@ public static class BrokerHeartbeats
     }
 
     private static BrokerImage GetNextState(
-        ControllerStateMachine stateMachine, BrokerImage broker, BrokerHeartbeatRequest request, bool isCaughtUp)
+        ControllerStateMachine stateMachine,
+        BrokerImage broker,
+        BrokerHeartbeatRequest request,
+        bool isCaughtUp
+    )
     {
         if (broker.IsFenced)
         {
@@ -109,13 +122,20 @@ public static class BrokerHeartbeats
             return broker with
             {
                 IsFenced = stateMachine.IsReplayedByAllBrokers(
-                    stateMachine.Sessions.GetShutdownOffset(broker.Id, stateMachine.Image.EndOffset - 1)),
+                    stateMachine.Sessions.GetShutdownOffset(broker.Id, stateMachine.Image.EndOffset - 1)
+                ),
             };
         }
 
         return request.WantShutDown && !request.WantFence && HasSuccessors(stateMachine.Image, broker.Id)
-            ? broker with { IsInControlledShutdown = true }
-            : broker with { IsFenced = request.WantFence || request.WantShutDown };
+            ? broker with
+            {
+                IsInControlledShutdown = true,
+            }
+            : broker with
+            {
+                IsFenced = request.WantFence || request.WantShutDown,
+            };
     }
 
     // Whether the broker leads a partition and another active broker exists.
@@ -128,19 +148,33 @@ public static class BrokerHeartbeats
         var startsShutdown = after.IsInControlledShutdown && !before.IsInControlledShutdown;
         if (startsShutdown || after.IsFenced != before.IsFenced)
         {
-            decision.Add(new MetadataRecord(
-                BrokerRegistrationChangeRecord.RecordType, (short)(startsShutdown ? 1 : 0), new BrokerRegistrationChangeRecord
-                {
-                    BrokerId = after.Id,
-                    BrokerEpoch = after.Epoch,
-                    Fenced = (sbyte)(after.IsFenced == before.IsFenced ? 0 : after.IsFenced ? 1 : -1),
-                    InControlledShutdown = (sbyte)(startsShutdown ? 1 : 0),
-                }));
+            decision.Add(
+                new MetadataRecord(
+                    BrokerRegistrationChangeRecord.RecordType,
+                    (short)(startsShutdown ? 1 : 0),
+                    new BrokerRegistrationChangeRecord
+                    {
+                        BrokerId = after.Id,
+                        BrokerEpoch = after.Epoch,
+                        Fenced = (sbyte)(
+                            after.IsFenced == before.IsFenced ? 0
+                            : after.IsFenced ? 1
+                            : -1
+                        ),
+                        InControlledShutdown = (sbyte)(startsShutdown ? 1 : 0),
+                    }
+                )
+            );
         }
     }
 
     private static void AddDirectories(
-        MetadataImage image, BrokerImage broker, ImmutableArray<Uuid> online, List<Uuid>? cordoned, Decision<MetadataRecord> decision)
+        MetadataImage image,
+        BrokerImage broker,
+        ImmutableArray<Uuid> online,
+        List<Uuid>? cordoned,
+        Decision<MetadataRecord> decision
+    )
     {
         var change = new BrokerRegistrationChangeRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch };
         short version = -1;
@@ -150,8 +184,11 @@ public static class BrokerHeartbeats
             version = 2;
         }
 
-        if (image.Features.MetadataVersion.RegisterBrokerRecordVersion >= 4 && cordoned is not null
-            && !broker.CordonedDirectories.AsSpan().SequenceEqual(cordoned.ToArray()))
+        if (
+            image.Features.MetadataVersion.RegisterBrokerRecordVersion >= 4
+            && cordoned is not null
+            && !broker.CordonedDirectories.AsSpan().SequenceEqual(cordoned.ToArray())
+        )
         {
             change.CordonedLogDirs = cordoned;
             version = 3;

@@ -3,6 +3,7 @@ using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Brokers;
 
 /// <summary>Decides BrokerRegistration and UnregisterBroker. Stateless.</summary>
@@ -13,7 +14,10 @@ public static class BrokerRegistrations
     /// unflushed records may be lost. A repeated registration of the same incarnation keeps its epoch and state.
     /// </summary>
     public static BrokerRegistrationResponse Register(
-        ControllerStateMachine stateMachine, BrokerRegistrationRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        BrokerRegistrationRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var image = stateMachine.Image;
         var error = Check(stateMachine, request);
@@ -40,23 +44,30 @@ public static class BrokerRegistrations
 
     /// <summary>Removes the registration of a decommissioned broker.</summary>
     public static UnregisterBrokerResponse Unregister(
-        ControllerStateMachine stateMachine, UnregisterBrokerRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        UnregisterBrokerRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         if (stateMachine.Image.Brokers.Find(request.BrokerId) is not { } broker)
         {
             return new UnregisterBrokerResponse
             {
-                ErrorCode = ErrorCode.BrokerIdNotRegistered, ErrorMessage = $"There is no broker {request.BrokerId}. Check the ID.",
+                ErrorCode = ErrorCode.BrokerIdNotRegistered,
+                ErrorMessage = $"There is no broker {request.BrokerId}. Check the ID.",
             };
         }
 
         stateMachine.Sessions.End(broker.Id);
         var after = stateMachine.Image with { Brokers = stateMachine.Image.Brokers.Remove(broker.Id) };
         new LeaderElection(after, stateMachine.Settings).Run(decision);
-        decision.Add(new MetadataRecord(UnregisterBrokerRecord.RecordType, 0, new UnregisterBrokerRecord
-        {
-            BrokerId = broker.Id, BrokerEpoch = broker.Epoch,
-        }));
+        decision.Add(
+            new MetadataRecord(
+                UnregisterBrokerRecord.RecordType,
+                0,
+                new UnregisterBrokerRecord { BrokerId = broker.Id, BrokerEpoch = broker.Epoch }
+            )
+        );
         return new UnregisterBrokerResponse();
     }
 
@@ -79,15 +90,19 @@ public static class BrokerRegistrations
 
         // Kafka accepts a negative ID and an empty listener list. No real broker sends them, and they would mislead clients and brokers.
         return request.BrokerId < 0 || request.Listeners.Count == 0 || !AreDirectoriesValid(stateMachine.Image, request)
-            ? ErrorCode.InvalidRegistration : CheckFeatures(stateMachine, request);
+            ? ErrorCode.InvalidRegistration
+            : CheckFeatures(stateMachine, request);
     }
 
     // Whether another live process has this broker ID. The broker in the controller's process is always alive and replaces any predecessor.
     private static bool IsIdInUse(ControllerStateMachine stateMachine, BrokerRegistrationRequest request) =>
-        stateMachine.Image.Brokers.Find(request.BrokerId) is { } other && other.IncarnationId != request.IncarnationId
+        stateMachine.Image.Brokers.Find(request.BrokerId) is { } other
+        && other.IncarnationId != request.IncarnationId
         && !stateMachine.IsLocalBroker(request.BrokerId, request.IncarnationId)
-        && (stateMachine.IsLocalBroker(other.Id, other.IncarnationId)
-            || stateMachine.Sessions.HasHeartbeatAfter(stateMachine.SessionCutoffUs, other.Id));
+        && (
+            stateMachine.IsLocalBroker(other.Id, other.IncarnationId)
+            || stateMachine.Sessions.HasHeartbeatAfter(stateMachine.SessionCutoffUs, other.Id)
+        );
 
     // A broker must support every finalized feature level. The local broker was validated at startup and may omit unsupported features.
     private static ErrorCode CheckFeatures(ControllerStateMachine stateMachine, BrokerRegistrationRequest request)
@@ -109,7 +124,8 @@ public static class BrokerRegistrations
         }
 
         return levels.ContainsKey(MetadataVersion.FeatureName) ? ErrorCode.InvalidRegistration
-            : levels.Values.Any(level => level > 0) ? ErrorCode.UnsupportedVersion : ErrorCode.None;
+            : levels.Values.Any(level => level > 0) ? ErrorCode.UnsupportedVersion
+            : ErrorCode.None;
     }
 
     // Uses loops instead of LINQ, because this method runs during startup, where each generic method costs JIT time.
@@ -135,17 +151,18 @@ public static class BrokerRegistrations
         return directories.Count > 0 || !image.Features.MetadataVersion.HasDirectories;
     }
 
-    private static BrokerImage ToBroker(BrokerRegistrationRequest request, BrokerImage? known, long epoch) => new()
-    {
-        Id = request.BrokerId,
-        Epoch = known?.Epoch ?? epoch,
-        IncarnationId = request.IncarnationId,
-        Endpoints = [.. request.Listeners.ConvertAll(l => new NodeEndpoint(l.Name, l.Host, l.Port, l.SecurityProtocol))],
-        Features = [.. request.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
-        Rack = request.Rack,
-        IsFenced = known?.IsFenced ?? true,
-        IsInControlledShutdown = known?.IsInControlledShutdown ?? false,
-        Directories = [.. request.LogDirs],
-        CordonedDirectories = known?.CordonedDirectories ?? [],
-    };
+    private static BrokerImage ToBroker(BrokerRegistrationRequest request, BrokerImage? known, long epoch) =>
+        new()
+        {
+            Id = request.BrokerId,
+            Epoch = known?.Epoch ?? epoch,
+            IncarnationId = request.IncarnationId,
+            Endpoints = [.. request.Listeners.ConvertAll(l => new NodeEndpoint(l.Name, l.Host, l.Port, l.SecurityProtocol))],
+            Features = [.. request.Features.ConvertAll(f => new FeatureRange(f.Name, f.MinSupportedVersion, f.MaxSupportedVersion))],
+            Rack = request.Rack,
+            IsFenced = known?.IsFenced ?? true,
+            IsInControlledShutdown = known?.IsInControlledShutdown ?? false,
+            Directories = [.. request.LogDirs],
+            CordonedDirectories = known?.CordonedDirectories ?? [],
+        };
 }

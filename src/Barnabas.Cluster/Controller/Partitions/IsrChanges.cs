@@ -6,19 +6,23 @@ using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Partitions;
 
-using PartitionResponse = AlterPartitionResponse.PartitionData;
 using PartitionProposal = AlterPartitionRequest.PartitionData;
+using PartitionResponse = AlterPartitionResponse.PartitionData;
 
 /// <summary>
 /// Decides AlterPartition, with which a leader changes the ISR. Each partition succeeds or fails independently. Stateless.
 /// </summary>
 public static class IsrChanges
 {
-    private const sbyte Recovered = 0, Recovering = 1;
+    private const sbyte Recovered = 0,
+        Recovering = 1;
 
     /// <summary>Validates and applies the proposed ISRs. The response contains the resulting partition states.</summary>
     public static AlterPartitionResponse Decide(
-        ControllerStateMachine stateMachine, AlterPartitionRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        AlterPartitionRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
@@ -31,17 +35,24 @@ public static class IsrChanges
             Topics = request.Topics.ConvertAll(topic => new AlterPartitionResponse.TopicData
             {
                 TopicId = topic.TopicId,
-                Partitions = topic.Partitions.ConvertAll(
-                    proposal => Alter(image, election, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)),
+                Partitions = topic.Partitions.ConvertAll(proposal =>
+                    Alter(image, election, image.Topics.Find(topic.TopicId), broker.Id, proposal, decision)
+                ),
             }),
         };
     }
 
     private static PartitionResponse Alter(
-        MetadataImage image, LeaderElection election, TopicImage? topic, int brokerId, PartitionProposal proposal,
-        Decision<MetadataRecord> decision)
+        MetadataImage image,
+        LeaderElection election,
+        TopicImage? topic,
+        int brokerId,
+        PartitionProposal proposal,
+        Decision<MetadataRecord> decision
+    )
     {
-        var error = topic is null ? ErrorCode.UnknownTopicId
+        var error =
+            topic is null ? ErrorCode.UnknownTopicId
             : topic.Find(proposal.PartitionIndex) is not { } found ? ErrorCode.UnknownTopicOrPartition
             : Check(image, election, found, brokerId, proposal);
         if (error != ErrorCode.None)
@@ -69,7 +80,12 @@ public static class IsrChanges
     }
 
     private static ErrorCode Check(
-        MetadataImage image, LeaderElection election, PartitionImage partition, int brokerId, PartitionProposal proposal)
+        MetadataImage image,
+        LeaderElection election,
+        PartitionImage partition,
+        int brokerId,
+        PartitionProposal proposal
+    )
     {
         if (proposal.LeaderEpoch > partition.LeaderEpoch || proposal.PartitionEpoch > partition.PartitionEpoch)
         {
@@ -94,7 +110,7 @@ public static class IsrChanges
         // Kafka does not check replica directories here, so it can end up with a failed replica as the last ISR member.
         var members = GetMembers(proposal);
         return !IsValidIsr(partition, members) || !IsValidRecoveryState(partition, members.Count, proposal.LeaderRecoveryState)
-            ? ErrorCode.InvalidRequest
+                ? ErrorCode.InvalidRequest
             : members.TrueForAll(member => election.CanLead(partition, member.BrokerId) && HasCurrentBrokerEpoch(image, member))
                 ? ErrorCode.None
             : ErrorCode.IneligibleReplica;
@@ -102,8 +118,9 @@ public static class IsrChanges
 
     // Version 2 carries broker IDs without epochs.
     private static List<AlterPartitionRequest.BrokerState> GetMembers(PartitionProposal proposal) =>
-        proposal.NewIsr.Count == 0 ? proposal.NewIsrWithEpochs
-        : proposal.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id });
+        proposal.NewIsr.Count == 0
+            ? proposal.NewIsrWithEpochs
+            : proposal.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id });
 
     private static bool IsValidIsr(PartitionImage partition, List<AlterPartitionRequest.BrokerState> members)
     {

@@ -114,7 +114,12 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     /// reassignment that removes this leader.
     /// </summary>
     public PartitionImage ApplyIsr(
-        TopicImage topic, int index, ImmutableArray<int> isr, bool isRecovering, Decision<MetadataRecord> decision)
+        TopicImage topic,
+        int index,
+        ImmutableArray<int> isr,
+        bool isRecovering,
+        Decision<MetadataRecord> decision
+    )
     {
         var partition = topic.Partitions[index];
         var desired = Reassignment.CompleteIfReady(image, partition with { Isr = isr, IsRecovering = isRecovering });
@@ -142,11 +147,20 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
     /// <summary>Returns the record that changes the partition to the desired state, or null if nothing changes.</summary>
     private PartitionChangeRecord? ComputeChange(
-        string topic, PartitionImage before, PartitionImage partition, int uncleanId, bool? allowUnclean)
+        string topic,
+        PartitionImage before,
+        PartitionImage partition,
+        int uncleanId,
+        bool? allowUnclean
+    )
     {
         var isr = partition.Isr.RemoveAll(id => !CanLead(partition, id));
-        if (ReferenceEquals(before, partition) && isr.Length == partition.Isr.Length && isr.Contains(partition.Leader)
-            && !partition.EligibleLeaderReplicas.Contains(uncleanId))
+        if (
+            ReferenceEquals(before, partition)
+            && isr.Length == partition.Isr.Length
+            && isr.Contains(partition.Leader)
+            && !partition.EligibleLeaderReplicas.Contains(uncleanId)
+        )
         {
             return null; // The common case: the event does not affect this partition.
         }
@@ -159,30 +173,39 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             if (leader == PartitionImage.NoLeader)
             {
                 // No available replica is known to have all committed records. Prefer the last known leader, which has the most.
-                leader = partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty
-                    ? FindFirstAvailable(partition, partition.LastKnownElr)
-                    : leader;
-                leader = leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic))
-                    ? FindFirstAvailable(partition, partition.Replicas)
-                    : leader;
+                leader =
+                    partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty
+                        ? FindFirstAvailable(partition, partition.LastKnownElr)
+                        : leader;
+                leader =
+                    leader == PartitionImage.NoLeader && (allowUnclean ?? AllowsUncleanElection(topic))
+                        ? FindFirstAvailable(partition, partition.Replicas)
+                        : leader;
                 isClean = leader == PartitionImage.NoLeader;
             }
 
-            isr = leader != PartitionImage.NoLeader ? [leader] : IsElrEnabled(image) ? [] : partition.Isr;
+            isr =
+                leader != PartitionImage.NoLeader ? [leader]
+                : IsElrEnabled(image) ? []
+                : partition.Isr;
         }
 
         // An elected leader is always in the ISR, and its broker is active with the replica online.
         Check.That(leader == PartitionImage.NoLeader || (isr.Contains(leader) && CanLead(partition, leader)));
-        return CreateChangeRecord(before, partition with
-        {
-            Leader = leader,
-            Isr = isr,
-            EligibleLeaderReplicas = ComputeElr(topic, before, partition, isr).Remove(uncleanId),
-            LastKnownElr = leader != PartitionImage.NoLeader ? []
-                : isr.IsEmpty && partition.Leader != PartitionImage.NoLeader ? [partition.Leader]
-                : partition.LastKnownElr,
-            IsRecovering = partition.IsRecovering || !isClean,
-        });
+        return CreateChangeRecord(
+            before,
+            partition with
+            {
+                Leader = leader,
+                Isr = isr,
+                EligibleLeaderReplicas = ComputeElr(topic, before, partition, isr).Remove(uncleanId),
+                LastKnownElr =
+                    leader != PartitionImage.NoLeader ? []
+                    : isr.IsEmpty && partition.Leader != PartitionImage.NoLeader ? [partition.Leader]
+                    : partition.LastKnownElr,
+                IsRecovering = partition.IsRecovering || !isClean,
+            }
+        );
     }
 
     private void Add(TopicImage topic, int index, PartitionChangeRecord change, Decision<MetadataRecord> decision)
@@ -217,8 +240,11 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
         }
 
         // Setting the leader bumps the leader epoch, which makes removed replicas stop fetching.
-        if (after.Leader != before.Leader || (shrinks && !image.Features.MetadataVersion.KeepsEpochOnShrink)
-            || before.Replicas.Any(id => !after.Replicas.Contains(id)))
+        if (
+            after.Leader != before.Leader
+            || (shrinks && !image.Features.MetadataVersion.KeepsEpochOnShrink)
+            || before.Replicas.Any(id => !after.Replicas.Contains(id))
+        )
         {
             change.Leader = after.Leader;
         }
@@ -228,9 +254,17 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
             change.LeaderRecoveryState = (sbyte)(after.IsRecovering ? 1 : 0);
         }
 
-        return change.Leader == PartitionImage.LeaderUnchanged && !isMoved && change.AddingReplicas is null
-            && change.RemovingReplicas is null && change.Isr is null && change.EligibleLeaderReplicas is null && change.LastKnownElr is null
-            && change.LeaderRecoveryState < 0 ? null : change;
+        return
+            change.Leader == PartitionImage.LeaderUnchanged
+            && !isMoved
+            && change.AddingReplicas is null
+            && change.RemovingReplicas is null
+            && change.Isr is null
+            && change.EligibleLeaderReplicas is null
+            && change.LastKnownElr is null
+            && change.LeaderRecoveryState < 0
+            ? null
+            : change;
     }
 
     private static List<int>? GetIfChanged(ImmutableArray<int> before, ImmutableArray<int> after) =>
@@ -254,8 +288,10 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
     private int GetMinIsr(string topic) =>
         GetConfig(topic, ClusterMinIsr.Key) is { } value ? int.Parse(value, CultureInfo.InvariantCulture) : 1;
 
-    private bool AllowsUncleanElection(string topic) => GetConfig(topic, UncleanKey) is { } value
-        ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase) : settings.UncleanLeaderElectionEnabled;
+    private bool AllowsUncleanElection(string topic) =>
+        GetConfig(topic, UncleanKey) is { } value
+            ? value.AsSpan().Trim().Equals("true", StringComparison.OrdinalIgnoreCase)
+            : settings.UncleanLeaderElectionEnabled;
 
     private string? GetConfig(string topic, string key) =>
         image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), key) ?? image.Configs.Find(ConfigResource.ClusterDefault, key);

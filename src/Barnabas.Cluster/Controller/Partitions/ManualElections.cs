@@ -11,11 +11,15 @@ using TopicResult = ElectLeadersResponse.ReplicaElectionResult;
 /// <summary>Decides ElectLeaders. Each partition succeeds or fails independently. Stateless.</summary>
 public static class ManualElections
 {
-    private const sbyte Preferred = 0, Unclean = 1;
+    private const sbyte Preferred = 0,
+        Unclean = 1;
 
     /// <summary>Performs a preferred or unclean election for the named partitions, or for all partitions.</summary>
     public static ElectLeadersResponse Decide(
-        ControllerStateMachine stateMachine, ElectLeadersRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        ElectLeadersRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         if (request.ElectionType is not (Preferred or Unclean))
         {
@@ -31,38 +35,57 @@ public static class ManualElections
                     Topic = topic.Topic,
                     PartitionResult = topic.Partitions.ConvertAll(partition => Elect(topics.Find(topic.Topic), topic.Topic, partition)),
                 })
-                : [.. topics.All.Select(topic => new TopicResult
-                {
-                    Topic = topic.Name,
+                :
+                [
+                    .. topics.All.Select(topic => new TopicResult
+                    {
+                        Topic = topic.Name,
 
-                    // A request for all partitions reports only those that needed an election.
-                    PartitionResult = [.. Enumerable.Range(0, topic.Partitions.Length)
-                        .Select(partition => Elect(topic, topic.Name, partition))
-                        .Where(result => result.ErrorCode != ErrorCode.ElectionNotNeeded)],
-                })],
+                        // A request for all partitions reports only those that needed an election.
+                        PartitionResult =
+                        [
+                            .. Enumerable
+                                .Range(0, topic.Partitions.Length)
+                                .Select(partition => Elect(topic, topic.Name, partition))
+                                .Where(result => result.ErrorCode != ErrorCode.ElectionNotNeeded),
+                        ],
+                    }),
+                ],
         };
 
         PartitionResult Elect(TopicImage? topic, string name, int partition)
         {
-            var error = topic is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
+            var error =
+                topic is null ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such topic as {name}")
                 : topic.Find(partition) is null
                     ? new ApiError(ErrorCode.UnknownTopicOrPartition, $"No such partition as {name}-{partition}")
                 : ManualElections.Elect(election, topic, partition, request.ElectionType, decision);
-            return new PartitionResult { PartitionId = partition, ErrorCode = error.Error, ErrorMessage = error.Message };
+            return new PartitionResult
+            {
+                PartitionId = partition,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
+            };
         }
     }
 
     /// <summary>Creates the response for a request that fails as a whole.</summary>
-    public static ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error, string? message) => new()
-    {
-        ErrorCode = error,
-        ReplicaElectionResults = request.TopicPartitions?.ConvertAll(topic => new TopicResult
+    public static ElectLeadersResponse CreateErrorResponse(ElectLeadersRequest request, ErrorCode error, string? message) =>
+        new()
         {
-            Topic = topic.Topic,
-            PartitionResult = topic.Partitions.ConvertAll(partition =>
-                new PartitionResult { PartitionId = partition, ErrorCode = error, ErrorMessage = message }),
-        }) ?? [],
-    };
+            ErrorCode = error,
+            ReplicaElectionResults = request.TopicPartitions?.ConvertAll(topic => new TopicResult
+            {
+                Topic = topic.Topic,
+                PartitionResult = topic.Partitions.ConvertAll(partition => new PartitionResult
+                {
+                    PartitionId = partition,
+                    ErrorCode = error,
+                    ErrorMessage = message,
+                }),
+            })
+                ?? [],
+        };
 
     private static ApiError Elect(LeaderElection election, TopicImage topic, int index, sbyte type, Decision<MetadataRecord> decision)
     {
@@ -75,6 +98,6 @@ public static class ManualElections
                 ? election.ElectPreferred(topic, index, decision) ? ApiError.None
                     : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.")
             : election.ElectUnclean(topic, index, decision) ? ApiError.None
-                : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
+            : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
     }
 }

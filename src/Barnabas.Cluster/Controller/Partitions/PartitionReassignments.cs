@@ -3,6 +3,7 @@ using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Partitions;
 
 /// <summary>
@@ -12,7 +13,11 @@ public static class PartitionReassignments
 {
     /// <summary>Starts reassignments. A null replica list cancels the partition's reassignment.</summary>
     public static AlterPartitionReassignmentsResponse Decide(
-        ControllerStateMachine stateMachine, AlterPartitionReassignmentsRequest request, Decision<MetadataRecord> decision) => new()
+        ControllerStateMachine stateMachine,
+        AlterPartitionReassignmentsRequest request,
+        Decision<MetadataRecord> decision
+    ) =>
+        new()
         {
             AllowReplicationFactorChange = request.AllowReplicationFactorChange,
 
@@ -26,7 +31,9 @@ public static class PartitionReassignments
                     var error = Alter(stateMachine, topic.Name, partition, request.AllowReplicationFactorChange, decision);
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
-                        PartitionIndex = partition.PartitionIndex, ErrorCode = error.Error, ErrorMessage = error.Message,
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = error.Error,
+                        ErrorMessage = error.Message,
                     };
                 }),
             }),
@@ -41,31 +48,38 @@ public static class PartitionReassignments
         return new ListPartitionReassignmentsResponse
         {
             ErrorMessage = null,
-            Topics = [.. from topic in requested
-                         let partitions = topic.Indexes.Where(
-                             index => topic.Topic?.Find(index) is { } found && Reassignment.IsInProgress(found)).ToList()
-                         where partitions.Count > 0
-                         select new ListPartitionReassignmentsResponse.OngoingTopicReassignment
-                         {
-                             Name = topic.Topic!.Name,
-                             Partitions = partitions.ConvertAll(index => DescribeOngoing(index, topic.Topic.Partitions[index])),
-                         }],
+            Topics =
+            [
+                .. from topic in requested
+                let partitions = topic
+                    .Indexes.Where(index => topic.Topic?.Find(index) is { } found && Reassignment.IsInProgress(found))
+                    .ToList()
+                where partitions.Count > 0
+                select new ListPartitionReassignmentsResponse.OngoingTopicReassignment
+                {
+                    Name = topic.Topic!.Name,
+                    Partitions = partitions.ConvertAll(index => DescribeOngoing(index, topic.Topic.Partitions[index])),
+                },
+            ],
         };
     }
 
     private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment DescribeOngoing(int index, PartitionImage partition) =>
         new()
-    {
-        PartitionIndex = index,
-        Replicas = [.. partition.Replicas],
-        AddingReplicas = [.. partition.AddingReplicas],
-        RemovingReplicas = [.. partition.RemovingReplicas],
-    };
+        {
+            PartitionIndex = index,
+            Replicas = [.. partition.Replicas],
+            AddingReplicas = [.. partition.AddingReplicas],
+            RemovingReplicas = [.. partition.RemovingReplicas],
+        };
 
     private static ApiError Alter(
-        ControllerStateMachine stateMachine, string name, AlterPartitionReassignmentsRequest.ReassignablePartition requested,
+        ControllerStateMachine stateMachine,
+        string name,
+        AlterPartitionReassignmentsRequest.ReassignablePartition requested,
         bool mayChangeFactor,
-        Decision<MetadataRecord> decision)
+        Decision<MetadataRecord> decision
+    )
     {
         var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
         if (image.Topics.Find(name) is not { } topic)
@@ -82,9 +96,11 @@ public static class PartitionReassignments
         {
             return !Reassignment.IsInProgress(partition) ? new ApiError(ErrorCode.NoReassignmentInProgress, null)
                 : election.Assign(topic, requested.PartitionIndex, Reassignment.Revert(image, partition), decision) ? ApiError.None
-                : new ApiError(ErrorCode.InvalidReplicaAssignment,
+                : new ApiError(
+                    ErrorCode.InvalidReplicaAssignment,
                     $"No original replica of {name}-{requested.PartitionIndex} is in the ISR. Wait until one catches up, "
-                        + "then cancel the reassignment.");
+                        + "then cancel the reassignment."
+                );
         }
 
         var error = ReplicaPlacement.Validate(image, replicas, null, partition.Replicas.AsSpan());
@@ -93,7 +109,8 @@ public static class PartitionReassignments
         {
             error = new ApiError(
                 ErrorCode.InvalidReplicationFactor,
-                    $"The target has {replicas.Count} replicas. List {factor}, or allow a new replication factor.");
+                $"The target has {replicas.Count} replicas. List {factor}, or allow a new replication factor."
+            );
         }
 
         if (error.IsNone)

@@ -24,7 +24,8 @@ internal static class Reassignment
         var removing = partition.Replicas.RemoveAll(target.Contains).Sort();
         return WithReplicas(image, partition, [.. target, .. removing]) with
         {
-            AddingReplicas = [.. target.Except(original).Order()], RemovingReplicas = removing,
+            AddingReplicas = [.. target.Except(original).Order()],
+            RemovingReplicas = removing,
         };
     }
 
@@ -33,8 +34,12 @@ internal static class Reassignment
     {
         var original = GetOriginalReplicas(partition);
         var isr = partition.Isr.RemoveAll(id => !original.Contains(id));
-        return WithReplicas(
-            image, partition, original) with { Isr = isr.IsEmpty ? [original[0]] : isr, AddingReplicas = [], RemovingReplicas = [] };
+        return WithReplicas(image, partition, original) with
+        {
+            Isr = isr.IsEmpty ? [original[0]] : isr,
+            AddingReplicas = [],
+            RemovingReplicas = [],
+        };
     }
 
     /// <summary>
@@ -46,17 +51,27 @@ internal static class Reassignment
         var (adding, removing) = (partition.AddingReplicas, partition.RemovingReplicas);
         var replicas = partition.Replicas.RemoveAll(removing.Contains);
         var needed = removing.Length > adding.Length ? replicas : adding;
-        return !IsInProgress(partition) || !needed.All(partition.Isr.Contains) ? partition : WithReplicas(image, partition, replicas) with
-        {
-            Isr = partition.Isr.RemoveAll(removing.Contains), AddingReplicas = [], RemovingReplicas = [],
-        };
+        return !IsInProgress(partition) || !needed.All(partition.Isr.Contains)
+            ? partition
+            : WithReplicas(image, partition, replicas) with
+            {
+                Isr = partition.Isr.RemoveAll(removing.Contains),
+                AddingReplicas = [],
+                RemovingReplicas = [],
+            };
     }
 
     private static PartitionImage WithReplicas(MetadataImage image, PartitionImage partition, ImmutableArray<int> replicas) =>
         partition with
-    {
-        Replicas = replicas,
-        Directories = [.. replicas.Select(id =>
-            partition.Replicas.Contains(id) ? partition.GetDirectory(id) : ReplicaPlacement.GetInitialDirectory(image.Brokers.Find(id)!))],
-    };
+        {
+            Replicas = replicas,
+            Directories =
+            [
+                .. replicas.Select(id =>
+                    partition.Replicas.Contains(id)
+                        ? partition.GetDirectory(id)
+                        : ReplicaPlacement.GetInitialDirectory(image.Brokers.Find(id)!)
+                ),
+            ],
+        };
 }

@@ -14,10 +14,15 @@ public static class AclChanges
 
     /// <summary>Creates ACLs. An ACL that already exists is left unchanged.</summary>
     public static CreateAclsResponse Decide(
-        ControllerStateMachine stateMachine, CreateAclsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        CreateAclsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var principals = request.Creations.Select(requested => requested.Principal).ToHashSet(StringComparer.Ordinal);
-        var known = stateMachine.Image.Security.Acls.Where(record => principals.Contains(record.Principal)).Select(AclEntry.From)
+        var known = stateMachine
+            .Image.Security.Acls.Where(record => principals.Contains(record.Principal))
+            .Select(AclEntry.From)
             .ToHashSet();
         var response = new CreateAclsResponse();
         foreach (var requested in request.Creations)
@@ -56,7 +61,10 @@ public static class AclChanges
 
     /// <summary>Deletes the ACLs that match the filters, and returns them.</summary>
     public static DeleteAclsResponse Decide(
-        ControllerStateMachine stateMachine, DeleteAclsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        DeleteAclsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var acls = stateMachine.Image.Security.Acls.Select(record => (record.Id, Rule: AclEntry.From(record))).ToList();
         var removed = new HashSet<Uuid>();
@@ -70,19 +78,22 @@ public static class AclChanges
                 if (removed.Add(id))
                 {
                     decision.Add(
-                        new MetadataRecord(RemoveAccessControlEntryRecord.RecordType, 0, new RemoveAccessControlEntryRecord { Id = id }));
+                        new MetadataRecord(RemoveAccessControlEntryRecord.RecordType, 0, new RemoveAccessControlEntryRecord { Id = id })
+                    );
                 }
 
-                result.MatchingAcls.Add(new()
-                {
-                    ResourceType = (sbyte)acl.Kind,
-                    ResourceName = acl.Name,
-                    PatternType = (sbyte)acl.Pattern,
-                    Principal = acl.Principal,
-                    Host = acl.Host,
-                    Operation = (sbyte)acl.Operation,
-                    PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
-                });
+                result.MatchingAcls.Add(
+                    new()
+                    {
+                        ResourceType = (sbyte)acl.Kind,
+                        ResourceName = acl.Name,
+                        PatternType = (sbyte)acl.Pattern,
+                        Principal = acl.Principal,
+                        Host = acl.Host,
+                        Operation = (sbyte)acl.Operation,
+                        PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+                    }
+                );
             }
 
             response.FilterResults.Add(result);
@@ -98,26 +109,41 @@ public static class AclChanges
     }
 
     /// <summary>Creates the response for a CreateAcls request that fails as a whole.</summary>
-    public static CreateAclsResponse CreateErrorResponse(CreateAclsRequest request, ErrorCode error, string? message) => new()
-    {
-        Results = request.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult { ErrorCode = error, ErrorMessage = message }),
-    };
+    public static CreateAclsResponse CreateErrorResponse(CreateAclsRequest request, ErrorCode error, string? message) =>
+        new()
+        {
+            Results = request.Creations.ConvertAll(_ => new CreateAclsResponse.AclCreationResult
+            {
+                ErrorCode = error,
+                ErrorMessage = message,
+            }),
+        };
 
     /// <summary>Creates the response for a DeleteAcls request that fails as a whole.</summary>
-    public static DeleteAclsResponse CreateErrorResponse(DeleteAclsRequest request, ErrorCode error, string? message) => new()
-    {
-        FilterResults = request.Filters.ConvertAll(
-            _ => new DeleteAclsResponse.DeleteAclsFilterResult { ErrorCode = error, ErrorMessage = message }),
-    };
+    public static DeleteAclsResponse CreateErrorResponse(DeleteAclsRequest request, ErrorCode error, string? message) =>
+        new()
+        {
+            FilterResults = request.Filters.ConvertAll(_ => new DeleteAclsResponse.DeleteAclsFilterResult
+            {
+                ErrorCode = error,
+                ErrorMessage = message,
+            }),
+        };
 
     private static readonly ApiError TooMany = new(
-        ErrorCode.PolicyViolation, $"A request may change at most {MaxRecordsPerRequest} ACLs. Split it into several requests.");
+        ErrorCode.PolicyViolation,
+        $"A request may change at most {MaxRecordsPerRequest} ACLs. Split it into several requests."
+    );
 
     private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
     {
-        var (kind, pattern, operation) =
-            ((ResourceKind)requested.ResourceType, (NamePattern)requested.ResourcePatternType, (AclOperationCode)requested.Operation);
-        var problem = kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
+        var (kind, pattern, operation) = (
+            (ResourceKind)requested.ResourceType,
+            (NamePattern)requested.ResourcePatternType,
+            (AclOperationCode)requested.Operation
+        );
+        var problem =
+            kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
                 ? $"The cluster ACL names '{requested.ResourceName}'. Use '{ResourceKinds.ClusterName}' instead."
             : requested.ResourceName.Length == 0 ? "Invalid empty resource name"
             : kind is < ResourceKind.Topic or > ResourceKind.User ? $"Invalid resourceType {GetName(kind == ResourceKind.Any)}"
@@ -138,9 +164,11 @@ public static class AclChanges
         }
 
         return !version.HasCidrAcls
-            ? new ApiError(ErrorCode.UnsupportedVersion,
-                $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32. "
-                    + "Use an IP address, or upgrade metadata.version.")
+                ? new ApiError(
+                    ErrorCode.UnsupportedVersion,
+                    $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32. "
+                        + "Use an IP address, or upgrade metadata.version."
+                )
             : !AclHost.TryReadNetwork(requested.Host, out _, out _)
                 ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
             : ApiError.None;
@@ -149,5 +177,10 @@ public static class AclChanges
     private static string GetName(bool isAny) => isAny ? "ANY" : "UNKNOWN";
 
     private static string GetName(NamePattern pattern) =>
-        pattern switch { NamePattern.Any => "ANY", NamePattern.Match => "MATCH", _ => "UNKNOWN" };
+        pattern switch
+        {
+            NamePattern.Any => "ANY",
+            NamePattern.Match => "MATCH",
+            _ => "UNKNOWN",
+        };
 }

@@ -25,19 +25,29 @@ public static class TokenChanges
 
     /// <summary>Creates a token for the requester, or for the owner named in the request.</summary>
     public static CreateDelegationTokenResponse Decide(
-        ControllerStateMachine stateMachine, CreateDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        CreateDelegationTokenRequest request,
+        Principal requester,
+        Decision<MetadataRecord> decision
+    )
     {
         var owner = request.OwnerPrincipalName is { Length: > 0 } name ? new Principal(request.OwnerPrincipalType ?? "", name) : requester;
         var response = new CreateDelegationTokenResponse
         {
-            PrincipalType = owner.Type, PrincipalName = owner.Name, TokenRequesterPrincipalType = requester.Type,
+            PrincipalType = owner.Type,
+            PrincipalName = owner.Name,
+            TokenRequesterPrincipalType = requester.Type,
             TokenRequesterPrincipalName = requester.Name,
-            IssueTimestampMs = NoTime, ExpiryTimestampMs = NoTime, MaxTimestampMs = NoTime,
+            IssueTimestampMs = NoTime,
+            ExpiryTimestampMs = NoTime,
+            MaxTimestampMs = NoTime,
         };
         response.ErrorCode = ValidateEnabled(stateMachine)
-            ?? (request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType)
-                ? ErrorCode.InvalidPrincipalType
-                : ErrorCode.None);
+            ?? (
+                request.Renewers.Exists(renewer => renewer.PrincipalType != Principal.UserType)
+                    ? ErrorCode.InvalidPrincipalType
+                    : ErrorCode.None
+            );
         if (response.ErrorCode != ErrorCode.None)
         {
             return response;
@@ -45,12 +55,17 @@ public static class TokenChanges
 
         var (settings, nowMs) = (stateMachine.Settings.Tokens!, stateMachine.NowWallMs);
         var maxMs = AddSaturating(
-            nowMs, request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs);
+            nowMs,
+            request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs
+        );
         var token = new DelegationTokenRecord
         {
-            Owner = $"{owner}", Requester = $"{requester}",
+            Owner = $"{owner}",
+            Requester = $"{requester}",
             Renewers = request.Renewers.ConvertAll(renewer => $"{new Principal(renewer.PrincipalType, renewer.PrincipalName)}"),
-            IssueTimestamp = nowMs, MaxTimestamp = maxMs, ExpirationTimestamp = Math.Min(maxMs, AddSaturating(nowMs, settings.RenewalMs)),
+            IssueTimestamp = nowMs,
+            MaxTimestamp = maxMs,
+            ExpirationTimestamp = Math.Min(maxMs, AddSaturating(nowMs, settings.RenewalMs)),
             TokenId = stateMachine.Settings.Random.NextUuid().ToString(),
         };
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, token));
@@ -61,27 +76,38 @@ public static class TokenChanges
 
     /// <summary>Renews a token, up to its maximum lifetime.</summary>
     public static RenewDelegationTokenResponse Decide(
-        ControllerStateMachine stateMachine, RenewDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        RenewDelegationTokenRequest request,
+        Principal requester,
+        Decision<MetadataRecord> decision
+    )
     {
         var token = Find(stateMachine, request.Hmac, requester, out var error);
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
-            ? ErrorCode.DelegationTokenExpired
-            : error;
+        error =
+            error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
+                ? ErrorCode.DelegationTokenExpired
+                : error;
         if (error != ErrorCode.None)
         {
             return new RenewDelegationTokenResponse { ErrorCode = error };
         }
 
         var maxPeriodMs = stateMachine.Settings.Tokens!.RenewalMs;
-        var renewed = WithExpiry(token!,
-            AddSaturating(stateMachine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs));
+        var renewed = WithExpiry(
+            token!,
+            AddSaturating(stateMachine.NowWallMs, request.RenewPeriodMs > 0 ? Math.Min(maxPeriodMs, request.RenewPeriodMs) : maxPeriodMs)
+        );
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, renewed));
         return new RenewDelegationTokenResponse { ExpiryTimestampMs = renewed.ExpirationTimestamp };
     }
 
     /// <summary>Changes a token's expiry time. A negative period removes the token immediately.</summary>
     public static ExpireDelegationTokenResponse Decide(
-        ControllerStateMachine stateMachine, ExpireDelegationTokenRequest request, Principal requester, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        ExpireDelegationTokenRequest request,
+        Principal requester,
+        Decision<MetadataRecord> decision
+    )
     {
         var token = Find(stateMachine, request.Hmac, requester, out var error);
         if (error == ErrorCode.None && request.ExpiryTimePeriodMs < 0)
@@ -90,9 +116,10 @@ public static class TokenChanges
             return new ExpireDelegationTokenResponse { ExpiryTimestampMs = stateMachine.NowWallMs };
         }
 
-        error = error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
-            ? ErrorCode.DelegationTokenExpired
-            : error;
+        error =
+            error == ErrorCode.None && DelegationTokens.IsExpired(token!, stateMachine.NowWallMs)
+                ? ErrorCode.DelegationTokenExpired
+                : error;
         if (error != ErrorCode.None)
         {
             return new ExpireDelegationTokenResponse { ErrorCode = error };
@@ -119,7 +146,8 @@ public static class TokenChanges
 
     private static ErrorCode? ValidateEnabled(ControllerStateMachine stateMachine) =>
         stateMachine.Settings.Tokens is null ? ErrorCode.DelegationTokenAuthDisabled
-        : stateMachine.Image.Features.MetadataVersion.HasDelegationTokens ? null : ErrorCode.UnsupportedVersion;
+        : stateMachine.Image.Features.MetadataVersion.HasDelegationTokens ? null
+        : ErrorCode.UnsupportedVersion;
 
     /// <summary>
     /// Finds the token with this HMAC. As in Kafka, a caller who has the HMAC of another user's token learns that the token exists.
@@ -144,11 +172,17 @@ public static class TokenChanges
         return null;
     }
 
-    private static DelegationTokenRecord WithExpiry(DelegationTokenRecord token, long expirationMs) => new()
-    {
-        Owner = token.Owner, Requester = token.Requester, Renewers = token.Renewers, IssueTimestamp = token.IssueTimestamp,
-        MaxTimestamp = token.MaxTimestamp, ExpirationTimestamp = Math.Min(token.MaxTimestamp, expirationMs), TokenId = token.TokenId,
-    };
+    private static DelegationTokenRecord WithExpiry(DelegationTokenRecord token, long expirationMs) =>
+        new()
+        {
+            Owner = token.Owner,
+            Requester = token.Requester,
+            Renewers = token.Renewers,
+            IssueTimestamp = token.IssueTimestamp,
+            MaxTimestamp = token.MaxTimestamp,
+            ExpirationTimestamp = Math.Min(token.MaxTimestamp, expirationMs),
+            TokenId = token.TokenId,
+        };
 
     private static MetadataRecord CreateRemoveRecord(DelegationTokenRecord token) =>
         new(RemoveDelegationTokenRecord.RecordType, 0, new RemoveDelegationTokenRecord { TokenId = token.TokenId });

@@ -13,7 +13,9 @@ namespace Barnabas.Cluster.Controller.Topics;
 /// <param name="nowUs">The current time.</param>
 internal sealed class ControllerMutationQuota(QuotaAccount? account, bool isStrict, long nowUs)
 {
-    private const short CreateTopicsStrictVersion = 6, DeleteTopicsStrictVersion = 5, CreatePartitionsStrictVersion = 3;
+    private const short CreateTopicsStrictVersion = 6,
+        DeleteTopicsStrictVersion = 5,
+        CreatePartitionsStrictVersion = 3;
 
     private long _waitUs;
 
@@ -25,14 +27,19 @@ internal sealed class ControllerMutationQuota(QuotaAccount? account, bool isStri
 
     /// <summary>Creates the quota for a request that satisfies <see cref="AppliesTo"/>.</summary>
     public static ControllerMutationQuota Create(QuotaAccount? account, IMessage request, short version, long nowUs) =>
-        account is null ? None : new(
-        account, version >= request switch
-        {
-            CreateTopicsRequest => CreateTopicsStrictVersion,
-            DeleteTopicsRequest => DeleteTopicsStrictVersion,
-            _ => CreatePartitionsStrictVersion,
-        },
-        nowUs);
+        account is null
+            ? None
+            : new(
+                account,
+                version
+                    >= request switch
+                    {
+                        CreateTopicsRequest => CreateTopicsStrictVersion,
+                        DeleteTopicsRequest => DeleteTopicsStrictVersion,
+                        _ => CreatePartitionsStrictVersion,
+                    },
+                nowUs
+            );
 
     /// <summary>Charges the partitions to the quota, or returns an error if the quota is exhausted.</summary>
     public ApiError Acquire(int partitions)

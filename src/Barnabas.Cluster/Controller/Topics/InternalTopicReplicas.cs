@@ -33,7 +33,11 @@ public static class InternalTopicReplicas
     }
 
     private static void AddReplicas(
-        ControllerStateMachine stateMachine, TopicImage topic, InternalTopic settings, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        TopicImage topic,
+        InternalTopic settings,
+        Decision<MetadataRecord> decision
+    )
     {
         var image = stateMachine.Image;
         var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !ReplicaPlacement.IsCordoned(image, broker)).ToList();
@@ -45,8 +49,12 @@ public static class InternalTopicReplicas
         {
             var partition = topic.Partitions[i];
             var count = partition.Replicas.Length;
-            if (count < factor && (count == 1 || settings.ConfiguredReplicationFactor is null) && !Reassignment.IsInProgress(partition)
-                && brokers.FindIndex(broker => broker.Id == partition.Leader) is >= 0 and var leader)
+            if (
+                count < factor
+                && (count == 1 || settings.ConfiguredReplicationFactor is null)
+                && !Reassignment.IsInProgress(partition)
+                && brokers.FindIndex(broker => broker.Id == partition.Leader) is >= 0 and var leader
+            )
             {
                 // Rotate the replica list, so that the preferred leaders are spread over the brokers.
                 List<int> replicas = [.. partition.Replicas.Union(spread.PlaceWithLeader(leader, factor)).Take(factor)];

@@ -3,6 +3,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
@@ -12,7 +13,10 @@ public static class PartitionCreation
 {
     /// <summary>Adds partitions to the requested topics.</summary>
     public static CreatePartitionsResponse Decide(
-        ControllerStateMachine stateMachine, CreatePartitionsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        CreatePartitionsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var response = new CreatePartitionsResponse();
         var names = new HashSet<string>(StringComparer.Ordinal);
@@ -41,10 +45,14 @@ public static class PartitionCreation
                 decision.Truncate(before);
             }
 
-            response.Results.Add(new CreatePartitionsResponse.CreatePartitionsTopicResult
-            {
-                Name = topic.Name, ErrorCode = error.Error, ErrorMessage = error.Message,
-            });
+            response.Results.Add(
+                new CreatePartitionsResponse.CreatePartitionsTopicResult
+                {
+                    Name = topic.Name,
+                    ErrorCode = error.Error,
+                    ErrorMessage = error.Message,
+                }
+            );
         }
 
         return response;
@@ -55,10 +63,12 @@ public static class PartitionCreation
     /// the same request from the mirror.
     /// </summary>
     public static ApiError CheckClientRequest(MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic requested) =>
-        FindGrowing(image, requested.Name, requested.Count)
-            .Find(topic => image.Configs.FindMirrorTopic(topic.Name) is { IsReadOnly: true }) is { } mirrored
-            ? new ApiError(ErrorCode.PolicyViolation,
-                $"The mirror topic '{mirrored.Name}' has the partitions of its source. Add partitions in the source, or promote the topic.")
+        FindGrowing(image, requested.Name, requested.Count).Find(topic => image.Configs.FindMirrorTopic(topic.Name) is { IsReadOnly: true })
+            is { } mirrored
+            ? new ApiError(
+                ErrorCode.PolicyViolation,
+                $"The mirror topic '{mirrored.Name}' has the partitions of its source. Add partitions in the source, or promote the topic."
+            )
             : ApiError.None;
 
     private static ApiError Extend(
@@ -67,7 +77,8 @@ public static class PartitionCreation
         CreatePartitionsRequest request,
         CreatePartitionsRequest.CreatePartitionsTopic requested,
         Decision<MetadataRecord> decision,
-        ref int added)
+        ref int added
+    )
     {
         if (stateMachine.Image.Topics.Find(requested.Name) is not { } topic)
         {
@@ -82,8 +93,10 @@ public static class PartitionCreation
 
         if (requested.Count < count)
         {
-            return new ApiError(ErrorCode.InvalidPartitions,
-                $"Topic {requested.Name} cannot shrink from {count} to {requested.Count} partitions. Request more than {count}.");
+            return new ApiError(
+                ErrorCode.InvalidPartitions,
+                $"Topic {requested.Name} cannot shrink from {count} to {requested.Count} partitions. Request more than {count}."
+            );
         }
 
         if (MirrorChanges.CheckGrowth(stateMachine.Image, requested.Name) is { IsNone: false } rejection)
@@ -124,9 +137,8 @@ public static class PartitionCreation
     private static List<TopicImage> FindGrowing(MetadataImage image, string topic, int count)
     {
         var target = ScheduleTopics.FindTarget(image, topic) ?? topic;
-        IEnumerable<string> names = image.Topics.Find(target)?.Partitions.Length < count
-            ? [topic, target, .. image.Configs.Schedules.WithTarget(target)]
-            : [topic];
+        IEnumerable<string> names =
+            image.Topics.Find(target)?.Partitions.Length < count ? [topic, target, .. image.Configs.Schedules.WithTarget(target)] : [topic];
         return [.. names.Distinct().Select(image.Topics.Find).OfType<TopicImage>().Where(found => found.Partitions.Length < count)];
     }
 
@@ -135,7 +147,8 @@ public static class PartitionCreation
         TopicImage topic,
         int count,
         List<CreatePartitionsRequest.CreatePartitionsAssignment>? assignments,
-        Decision<MetadataRecord> decision)
+        Decision<MetadataRecord> decision
+    )
     {
         var (image, first) = (stateMachine.Image, topic.Partitions.Length);
         var placed = new List<List<int>>();
@@ -161,12 +174,15 @@ public static class PartitionCreation
         TopicImage topic,
         List<CreatePartitionsRequest.CreatePartitionsAssignment> assignments,
         int additional,
-        List<List<int>> placed)
+        List<List<int>> placed
+    )
     {
         if (assignments.Count != additional)
         {
-            return new ApiError(ErrorCode.InvalidReplicaAssignment,
-                $"The number of replica lists is {assignments.Count}. Give {additional}: one for each new partition.");
+            return new ApiError(
+                ErrorCode.InvalidReplicaAssignment,
+                $"The number of replica lists is {assignments.Count}. Give {additional}: one for each new partition."
+            );
         }
 
         foreach (var assignment in assignments)

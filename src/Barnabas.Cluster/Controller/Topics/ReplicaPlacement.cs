@@ -24,8 +24,10 @@ internal static class ReplicaPlacement
         var active = brokers.FindAll(broker => broker.IsActive);
         if (active.Count == 0)
         {
-            return new ApiError(ErrorCode.InvalidReplicationFactor,
-                $"Replication factor {replicationFactor} cannot be met. {NoUsableBrokers}");
+            return new ApiError(
+                ErrorCode.InvalidReplicationFactor,
+                $"Replication factor {replicationFactor} cannot be met. {NoUsableBrokers}"
+            );
         }
 
         if (replicationFactor > brokers.Count)
@@ -42,9 +44,12 @@ internal static class ReplicaPlacement
         return ApiError.None;
     }
 
-    private static ApiError TooFewBrokers(int replicationFactor, int brokers) => new(ErrorCode.InvalidReplicationFactor,
-        $"Replication factor {replicationFactor} exceeds the number of usable brokers, {brokers}. "
-            + "Lower it, add brokers, or uncordon log directories.");
+    private static ApiError TooFewBrokers(int replicationFactor, int brokers) =>
+        new(
+            ErrorCode.InvalidReplicationFactor,
+            $"Replication factor {replicationFactor} exceeds the number of usable brokers, {brokers}. "
+                + "Lower it, add brokers, or uncordon log directories."
+        );
 
     /// <summary>
     /// Returns whether a broker accepts no new replica. Its configuration counts too, because a broker reports its directories only with a
@@ -74,8 +79,10 @@ internal static class ReplicaPlacement
 
             if (!current.Contains(broker.Id) && IsCordoned(image, broker))
             {
-                return Invalid($"Broker {broker.Id} accepts no new replica, because it is cordoned. Choose another broker, or remove its "
-                    + "cordoned.log.dirs.");
+                return Invalid(
+                    $"Broker {broker.Id} accepts no new replica, because it is cordoned. Choose another broker, or remove its "
+                        + "cordoned.log.dirs."
+                );
             }
 
             if (i > 0 && sorted[i] == sorted[i - 1])
@@ -101,8 +108,13 @@ internal static class ReplicaPlacement
         var version = image.Features.MetadataVersion;
         var record = new PartitionRecord
         {
-            PartitionId = partition, TopicId = topicId, Replicas = replicas, Isr = isr, Leader = isr[0],
-            LeaderEpoch = 0, PartitionEpoch = 0,
+            PartitionId = partition,
+            TopicId = topicId,
+            Replicas = replicas,
+            Isr = isr,
+            Leader = isr[0],
+            LeaderEpoch = 0,
+            PartitionEpoch = 0,
         };
         if (version.HasDirectories)
         {
@@ -113,16 +125,17 @@ internal static class ReplicaPlacement
     }
 
     /// <summary>The error for a manual assignment in which no broker is active.</summary>
-    public static ApiError NoActiveReplica(int partition) => Invalid(
-        $"No replica of partition {partition} is on an active broker. Start one of its brokers, or assign another.");
+    public static ApiError NoActiveReplica(int partition) =>
+        Invalid($"No replica of partition {partition} is on an active broker. Start one of its brokers, or assign another.");
 
     /// <summary>Returns the directory of a new replica. A broker with several directories chooses one and reports it later.</summary>
-    public static Uuid GetInitialDirectory(BrokerImage broker) => broker.Directories.Length switch
-    {
-        0 => DirectoryIds.Migrating,
-        1 => broker.Directories[0],
-        _ => DirectoryIds.Unassigned,
-    };
+    public static Uuid GetInitialDirectory(BrokerImage broker) =>
+        broker.Directories.Length switch
+        {
+            0 => DirectoryIds.Migrating,
+            1 => broker.Directories[0],
+            _ => DirectoryIds.Unassigned,
+        };
 
     private static ApiError Invalid(string message) => new(ErrorCode.InvalidReplicaAssignment, message);
 }

@@ -40,18 +40,24 @@ public static class ScheduleTopics
     {
         changes.RemoveAll(change => change.Kind == ConfigChangeKind.Delete && ScheduleSettings.LockedValues.ContainsKey(change.Key));
         return changes.Exists(change => change is { Kind: ConfigChangeKind.Delete, Key: ScheduleSettings.TargetKey })
-            ? new ApiError(ErrorCode.InvalidConfig,
+            ? new ApiError(
+                ErrorCode.InvalidConfig,
                 $"AlterConfigs replaces all settings of the schedule topic '{topic}', but the request lacks {ScheduleSettings.TargetKey}. "
-                + "Include that key, or use IncrementalAlterConfigs.")
+                    + "Include that key, or use IncrementalAlterConfigs."
+            )
             : ApiError.None;
     }
 
     /// <summary>Checks that each partition of a schedule topic has a partition with the same number in the target.</summary>
-    internal static ApiError CheckPartitions(string topic, int partitions, TopicImage target) => partitions <= target.Partitions.Length
-        ? ApiError.None
-        : new ApiError(ErrorCode.InvalidConfig,
-            $"The schedule topic '{topic}' has {partitions} partitions, but its target '{target.Name}' has only "
-            + $"{target.Partitions.Length}. A record is released to the partition with the same number, so add partitions to the target.");
+    internal static ApiError CheckPartitions(string topic, int partitions, TopicImage target) =>
+        partitions <= target.Partitions.Length
+            ? ApiError.None
+            : new ApiError(
+                ErrorCode.InvalidConfig,
+                $"The schedule topic '{topic}' has {partitions} partitions, but its target '{target.Name}' has only "
+                    + $"{target.Partitions.Length}. A record is released to the partition with the same number, "
+                    + "so add partitions to the target."
+            );
 
     private static string? CheckWithoutTarget(Dictionary<string, string> values) =>
         values.Keys.Where(key => key.StartsWith("barnabas.schedule.", StringComparison.Ordinal)).ToList() is { Count: > 0 } keys
@@ -59,7 +65,12 @@ public static class ScheduleTopics
             : null;
 
     private static string? CheckSettings(
-        MetadataImage image, string topic, string target, PersistentMap<string, string> before, Dictionary<string, string> after)
+        MetadataImage image,
+        string topic,
+        string target,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
     {
         if (before.Find(ScheduleSettings.TargetKey) is null && CheckCanBecomeSchedule(image, topic) is { } problem)
         {
@@ -103,19 +114,23 @@ public static class ScheduleTopics
     private static string? CheckCanBecomeSchedule(MetadataImage image, string topic)
     {
         var schedules = image.Configs.Schedules;
-        var reason = TopicNames.IsInternal(topic) ? "an internal topic"
+        var reason =
+            TopicNames.IsInternal(topic) ? "an internal topic"
             : schedules.WithTarget(topic).FirstOrDefault() is { } source ? $"the target of '{source}'"
             : schedules.WithCheckTopic(topic).FirstOrDefault() is { } holder ? $"the check topic of '{holder}'"
             : null;
         return reason is null ? null : $"The topic '{topic}' cannot be a schedule topic, because it is {reason}.";
     }
 
-    private static string? CheckDestination(MetadataImage image, string topic, string name) => TopicNames.Validate(name)
-        ?? (name == topic ? "a schedule topic cannot write to itself"
+    private static string? CheckDestination(MetadataImage image, string topic, string name) =>
+        TopicNames.Validate(name)
+        ?? (
+            name == topic ? "a schedule topic cannot write to itself"
             : TopicNames.IsInternal(name) || name == TopicNames.ClusterMetadata ? "the topic is internal"
             : image.Topics.Find(name) is null ? "the topic does not exist; create it first"
             : FindTarget(image, name) is not null ? "the topic is itself a schedule topic"
-            : null);
+            : null
+        );
 
     // The earlier settings are null if the topic was not a schedule topic. Deleting a value then resolves a conflict.
     private static string? AddLockedValues(string topic, PersistentMap<string, string>? before, Dictionary<string, string> after)

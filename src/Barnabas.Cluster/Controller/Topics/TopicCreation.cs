@@ -3,6 +3,7 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol.Schedules;
+
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>Decides CreateTopics. Each topic succeeds or fails independently. Stateless.</summary>
@@ -12,12 +13,17 @@ public static class TopicCreation
     public const int MaxPartitionsPerRequest = 10_000;
 
     /// <summary>The error for a request that exceeds <see cref="MaxPartitionsPerRequest"/>.</summary>
-    internal static readonly ApiError ExcessivePartitions =
-        new(ErrorCode.PolicyViolation, "The request creates too many partitions. Split it into smaller requests.");
+    internal static readonly ApiError ExcessivePartitions = new(
+        ErrorCode.PolicyViolation,
+        "The request creates too many partitions. Split it into smaller requests."
+    );
 
     /// <summary>Validates and creates the requested topics.</summary>
     public static CreateTopicsResponse Decide(
-        ControllerStateMachine stateMachine, CreateTopicsRequest request, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        CreateTopicsRequest request,
+        Decision<MetadataRecord> decision
+    )
     {
         var image = new RequestImage(stateMachine.Image);
         var isExcessive = CountPartitions(stateMachine.Settings, request) > MaxPartitionsPerRequest;
@@ -34,7 +40,8 @@ public static class TopicCreation
         foreach (var (topic, result) in topics.Zip(response.Topics).OrderBy(pair => FindTarget(pair.First) is not null))
         {
             var before = decision.Count;
-            var error = duplicates.Contains(topic.Name) ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
+            var error =
+                duplicates.Contains(topic.Name) ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
                 : isExcessive ? ExcessivePartitions
                 : Create(stateMachine, image, topic, decision, result, ref created);
             if (error.IsNone)
@@ -57,9 +64,12 @@ public static class TopicCreation
     private static string? FindTarget(CreateTopicsRequest.CreatableTopic topic) =>
         topic.Configs.FindLast(config => config.Name == ScheduleSettings.TargetKey)?.Value?.Trim();
 
-    private static long CountPartitions(ControllerSettings settings, CreateTopicsRequest request) => request.Topics.Sum(topic =>
-        topic.Assignments.Count > 0 ? topic.Assignments.Count
-            : topic.NumPartitions < 0 ? settings.DefaultPartitions : (long)topic.NumPartitions);
+    private static long CountPartitions(ControllerSettings settings, CreateTopicsRequest request) =>
+        request.Topics.Sum(topic =>
+            topic.Assignments.Count > 0 ? topic.Assignments.Count
+            : topic.NumPartitions < 0 ? settings.DefaultPartitions
+            : (long)topic.NumPartitions
+        );
 
     private static ApiError Create(
         ControllerStateMachine stateMachine,
@@ -67,7 +77,8 @@ public static class TopicCreation
         CreateTopicsRequest.CreatableTopic topic,
         Decision<MetadataRecord> decision,
         CreateTopicsResponse.CreatableTopicResult result,
-        ref int created)
+        ref int created
+    )
     {
         var image = stateMachine.Image;
         var error = CheckName(image, topic.Name, stateMachine.Settings.IgnoresNameCase);
@@ -114,9 +125,12 @@ public static class TopicCreation
     }
 
     // A target that is recreated needs a partition for each partition of its schedule topics.
-    private static int GetDefaultPartitions(ControllerStateMachine stateMachine, string topic) => stateMachine.Image.Configs.Schedules
-        .WithTarget(topic).Select(schedule => stateMachine.Image.Topics.Find(schedule)?.Partitions.Length ?? 0)
-        .Append(stateMachine.Settings.DefaultPartitions).Max();
+    private static int GetDefaultPartitions(ControllerStateMachine stateMachine, string topic) =>
+        stateMachine
+            .Image.Configs.Schedules.WithTarget(topic)
+            .Select(schedule => stateMachine.Image.Topics.Find(schedule)?.Partitions.Length ?? 0)
+            .Append(stateMachine.Settings.DefaultPartitions)
+            .Max();
 
     private static ApiError CheckName(MetadataImage image, string name, bool ignoresCase)
     {
@@ -135,17 +149,21 @@ public static class TopicCreation
             return new ApiError(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
         }
 
-        if (ignoresCase
-            && image.Topics.All.FirstOrDefault(topic => topic.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } twin)
+        if (
+            ignoresCase && image.Topics.All.FirstOrDefault(topic => topic.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } twin
+        )
         {
             return new ApiError(
                 ErrorCode.InvalidTopicException,
-                $"The names '{name}' and '{twin.Name}' differ only in letter case, which the broker's disk ignores. Choose another name.");
+                $"The names '{name}' and '{twin.Name}' differ only in letter case, which the broker's disk ignores. Choose another name."
+            );
         }
 
         return TopicNames.FindCollision(name, image.Topics) is { } other
-            ? new ApiError(ErrorCode.InvalidTopicException,
-                $"'{name}' collides with '{other}', because metric names treat '.' and '_' alike. Choose another name.")
+            ? new ApiError(
+                ErrorCode.InvalidTopicException,
+                $"'{name}' collides with '{other}', because metric names treat '.' and '_' alike. Choose another name."
+            )
             : ApiError.None;
     }
 
@@ -162,8 +180,12 @@ public static class TopicCreation
     }
 
     private static ApiError AddConfigs(
-        ControllerStateMachine stateMachine, RequestImage image, CreateTopicsRequest.CreatableTopic topic, Uuid id,
-        Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        RequestImage image,
+        CreateTopicsRequest.CreatableTopic topic,
+        Uuid id,
+        Decision<MetadataRecord> decision
+    )
     {
         // With the brokers' default retention, an internal topic that a client creates would lose its state.
         var changes = (InternalTopics.Find(topic.Name)?.FixedConfigs ?? [])
@@ -190,8 +212,12 @@ public static class TopicCreation
     }
 
     private static ApiError Place(
-        ControllerStateMachine stateMachine, MetadataImage image, CreateTopicsRequest.CreatableTopic topic, int defaultPartitions,
-        List<List<int>> placed)
+        ControllerStateMachine stateMachine,
+        MetadataImage image,
+        CreateTopicsRequest.CreatableTopic topic,
+        int defaultPartitions,
+        List<List<int>> placed
+    )
     {
         if (topic.Assignments.Count > 0)
         {
@@ -201,7 +227,9 @@ public static class TopicCreation
         if (topic.ReplicationFactor is < -1 or 0)
         {
             return new ApiError(
-                ErrorCode.InvalidReplicationFactor, "The replication factor is below 1. Use 1 or more, or -1 for the default.");
+                ErrorCode.InvalidReplicationFactor,
+                "The replication factor is below 1. Use 1 or more, or -1 for the default."
+            );
         }
 
         if (topic.NumPartitions is < -1 or 0)
@@ -220,13 +248,14 @@ public static class TopicCreation
         if (topic.ReplicationFactor != -1)
         {
             return new ApiError(
-                ErrorCode.InvalidRequest, "The replica lists already determine the replication factor. Pass -1 as the factor.");
+                ErrorCode.InvalidRequest,
+                "The replica lists already determine the replication factor. Pass -1 as the factor."
+            );
         }
 
         if (topic.NumPartitions != -1)
         {
-            return new ApiError(
-                ErrorCode.InvalidRequest, "The replica lists already determine the partition count. Pass -1 as the count.");
+            return new ApiError(ErrorCode.InvalidRequest, "The replica lists already determine the partition count. Pass -1 as the count.");
         }
 
         var byPartition = new SortedDictionary<int, List<int>>();
@@ -235,8 +264,10 @@ public static class TopicCreation
         {
             if (byPartition.ContainsKey(assignment.PartitionIndex))
             {
-                return new ApiError(ErrorCode.InvalidReplicaAssignment,
-                    $"The assignment repeats partition {assignment.PartitionIndex}. List it once.");
+                return new ApiError(
+                    ErrorCode.InvalidReplicaAssignment,
+                    $"The assignment repeats partition {assignment.PartitionIndex}. List it once."
+                );
             }
 
             var error = ReplicaPlacement.Validate(image, assignment.BrokerIds, factor);
@@ -253,8 +284,10 @@ public static class TopicCreation
         {
             if (partition != placed.Count)
             {
-                return new ApiError(ErrorCode.InvalidReplicaAssignment,
-                    "The assignment skips a partition. Number them from 0 without gaps.");
+                return new ApiError(
+                    ErrorCode.InvalidReplicaAssignment,
+                    "The assignment skips a partition. Number them from 0 without gaps."
+                );
             }
 
             placed.Add(replicas);

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>Decides DeleteTopics, by name or by ID. Stateless.</summary>
@@ -9,12 +10,17 @@ public static class TopicDeletion
 {
     /// <summary>Deletes the requested topics. <paramref name="version"/> is the request's API version.</summary>
     public static DeleteTopicsResponse Decide(
-        ControllerStateMachine stateMachine, DeleteTopicsRequest request, short version, Decision<MetadataRecord> decision)
+        ControllerStateMachine stateMachine,
+        DeleteTopicsRequest request,
+        short version,
+        Decision<MetadataRecord> decision
+    )
     {
         var response = new DeleteTopicsResponse();
-        var requested = version >= 6
-            ? request.Topics.ConvertAll(topic => (topic.Name, Id: topic.TopicId))
-            : request.TopicNames.ConvertAll(name => ((string?)name, Id: Uuid.Zero));
+        var requested =
+            version >= 6
+                ? request.Topics.ConvertAll(topic => (topic.Name, Id: topic.TopicId))
+                : request.TopicNames.ConvertAll(name => ((string?)name, Id: Uuid.Zero));
         var names = CountOccurrences(requested.Where(topic => topic.Item1 is not null).Select(topic => topic.Item1!));
         var ids = CountOccurrences(requested.Where(topic => topic.Item1 is null).Select(topic => topic.Id));
         var deleted = new HashSet<Uuid>();
@@ -52,7 +58,8 @@ public static class TopicDeletion
         short version,
         Decision<MetadataRecord> decision,
         HashSet<Uuid> deleted,
-        DeleteTopicsResponse.DeletableTopicResult result)
+        DeleteTopicsResponse.DeletableTopicResult result
+    )
     {
         if (!stateMachine.Settings.CanDeleteTopics)
         {

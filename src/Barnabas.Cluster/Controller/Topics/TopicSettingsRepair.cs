@@ -17,8 +17,11 @@ public static class TopicSettingsRepair
     public static bool Decide(ControllerStateMachine stateMachine, Decision<MetadataRecord> decision)
     {
         var image = stateMachine.Image;
-        foreach (var record in RemoveObsoleteBackups(image).Concat(image.Configs.All.SelectMany(config => Repair(image, config)))
-            .Take(MaxRecords))
+        foreach (
+            var record in RemoveObsoleteBackups(image)
+                .Concat(image.Configs.All.SelectMany(config => Repair(image, config)))
+                .Take(MaxRecords)
+        )
         {
             decision.Add(record);
         }
@@ -26,10 +29,13 @@ public static class TopicSettingsRepair
         return decision.Count == MaxRecords;
     }
 
-    private static IEnumerable<MetadataRecord> RemoveObsoleteBackups(MetadataImage image) => image.Configs.Backups.All
-        .Where(backup => image.Topics.Find(backup.TopicId) is not { } topic
-            || image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic.Name), backup.Key) is null)
-        .Select(backup => ImageRecords.CreateBackup(backup.TopicId, backup.Key, null));
+    private static IEnumerable<MetadataRecord> RemoveObsoleteBackups(MetadataImage image) =>
+        image
+            .Configs.Backups.All.Where(backup =>
+                image.Topics.Find(backup.TopicId) is not { } topic
+                || image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic.Name), backup.Key) is null
+            )
+            .Select(backup => ImageRecords.CreateBackup(backup.TopicId, backup.Key, null));
 
     private static IEnumerable<MetadataRecord> Repair(MetadataImage image, ConfigImage config)
     {
@@ -38,11 +44,17 @@ public static class TopicSettingsRepair
             return [];
         }
 
-        var backups = config.Values.Entries
-            .Where(entry => TopicSettingBackups.IsBackedUp(entry.Key) && image.Configs.Backups.Find(topic.Id, entry.Key) != entry.Value)
+        var backups = config
+            .Values.Entries.Where(entry =>
+                TopicSettingBackups.IsBackedUp(entry.Key) && image.Configs.Backups.Find(topic.Id, entry.Key) != entry.Value
+            )
             .Select(entry => ImageRecords.CreateBackup(topic.Id, entry.Key, entry.Value));
-        return ScheduleTopics.FindTarget(image, topic.Name) is null ? backups : backups.Concat(ScheduleSettings.LockedValues
-            .Where(locked => config.Values.Find(locked.Key) != locked.Value)
-            .Select(locked => ImageRecords.CreateConfig(config.Resource, locked.Key, locked.Value)));
+        return ScheduleTopics.FindTarget(image, topic.Name) is null
+            ? backups
+            : backups.Concat(
+                ScheduleSettings
+                    .LockedValues.Where(locked => config.Values.Find(locked.Key) != locked.Value)
+                    .Select(locked => ImageRecords.CreateConfig(config.Resource, locked.Key, locked.Value))
+            );
     }
 }

@@ -28,9 +28,10 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
 
     private DescribedGroup NotFound(string message)
     {
-        var error = caller.Version >= FirstVersionWithNotFound
-            ? new GroupError(ErrorCode.GroupIdNotFound, message).Encodable
-            : new GroupError(ErrorCode.None, null);
+        var error =
+            caller.Version >= FirstVersionWithNotFound
+                ? new GroupError(ErrorCode.GroupIdNotFound, message).Encodable
+                : new GroupError(ErrorCode.None, null);
         return new DescribedGroup
         {
             GroupId = groupId,
@@ -53,15 +54,17 @@ public sealed class DescribeGroupOperation(string groupId, GroupCaller caller, A
         };
         foreach (var member in group.Members)
         {
-            described.Members.Add(new DescribeGroupsResponse.DescribedGroupMember
-            {
-                MemberId = member.Id,
-                GroupInstanceId = member.InstanceId,
-                ClientId = member.ClientId,
-                ClientHost = member.ClientHost,
-                MemberMetadata = isStable ? member.GetMetadata(group.ProtocolName) : [],
-                MemberAssignment = member.Assignment,
-            });
+            described.Members.Add(
+                new DescribeGroupsResponse.DescribedGroupMember
+                {
+                    MemberId = member.Id,
+                    GroupInstanceId = member.InstanceId,
+                    ClientId = member.ClientId,
+                    ClientHost = member.ClientHost,
+                    MemberMetadata = isStable ? member.GetMetadata(group.ProtocolName) : [],
+                    MemberAssignment = member.Assignment,
+                }
+            );
         }
 
         return described;

@@ -19,13 +19,15 @@ public sealed class ListGroupsOperation(ListGroupsRequest request, Action<ListGr
         {
             if (MatchesFilter(group.StateName, request.StatesFilter) && MatchesFilter(group.Type, request.TypesFilter))
             {
-                response.Groups.Add(new ListGroupsResponse.ListedGroup
-                {
-                    GroupId = group.Id,
-                    ProtocolType = group.ProtocolTypeName,
-                    GroupState = group.StateName,
-                    GroupType = group.Type,
-                });
+                response.Groups.Add(
+                    new ListGroupsResponse.ListedGroup
+                    {
+                        GroupId = group.Id,
+                        ProtocolType = group.ProtocolTypeName,
+                        GroupState = group.StateName,
+                        GroupType = group.Type,
+                    }
+                );
             }
         }
 

@@ -19,8 +19,7 @@ public sealed record GroupPositions(string GroupId, string Type, string State, i
 /// loop.
 /// </summary>
 /// <param name="reply">Receives the groups, or an empty list if the coordinator is not active.</param>
-public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>> reply)
-    : GroupRequest<IReadOnlyList<GroupPositions>>(reply)
+public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>> reply) : GroupRequest<IReadOnlyList<GroupPositions>>(reply)
 {
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
@@ -37,10 +36,12 @@ public sealed class ListPositionsOperation(Action<IReadOnlyList<GroupPositions>>
                 }
             }
 
-            groups.Add(new GroupPositions(group.Id, group.Type, group.StateName, group.MemberCount, positions)
-            {
-                ConsumedTopics = [.. group.ConsumedTopics],
-            });
+            groups.Add(
+                new GroupPositions(group.Id, group.Type, group.StateName, group.MemberCount, positions)
+                {
+                    ConsumedTopics = [.. group.ConsumedTopics],
+                }
+            );
         }
 
         Response = groups;

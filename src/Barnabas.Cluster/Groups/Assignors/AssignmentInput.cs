@@ -10,14 +10,22 @@ namespace Barnabas.Cluster.Groups.Assignors;
 /// <param name="Topics">The sorted IDs of the existing topics that it subscribes to.</param>
 /// <param name="Current">Its previous target assignment, sorted.</param>
 public sealed record AssignedMember(
-    string Id, string? InstanceId, string? RackId, ImmutableArray<Uuid> Topics, ImmutableArray<TopicIdPartition> Current);
+    string Id,
+    string? InstanceId,
+    string? RackId,
+    ImmutableArray<Uuid> Topics,
+    ImmutableArray<TopicIdPartition> Current
+);
 
 /// <summary>The input to an assignor. Immutable.</summary>
 /// <param name="Members">The members, ordered by ID.</param>
 /// <param name="PartitionCount">Returns a topic's partition count.</param>
 /// <param name="HasReplicaIn">Returns whether a partition has a replica in a rack.</param>
 public sealed record AssignmentInput(
-    IReadOnlyList<AssignedMember> Members, Func<Uuid, int> PartitionCount, Func<TopicIdPartition, string, bool> HasReplicaIn);
+    IReadOnlyList<AssignedMember> Members,
+    Func<Uuid, int> PartitionCount,
+    Func<TopicIdPartition, string, bool> HasReplicaIn
+);
 
 /// <summary>Assigns partitions to the members of a group. Stateless and deterministic.</summary>
 public abstract class ConsumerAssignor
@@ -29,10 +37,11 @@ public abstract class ConsumerAssignor
     public abstract ImmutableArray<TopicIdPartition>[] Assign(AssignmentInput input);
 
     /// <summary>Returns the assignor with this name, or null.</summary>
-    public static ConsumerAssignor? Find(string name) => name switch
-    {
-        RangeAssignor.AssignorName => RangeAssignor.Instance,
-        UniformAssignor.AssignorName => UniformAssignor.Instance,
-        _ => null,
-    };
+    public static ConsumerAssignor? Find(string name) =>
+        name switch
+        {
+            RangeAssignor.AssignorName => RangeAssignor.Instance,
+            UniformAssignor.AssignorName => UniformAssignor.Instance,
+            _ => null,
+        };
 }

@@ -63,8 +63,10 @@ internal sealed class Balance
         // Start with the topics that have the fewest subscribers, so that the other topics can even out the load.
         foreach (var topic in _topics.OrderBy(topic => topic.Members.Count).ThenBy(topic => topic.Id))
         {
-            var least = topic.Members.GroupBy(member => member.Input.RackId)
-                .Select(rack => new PriorityQueue<Member, (int Load, int Index)>(rack.Select(m => (m, (m.Load, m.Index))))).ToList();
+            var least = topic
+                .Members.GroupBy(member => member.Input.RackId)
+                .Select(rack => new PriorityQueue<Member, (int Load, int Index)>(rack.Select(m => (m, (m.Load, m.Index)))))
+                .ToList();
             for (var partition = 0; partition < topic.Owners.Length; partition++)
             {
                 if (topic.Owners[partition] is null)
@@ -87,16 +89,16 @@ internal sealed class Balance
 
     /// <summary>Returns each member's sorted partitions.</summary>
     public ImmutableArray<TopicIdPartition>[] Result() => Array.ConvertAll(_members, member =>
-    {
-        var list = ImmutableArray.CreateBuilder<TopicIdPartition>(member.Load);
-        foreach (var (topic, held) in member.Held)
         {
-            list.AddRange(held.Kept.Concat(held.New).Select(partition => new TopicIdPartition(topic.Id, partition)));
-        }
+            var list = ImmutableArray.CreateBuilder<TopicIdPartition>(member.Load);
+            foreach (var (topic, held) in member.Held)
+            {
+                list.AddRange(held.Kept.Concat(held.New).Select(partition => new TopicIdPartition(topic.Id, partition)));
+            }
 
-        list.Sort();
-        return list.ToImmutable();
-    });
+            list.Sort();
+            return list.ToImmutable();
+        });
 
     /// <summary>Moves one partition of a topic between members, preferring a newly assigned partition to a retained partition.</summary>
     internal static void Move(Member from, Topic topic, Member to)

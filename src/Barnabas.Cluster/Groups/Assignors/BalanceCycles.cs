@@ -34,15 +34,18 @@ internal sealed class BalanceCycles
     private readonly Offer?[] _through;
     private int _relaxations;
 
-    public BalanceCycles(
-        Balance.Member[] members, List<Balance.Topic> topics, Func<Balance.Member, Balance.Topic, int, bool> matches)
+    public BalanceCycles(Balance.Member[] members, List<Balance.Topic> topics, Func<Balance.Member, Balance.Topic, int, bool> matches)
     {
         (_members, _topics, _matches) = (members, topics, matches);
         var racks = members.Select(member => member.Input.RackId).Distinct().ToList();
         _memberRacks = Array.ConvertAll(members, member => racks.IndexOf(member.Input.RackId));
         _rackMembers = [.. racks.Select(rack => Array.Find(members, member => member.Input.RackId == rack)!)];
-        _receivers = [.. topics.SelectMany(topic => racks.Select(
-            (_, rack) => topic.Members.Where(member => _memberRacks[member.Index] == rack).ToArray()))];
+        _receivers =
+        [
+            .. topics.SelectMany(topic =>
+                racks.Select((_, rack) => topic.Members.Where(member => _memberRacks[member.Index] == rack).ToArray())
+            ),
+        ];
         _offers = [.. members.Select(_ => new List<Offer>())];
         _isStale = new bool[members.Length];
         Array.Fill(_isStale, true);
@@ -223,8 +226,7 @@ internal sealed class BalanceCycles
             }
 
             node = from;
-        }
-        while (node != first);
+        } while (node != first);
     }
 
     /// <summary>A partition that a member can pass on. Immutable.</summary>

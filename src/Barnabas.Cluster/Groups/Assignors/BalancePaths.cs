@@ -99,7 +99,7 @@ internal sealed class BalancePaths(Balance.Member[] members, List<Balance.Topic>
 
     private void MoveAlongPath(Balance.Member start, Balance.Member end)
     {
-        for (var at = end; at != start;)
+        for (var at = end; at != start; )
         {
             var (from, topic) = _predecessors[at.Index];
             Balance.Move(from, topic, at);

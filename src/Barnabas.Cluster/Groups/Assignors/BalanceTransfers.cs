@@ -12,8 +12,12 @@ internal sealed class BalanceTransfers
     public BalanceTransfers(Balance.Member[] members, List<Balance.Topic> topics)
     {
         _least = new(members.Select(member => (member, (member.Load, member.Index))));
-        _most = [.. topics.Select(topic => new PriorityQueue<Balance.Member, (int Load, int Index)>(
-            topic.Members.Where(member => member.Has(topic)).Select(member => (member, (-member.Load, member.Index)))))];
+        _most =
+        [
+            .. topics.Select(topic => new PriorityQueue<Balance.Member, (int Load, int Index)>(
+                topic.Members.Where(member => member.Has(topic)).Select(member => (member, (-member.Load, member.Index)))
+            )),
+        ];
     }
 
     /// <summary>Moves partitions until no move between two members improves the balance.</summary>
@@ -36,8 +40,11 @@ internal sealed class BalanceTransfers
         (Balance.Member From, Balance.Topic Topic)? most = null;
         foreach (var topic in member.Topics)
         {
-            if (FindMostLoaded(topic) is { } owner && owner.Load >= member.Load + 2
-                && (most is not { } best || owner.Load > best.From.Load))
+            if (
+                FindMostLoaded(topic) is { } owner
+                && owner.Load >= member.Load + 2
+                && (most is not { } best || owner.Load > best.From.Load)
+            )
             {
                 most = (owner, topic);
             }

@@ -13,9 +13,7 @@ public sealed class RangeAssignor : ConsumerAssignor
 
     public static readonly RangeAssignor Instance = new();
 
-    private RangeAssignor()
-    {
-    }
+    private RangeAssignor() { }
 
     /// <inheritdoc/>
     public override string Name => AssignorName;
@@ -64,12 +62,13 @@ public sealed class RangeAssignor : ConsumerAssignor
     {
         public static readonly MemberOrder Instance = new();
 
-        public int Compare(AssignedMember? x, AssignedMember? y) => (x!.InstanceId, y!.InstanceId) switch
-        {
-            (null, null) => string.CompareOrdinal(x.Id, y.Id),
-            (null, _) => 1,
-            (_, null) => -1,
-            var (first, second) => string.CompareOrdinal(first, second),
-        };
+        public int Compare(AssignedMember? x, AssignedMember? y) =>
+            (x!.InstanceId, y!.InstanceId) switch
+            {
+                (null, null) => string.CompareOrdinal(x.Id, y.Id),
+                (null, _) => 1,
+                (_, null) => -1,
+                var (first, second) => string.CompareOrdinal(first, second),
+            };
     }
 }

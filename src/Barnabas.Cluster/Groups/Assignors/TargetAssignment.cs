@@ -8,9 +8,17 @@ internal static class TargetAssignment
 {
     /// <summary>Returns the sorted partitions of each member, in the order of <paramref name="members"/>.</summary>
     public static ImmutableArray<TopicIdPartition>[] Compute(
-        ConsumerAssignor assignor, IReadOnlyList<AssignedMember> members, MetadataImage image) =>
-        assignor.Assign(new AssignmentInput(
-            members, id => image.Topics.Find(id)?.Partitions.Length ?? 0, (partition, rack) => HasReplicaIn(image, partition, rack)));
+        ConsumerAssignor assignor,
+        IReadOnlyList<AssignedMember> members,
+        MetadataImage image
+    ) =>
+        assignor.Assign(
+            new AssignmentInput(
+                members,
+                id => image.Topics.Find(id)?.Partitions.Length ?? 0,
+                (partition, rack) => HasReplicaIn(image, partition, rack)
+            )
+        );
 
     private static bool HasReplicaIn(MetadataImage image, TopicIdPartition partition, string rack)
     {

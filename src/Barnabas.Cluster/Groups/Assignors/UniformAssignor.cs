@@ -11,9 +11,7 @@ public sealed class UniformAssignor : ConsumerAssignor
 
     public static readonly UniformAssignor Instance = new();
 
-    private UniformAssignor()
-    {
-    }
+    private UniformAssignor() { }
 
     /// <inheritdoc/>
     public override string Name => AssignorName;

@@ -92,8 +92,10 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
 
         var restored = RecordedGroup.Restore(record.GroupId, record.Value);
-        restored.IsConverted = !restored.IsEmpty
-            && coordinator.PreviousRecord is ConsumerEpochRecord { IsTombstone: true } previous && previous.GroupId == record.GroupId;
+        restored.IsConverted =
+            !restored.IsEmpty
+            && coordinator.PreviousRecord is ConsumerEpochRecord { IsTombstone: true } previous
+            && previous.GroupId == record.GroupId;
         if (coordinator.Converted is ClassicGroup converted && converted.Id == record.GroupId)
         {
             restored.CopyProtocols(converted);
@@ -145,14 +147,16 @@ internal sealed class ClassicGroup(string id) : Group(id)
     }
 
     /// <summary>Whether a member, or a newcomer if null, fits in the group. In a join round, only the members that joined count.</summary>
-    public bool HasPlace(ClassicMember? member, int places) => Round is JoinRound round
-        ? round.RequestCount < places || (member is not null && round.HasRequest(member))
-        : MemberCount < places || member is not null;
+    public bool HasPlace(ClassicMember? member, int places) =>
+        Round is JoinRound round
+            ? round.RequestCount < places || (member is not null && round.HasRequest(member))
+            : MemberCount < places || member is not null;
 
     /// <summary>Whether a member with this offer would share a protocol with all current members.</summary>
-    public bool Accepts(string protocolType, MemberOffer offer) => IsEmpty
-        ? protocolType.Length > 0 && offer.Protocols.Count > 0
-        : protocolType == ProtocolType && _votes.AllSupportAny(offer.Protocols, MemberCount);
+    public bool Accepts(string protocolType, MemberOffer offer) =>
+        IsEmpty
+            ? protocolType.Length > 0 && offer.Protocols.Count > 0
+            : protocolType == ProtocolType && _votes.AllSupportAny(offer.Protocols, MemberCount);
 
     /// <summary>Adds a member without starting a timer. The first member becomes the leader and sets the protocol type.</summary>
     public void Add(ClassicMember member, string protocolType)

@@ -23,11 +23,12 @@ public sealed class HeartbeatOperation(HeartbeatRequest request, Action<Heartbea
     }
 
     /// <inheritdoc/>
-    protected override HeartbeatResponse CreateErrorResponse(ErrorCode error) => new()
-    {
-        // A coordinator that is still loading has not expired the member, so there is no reason to rejoin.
-        ErrorCode = error == ErrorCode.CoordinatorLoadInProgress ? ErrorCode.None : error,
-    };
+    protected override HeartbeatResponse CreateErrorResponse(ErrorCode error) =>
+        new()
+        {
+            // A coordinator that is still loading has not expired the member, so there is no reason to rejoin.
+            ErrorCode = error == ErrorCode.CoordinatorLoadInProgress ? ErrorCode.None : error,
+        };
 
     private ErrorCode HandleHeartbeat(GroupCoordinator coordinator)
     {

@@ -15,7 +15,9 @@ namespace Barnabas.Cluster.Groups.Classic;
 /// </summary>
 public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
 {
-    private const short FirstVersionWithRebalanceTimeout = 1, FirstVersionWithReservedId = 4, FirstVersionWithNullProtocol = 7;
+    private const short FirstVersionWithRebalanceTimeout = 1,
+        FirstVersionWithReservedId = 4,
+        FirstVersionWithNullProtocol = 7;
 
     private readonly JoinGroupRequest _request;
     private readonly GroupCaller _caller;
@@ -36,9 +38,12 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
 
     private string IdPrefix => _request.GroupInstanceId ?? _caller.ClientId;
 
-    private MemberOffer Offer => new(
-        _request.Protocols, _request.SessionTimeoutMs,
-        _caller.Version < FirstVersionWithRebalanceTimeout ? _request.SessionTimeoutMs : _request.RebalanceTimeoutMs);
+    private MemberOffer Offer =>
+        new(
+            _request.Protocols,
+            _request.SessionTimeoutMs,
+            _caller.Version < FirstVersionWithRebalanceTimeout ? _request.SessionTimeoutMs : _request.RebalanceTimeoutMs
+        );
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
@@ -88,12 +93,13 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
         }
     }
 
-    internal JoinGroupResponse CreateRejection(ErrorCode error, string memberId) => new()
-    {
-        ErrorCode = error,
-        MemberId = memberId,
-        ProtocolName = _caller.Version < FirstVersionWithNullProtocol ? "" : null,
-    };
+    internal JoinGroupResponse CreateRejection(ErrorCode error, string memberId) =>
+        new()
+        {
+            ErrorCode = error,
+            MemberId = memberId,
+            ProtocolName = _caller.Version < FirstVersionWithNullProtocol ? "" : null,
+        };
 
     /// <inheritdoc/>
     protected override JoinGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error, _request.MemberId);

@@ -20,10 +20,14 @@ internal static class JoinResponses
         };
         if (member.Id == group.LeaderId)
         {
-            response.Members.AddRange(group.Members.Select(each => new JoinGroupResponse.JoinGroupResponseMember
-            {
-                MemberId = each.Id, GroupInstanceId = each.InstanceId, Metadata = each.GetMetadata(group.ProtocolName),
-            }));
+            response.Members.AddRange(
+                group.Members.Select(each => new JoinGroupResponse.JoinGroupResponseMember
+                {
+                    MemberId = each.Id,
+                    GroupInstanceId = each.InstanceId,
+                    Metadata = each.GetMetadata(group.ProtocolName),
+                })
+            );
         }
 
         return response;

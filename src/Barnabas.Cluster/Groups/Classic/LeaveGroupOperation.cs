@@ -54,9 +54,10 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
     {
         var response = new LeaveGroupResponse();
         var leaving = new List<ConsumerMember>();
-        var identities = caller.Version < FirstVersionWithMembers
-            ? [new LeaveGroupRequest.MemberIdentity { MemberId = request.MemberId }]
-            : request.Members;
+        var identities =
+            caller.Version < FirstVersionWithMembers
+                ? [new LeaveGroupRequest.MemberIdentity { MemberId = request.MemberId }]
+                : request.Members;
         foreach (var identity in identities)
         {
             var (member, error) = ClassicMembers.FindLeaving(group, identity.MemberId, identity.GroupInstanceId);
@@ -65,10 +66,14 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
                 leaving.Add(member);
             }
 
-            response.Members.Add(new LeaveGroupResponse.MemberResponse
-            {
-                MemberId = identity.MemberId, GroupInstanceId = identity.GroupInstanceId, ErrorCode = error,
-            });
+            response.Members.Add(
+                new LeaveGroupResponse.MemberResponse
+                {
+                    MemberId = identity.MemberId,
+                    GroupInstanceId = identity.GroupInstanceId,
+                    ErrorCode = error,
+                }
+            );
         }
 
         if (leaving.Count > 0)
@@ -84,12 +89,14 @@ public sealed class LeaveGroupOperation(LeaveGroupRequest request, GroupCaller c
         var response = new LeaveGroupResponse();
         foreach (var member in request.Members)
         {
-            response.Members.Add(new LeaveGroupResponse.MemberResponse
-            {
-                MemberId = member.MemberId,
-                GroupInstanceId = member.GroupInstanceId,
-                ErrorCode = group is null ? ErrorCode.UnknownMemberId : Leave(group, member.MemberId, member.GroupInstanceId),
-            });
+            response.Members.Add(
+                new LeaveGroupResponse.MemberResponse
+                {
+                    MemberId = member.MemberId,
+                    GroupInstanceId = member.GroupInstanceId,
+                    ErrorCode = group is null ? ErrorCode.UnknownMemberId : Leave(group, member.MemberId, member.GroupInstanceId),
+                }
+            );
         }
 
         return response;

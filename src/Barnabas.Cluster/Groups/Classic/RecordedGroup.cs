@@ -23,17 +23,19 @@ internal static class RecordedGroup
         };
         foreach (var member in group.Members)
         {
-            value.Members.Add(new GroupMetadataValue.MemberMetadata
-            {
-                MemberId = member.Id,
-                GroupInstanceId = member.InstanceId,
-                ClientId = member.ClientId,
-                ClientHost = member.ClientHost,
-                RebalanceTimeout = member.RebalanceTimeoutMs,
-                SessionTimeout = member.SessionTimeoutMs,
-                Subscription = member.GetMetadata(group.ProtocolName),
-                Assignment = getAssignment(member),
-            });
+            value.Members.Add(
+                new GroupMetadataValue.MemberMetadata
+                {
+                    MemberId = member.Id,
+                    GroupInstanceId = member.InstanceId,
+                    ClientId = member.ClientId,
+                    ClientHost = member.ClientHost,
+                    RebalanceTimeout = member.RebalanceTimeoutMs,
+                    SessionTimeout = member.SessionTimeoutMs,
+                    Subscription = member.GetMetadata(group.ProtocolName),
+                    Assignment = getAssignment(member),
+                }
+            );
         }
 
         return new GroupMetadataRecord(group.Id, value);
@@ -56,7 +58,8 @@ internal static class RecordedGroup
                     SessionTimeoutMs = recorded.SessionTimeout,
                     Assignment = recorded.Assignment,
                 },
-                value.ProtocolType);
+                value.ProtocolType
+            );
         }
 
         group.StateTimestampMs = value.CurrentStateTimestamp;

@@ -68,12 +68,13 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
 
     internal SyncGroupResponse CreateRejection(ErrorCode error) => new() { ErrorCode = error };
 
-    internal SyncGroupResponse CreateAssignedResponse(ClassicGroup group, ClassicMember member) => new()
-    {
-        ProtocolType = group.ProtocolType,
-        ProtocolName = group.ProtocolName,
-        Assignment = member.Assignment,
-    };
+    internal SyncGroupResponse CreateAssignedResponse(ClassicGroup group, ClassicMember member) =>
+        new()
+        {
+            ProtocolType = group.ProtocolType,
+            ProtocolName = group.ProtocolName,
+            Assignment = member.Assignment,
+        };
 
     /// <inheritdoc/>
     protected override SyncGroupResponse CreateErrorResponse(ErrorCode error) => CreateRejection(error);
@@ -114,8 +115,10 @@ public sealed class SyncGroupOperation(SyncGroupRequest request, GroupCaller cal
             return ErrorCode.RebalanceInProgress;
         }
 
-        if ((request.ProtocolType is { } type && type != group.ProtocolType)
-            || (request.ProtocolName is { } name && name != group.ProtocolName))
+        if (
+            (request.ProtocolType is { } type && type != group.ProtocolType)
+            || (request.ProtocolName is { } name && name != group.ProtocolName)
+        )
         {
             return ErrorCode.InconsistentGroupProtocol;
         }

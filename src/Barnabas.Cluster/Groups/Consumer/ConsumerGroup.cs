@@ -125,8 +125,8 @@ internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, 
 
         foreach (var name in names)
         {
-            var votes = _assignorVotes.GetValueOrDefault(name) + (after?.ServerAssignor == name ? 1 : 0)
-                - (before?.ServerAssignor == name ? 1 : 0);
+            var votes =
+                _assignorVotes.GetValueOrDefault(name) + (after?.ServerAssignor == name ? 1 : 0) - (before?.ServerAssignor == name ? 1 : 0);
             if (votes > most)
             {
                 (best, most) = (name, votes);

@@ -86,7 +86,11 @@ internal sealed class ConsumerHeartbeat(ConsumerGroup group, ConsumerGroupHeartb
         var subscribed = GroupTopics.Resolve(group, [draft.Sender], image).GetTopicIds(draft.Sender).ToHashSet();
         var target = draft.Target.RemoveAll(partition => !subscribed.Contains(partition.TopicId));
         var reconciliation = new Reconciliation(
-            draft.TargetEpoch, target, request.TopicPartitions is { } owned ? PartitionLists.From(owned) : null, group.IsFree);
+            draft.TargetEpoch,
+            target,
+            request.TopicPartitions is { } owned ? PartitionLists.From(owned) : null,
+            group.IsFree
+        );
         return reconciliation.Next(draft.Sender, partition => subscribed.Contains(partition.TopicId));
     }
 }

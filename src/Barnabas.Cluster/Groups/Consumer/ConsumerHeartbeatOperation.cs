@@ -14,8 +14,10 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class ConsumerHeartbeatOperation(
-    ConsumerGroupHeartbeatRequest request, GroupCaller caller, Action<ConsumerGroupHeartbeatResponse> reply)
-    : GroupRequest<ConsumerGroupHeartbeatResponse>(reply)
+    ConsumerGroupHeartbeatRequest request,
+    GroupCaller caller,
+    Action<ConsumerGroupHeartbeatResponse> reply
+) : GroupRequest<ConsumerGroupHeartbeatResponse>(reply)
 {
     private GroupError? _error;
 
@@ -53,7 +55,8 @@ public sealed class ConsumerHeartbeatOperation(
         var memberId = request.MemberId.Length == 0 ? turn.Coordinator.NewUuid().ToString() : request.MemberId;
         var found = new MemberIdentity(memberId, request.InstanceId, request.MemberEpoch).Find(group, OwnsOnlyAssigned);
         var member = found.Member ?? new ConsumerMember(memberId);
-        var error = group.CheckCapacity(memberId, request.InstanceId, turn.Coordinator.Config) ?? found.Error
+        var error = group.CheckCapacity(memberId, request.InstanceId, turn.Coordinator.Config)
+            ?? found.Error
             ?? (request.SubscribedTopicRegex is { } regex ? PatternUse.Validate(group, member, member with { Pattern = regex }) : null);
         if (error is not null)
         {
@@ -74,20 +77,26 @@ public sealed class ConsumerHeartbeatOperation(
     private ConsumerGroupHeartbeatResponse CreateResponse(ConsumerMember before, GroupDraft<ConsumerMember, TopicIdPartition> draft)
     {
         // A client sends all fields after an error or a timeout, when it may have missed an assignment.
-        var hasAllFields = request is { RebalanceTimeoutMs: not MemberFields.UnchangedTimeout, TopicPartitions: not null }
-            and not { SubscribedTopicNames: null, SubscribedTopicRegex: null };
+        var hasAllFields =
+            request
+            is { RebalanceTimeoutMs: not MemberFields.UnchangedTimeout, TopicPartitions: not null }
+                and not { SubscribedTopicNames: null, SubscribedTopicRegex: null };
         var isKnown = request.MemberEpoch != 0 && !hasAllFields && PartitionLists.SamePartitions(before.Assigned, draft.Sender.Assigned);
         return new ConsumerGroupHeartbeatResponse
         {
             MemberId = draft.Sender.Id,
             MemberEpoch = draft.Sender.Epoch,
             HeartbeatIntervalMs = draft.Settings.HeartbeatIntervalMs,
-            Assignment = isKnown ? null : new()
-            {
-                TopicPartitions = PartitionLists.ByTopic(
-                    draft.Sender.Assigned, held => held.Partition,
-                    (id, list) => new ConsumerGroupHeartbeatResponse.TopicPartitions { TopicId = id, Partitions = list }),
-            },
+            Assignment = isKnown
+                ? null
+                : new()
+                {
+                    TopicPartitions = PartitionLists.ByTopic(
+                        draft.Sender.Assigned,
+                        held => held.Partition,
+                        (id, list) => new ConsumerGroupHeartbeatResponse.TopicPartitions { TopicId = id, Partitions = list }
+                    ),
+                },
         };
     }
 

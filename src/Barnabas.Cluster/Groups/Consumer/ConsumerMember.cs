@@ -34,7 +34,10 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMem
 
     /// <summary>Whether both members have the same member metadata record.</summary>
     public bool HasSameMetadataAs(ConsumerMember other) =>
-        HasSameClientAs(other) && Topics.SequenceEqual(other.Topics) && Pattern == other.Pattern && ServerAssignor == other.ServerAssignor
+        HasSameClientAs(other)
+        && Topics.SequenceEqual(other.Topics)
+        && Pattern == other.Pattern
+        && ServerAssignor == other.ServerAssignor
         && HasSameClassicAs(other);
 
     /// <summary>Whether both members have the same current assignment record.</summary>
@@ -47,8 +50,11 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMem
 
     /// <summary>Returns the member with a new epoch and assignment.</summary>
     public ConsumerMember MoveTo(
-        int epoch, MemberProgress progress, ImmutableArray<HeldPartition> assigned, ImmutableArray<HeldPartition> revoking) =>
-        this with { PreviousEpoch = Epoch, Epoch = epoch, Progress = progress, Assigned = assigned, Revoking = revoking };
+        int epoch,
+        MemberProgress progress,
+        ImmutableArray<HeldPartition> assigned,
+        ImmutableArray<HeldPartition> revoking
+    ) => this with { PreviousEpoch = Epoch, Epoch = epoch, Progress = progress, Assigned = assigned, Revoking = revoking };
 
     private bool HasSameClassicAs(ConsumerMember other)
     {
@@ -57,8 +63,10 @@ internal sealed record ConsumerMember(string Id) : GroupMember(Id), IRecordedMem
             return ReferenceEquals(Classic, other.Classic);
         }
 
-        return first.SessionTimeoutMs == second.SessionTimeoutMs && first.SupportedProtocols.Count == second.SupportedProtocols.Count
-            && first.SupportedProtocols.Zip(second.SupportedProtocols).All(
-                pair => pair.First.Name == pair.Second.Name && pair.First.Metadata.AsSpan().SequenceEqual(pair.Second.Metadata));
+        return first.SessionTimeoutMs == second.SessionTimeoutMs
+            && first.SupportedProtocols.Count == second.SupportedProtocols.Count
+            && first
+                .SupportedProtocols.Zip(second.SupportedProtocols)
+                .All(pair => pair.First.Name == pair.Second.Name && pair.First.Metadata.AsSpan().SequenceEqual(pair.Second.Metadata));
     }
 }

@@ -13,7 +13,8 @@ using DescribedGroup = ConsumerGroupDescribeResponse.DescribedGroup;
 /// <summary>Describes one consumer group. Created on any thread, then owned by the coordinator's loop.</summary>
 public sealed class DescribeConsumerGroupOperation(string groupId, Action<DescribedGroup> reply) : GroupRequest<DescribedGroup>(reply)
 {
-    private const sbyte ClassicMember = 0, ConsumerMemberType = 1;
+    private const sbyte ClassicMember = 0,
+        ConsumerMemberType = 1;
 
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config) => groupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
@@ -31,7 +32,13 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     /// <inheritdoc/>
     protected override DescribedGroup CreateErrorResponse(ErrorCode error) => new() { GroupId = groupId, ErrorCode = error };
 
-    private DescribedGroup NotFound(GroupError error) => new() { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
+    private DescribedGroup NotFound(GroupError error) =>
+        new()
+        {
+            GroupId = groupId,
+            ErrorCode = error.Error,
+            ErrorMessage = error.Message,
+        };
 
     private static DescribedGroup Describe(ConsumerGroup group, GroupCoordinator coordinator)
     {
@@ -45,21 +52,25 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
         };
         foreach (var member in group.Members)
         {
-            described.Members.Add(new ConsumerGroupDescribeResponse.Member
-            {
-                MemberId = member.Id,
-                InstanceId = member.InstanceId,
-                RackId = member.RackId,
-                MemberEpoch = member.Epoch,
-                ClientId = member.ClientId,
-                ClientHost = member.ClientHost,
-                SubscribedTopicNames = [.. member.Topics],
-                SubscribedTopicRegex = member.Pattern,
-                Assignment = ToAssignment(
-                    [.. member.Assigned.Concat(member.Revoking).Select(held => held.Partition).Order()], coordinator.Image),
-                TargetAssignment = ToAssignment(group.GetTarget(member.Id) ?? [], coordinator.Image),
-                MemberType = member.Classic is null ? ConsumerMemberType : ClassicMember,
-            });
+            described.Members.Add(
+                new ConsumerGroupDescribeResponse.Member
+                {
+                    MemberId = member.Id,
+                    InstanceId = member.InstanceId,
+                    RackId = member.RackId,
+                    MemberEpoch = member.Epoch,
+                    ClientId = member.ClientId,
+                    ClientHost = member.ClientHost,
+                    SubscribedTopicNames = [.. member.Topics],
+                    SubscribedTopicRegex = member.Pattern,
+                    Assignment = ToAssignment(
+                        [.. member.Assigned.Concat(member.Revoking).Select(held => held.Partition).Order()],
+                        coordinator.Image
+                    ),
+                    TargetAssignment = ToAssignment(group.GetTarget(member.Id) ?? [], coordinator.Image),
+                    MemberType = member.Classic is null ? ConsumerMemberType : ClassicMember,
+                }
+            );
         }
 
         return described;
@@ -69,9 +80,11 @@ public sealed class DescribeConsumerGroupOperation(string groupId, Action<Descri
     private static Assignment ToAssignment(ImmutableArray<TopicIdPartition> partitions, MetadataImage image)
     {
         var topics = PartitionLists.ByTopic(partitions, (id, list) => new ConsumerGroupDescribeResponse.TopicPartitions
-        {
-            TopicId = id, TopicName = image.Topics.Find(id)?.Name ?? "", Partitions = list,
-        });
+            {
+                TopicId = id,
+                TopicName = image.Topics.Find(id)?.Name ?? "",
+                Partitions = list,
+            });
         topics.RemoveAll(topic => topic.TopicName.Length == 0);
         return new Assignment { TopicPartitions = topics };
     }

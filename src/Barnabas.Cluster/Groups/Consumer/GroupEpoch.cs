@@ -15,10 +15,12 @@ internal static class GroupEpoch
         }
 
         var epoch = group.Epoch + 1;
-        turn.Decision.Add(new ConsumerEpochRecord(group.Id, new ConsumerGroupMetadataValue
-        {
-            Epoch = epoch, MetadataHash = topics.Hash(turn.Coordinator.Image),
-        }));
+        turn.Decision.Add(
+            new ConsumerEpochRecord(
+                group.Id,
+                new ConsumerGroupMetadataValue { Epoch = epoch, MetadataHash = topics.Hash(turn.Coordinator.Image) }
+            )
+        );
         return epoch;
     }
 }

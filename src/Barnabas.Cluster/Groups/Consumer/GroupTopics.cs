@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Metadata;
+
 namespace Barnabas.Cluster.Groups.Consumer;
 
 /// <summary>A consumer group's subscriptions, resolved against one metadata image. Created for one decision.</summary>
@@ -23,7 +24,10 @@ internal sealed class GroupTopics
 
     /// <summary>Resolves the members' topics with regular expression results that the group has not stored yet.</summary>
     public static GroupTopics Resolve(
-        IReadOnlyDictionary<string, ResolvedPattern> patterns, IEnumerable<ConsumerMember> members, MetadataImage image)
+        IReadOnlyDictionary<string, ResolvedPattern> patterns,
+        IEnumerable<ConsumerMember> members,
+        MetadataImage image
+    )
     {
         var topics = new GroupTopics(patterns, image);
         ConsumerMember? last = null;

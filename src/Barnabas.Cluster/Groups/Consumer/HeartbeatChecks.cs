@@ -47,7 +47,8 @@ internal static class HeartbeatChecks
         return request.ServerAssignor is { } assignor && !config.Assignors.Contains(assignor)
             ? new GroupError(
                 ErrorCode.UnsupportedAssignor,
-                $"The broker has no assignor '{assignor}'. Choose from {string.Join(", ", config.Assignors)}.")
+                $"The broker has no assignor '{assignor}'. Choose from {string.Join(", ", config.Assignors)}."
+            )
             : null;
     }
 

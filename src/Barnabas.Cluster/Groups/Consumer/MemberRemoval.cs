@@ -35,12 +35,17 @@ internal static class MemberRemoval
 
     /// <summary>Marks a static member as temporarily absent. It keeps its partitions until its session expires.</summary>
     public static void LeaveTemporarily(ConsumerGroup group, ConsumerMember member, in GroupContext turn) =>
-        turn.Decision.Add(MemberRecords.CreateAssignmentRecord(group.Id, member with
-        {
-            Epoch = GroupMember.StaticLeaveEpoch,
-            Assigned = [.. member.Assigned.Select(held => held with { Epoch = 0 })],
-            Revoking = [],
-        }));
+        turn.Decision.Add(
+            MemberRecords.CreateAssignmentRecord(
+                group.Id,
+                member with
+                {
+                    Epoch = GroupMember.StaticLeaveEpoch,
+                    Assigned = [.. member.Assigned.Select(held => held with { Epoch = 0 })],
+                    Revoking = [],
+                }
+            )
+        );
 
     /// <summary>Replaces a returning static member's old ID with a new ID that keeps the same assignment.</summary>
     public static ConsumerMember Replace(ConsumerGroup group, ConsumerMember member, string newId, in GroupContext turn)

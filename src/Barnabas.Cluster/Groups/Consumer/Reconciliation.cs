@@ -12,29 +12,38 @@ namespace Barnabas.Cluster.Groups.Consumer;
 /// <param name="Owned">The sorted partitions that the member reports as owned, or null if it did not report them.</param>
 /// <param name="IsFree">Returns whether no member owns a partition.</param>
 internal readonly record struct Reconciliation(
-    int TargetEpoch, ImmutableArray<TopicIdPartition> Target, ImmutableArray<TopicIdPartition>? Owned, Func<TopicIdPartition, bool> IsFree)
+    int TargetEpoch,
+    ImmutableArray<TopicIdPartition> Target,
+    ImmutableArray<TopicIdPartition>? Owned,
+    Func<TopicIdPartition, bool> IsFree
+)
 {
     /// <summary>Returns the member after this heartbeat, or the same instance if nothing changes.</summary>
     /// <param name="member">The member.</param>
     /// <param name="isSubscribed">Returns whether the member still subscribes to a partition's topic.</param>
-    public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) => member.Progress switch
-    {
-        MemberProgress.Stable when member.Epoch == TargetEpoch =>
-            HasUnsubscribedPartitions(member, isSubscribed) ? AdvanceToTarget(member) : member,
-        MemberProgress.Unrevoked when !HasRevoked(member.Revoking) =>
-            HasUnsubscribedPartitions(member, isSubscribed) ? RevokeMore(member, isSubscribed) : member,
-        _ => AdvanceToTarget(member),
-    };
+    public ConsumerMember Next(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) =>
+        member.Progress switch
+        {
+            MemberProgress.Stable when member.Epoch == TargetEpoch => HasUnsubscribedPartitions(member, isSubscribed)
+                ? AdvanceToTarget(member)
+                : member,
+            MemberProgress.Unrevoked when !HasRevoked(member.Revoking) => HasUnsubscribedPartitions(member, isSubscribed)
+                ? RevokeMore(member, isSubscribed)
+                : member,
+            _ => AdvanceToTarget(member),
+        };
 
     // True if the member's subscription has changed and its assignment does not reflect that yet.
     private static bool HasUnsubscribedPartitions(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) =>
         member.Assigned.Any(held => !isSubscribed(held.Partition));
 
-    private static ConsumerMember RevokeMore(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) => member.MoveTo(
-        member.Epoch,
-        MemberProgress.Unrevoked,
-        [.. member.Assigned.Where(held => isSubscribed(held.Partition))],
-        [.. member.Revoking.Concat(member.Assigned.Where(held => !isSubscribed(held.Partition))).OrderBy(held => held.Partition)]);
+    private static ConsumerMember RevokeMore(ConsumerMember member, Func<TopicIdPartition, bool> isSubscribed) =>
+        member.MoveTo(
+            member.Epoch,
+            MemberProgress.Unrevoked,
+            [.. member.Assigned.Where(held => isSubscribed(held.Partition))],
+            [.. member.Revoking.Concat(member.Assigned.Where(held => !isSubscribed(held.Partition))).OrderBy(held => held.Partition)]
+        );
 
     private ConsumerMember AdvanceToTarget(ConsumerMember member)
     {

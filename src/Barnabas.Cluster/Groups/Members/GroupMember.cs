@@ -56,7 +56,10 @@ internal abstract record GroupMember(string Id)
 
     /// <summary>Whether the fields that the metadata records of all protocols contain are equal.</summary>
     protected bool HasSameClientAs(GroupMember other) =>
-        InstanceId == other.InstanceId && RackId == other.RackId && ClientId == other.ClientId && ClientHost == other.ClientHost
+        InstanceId == other.InstanceId
+        && RackId == other.RackId
+        && ClientId == other.ClientId
+        && ClientHost == other.ClientHost
         && RebalanceTimeoutMs == other.RebalanceTimeoutMs;
 
     /// <summary>Whether the epochs and the reconciliation state are equal.</summary>

@@ -38,7 +38,11 @@ internal abstract class HeartbeatGroup(string id) : Group(id)
     /// group of another protocol. Returns null for a tombstone without its group, which may already have changed to another protocol.
     /// </summary>
     public static TGroup? FindForReplay<TGroup>(
-        GroupCoordinator coordinator, GroupStateRecord record, bool isTombstone, Func<string, TGroup> create)
+        GroupCoordinator coordinator,
+        GroupStateRecord record,
+        bool isTombstone,
+        Func<string, TGroup> create
+    )
         where TGroup : HeartbeatGroup
     {
         var group = coordinator.Find(record.GroupId) as TGroup;
@@ -120,7 +124,9 @@ internal abstract class HeartbeatGroup<TMember, TUnit>(string id) : HeartbeatGro
 
     /// <summary>Returns an error if the group is full, unless the member ID or the instance ID already has a place in it.</summary>
     public GroupError? CheckCapacity(string memberId, string? instanceId, GroupConfig config) =>
-        GetConfig(config).MaxGroupSize is var maxSize && MemberCount >= maxSize && Find(memberId) is null
+        GetConfig(config).MaxGroupSize is var maxSize
+        && MemberCount >= maxSize
+        && Find(memberId) is null
         && (instanceId is null || FindStatic(instanceId) is null)
             ? GroupError.Full(Type, maxSize)
             : null;
@@ -146,8 +152,12 @@ internal abstract class HeartbeatGroup<TMember, TUnit>(string id) : HeartbeatGro
     /// <param name="epoch">The group epoch of the targets.</param>
     /// <param name="turn">Receives the records.</param>
     public void AddTargetRecords(
-        List<TMember> members, ImmutableArray<TUnit>[] targets, Func<string, ImmutableArray<TUnit>?> getPrevious, int epoch,
-        in GroupContext turn)
+        List<TMember> members,
+        ImmutableArray<TUnit>[] targets,
+        Func<string, ImmutableArray<TUnit>?> getPrevious,
+        int epoch,
+        in GroupContext turn
+    )
     {
         foreach (var (member, target) in members.Zip(targets))
         {

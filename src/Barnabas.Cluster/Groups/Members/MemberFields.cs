@@ -8,8 +8,14 @@ internal static class MemberFields
 
     /// <summary>Returns the member with the fields of a request, in which null means unchanged.</summary>
     public static TMember WithClient<TMember>(
-        this TMember member, GroupCaller caller, string? instanceId, string? rackId, int rebalanceTimeoutMs = UnchangedTimeout)
-        where TMember : GroupMember => member with
+        this TMember member,
+        GroupCaller caller,
+        string? instanceId,
+        string? rackId,
+        int rebalanceTimeoutMs = UnchangedTimeout
+    )
+        where TMember : GroupMember =>
+        member with
         {
             ClientId = caller.ClientId,
             ClientHost = caller.ClientHost,

@@ -29,7 +29,9 @@ internal readonly record struct MemberIdentity(string MemberId, string? Instance
         var found = FindExisting(group);
 
         // After a lost response, a member may be one epoch behind, provided that it owns only what is assigned to it.
-        return found.Member is not { } member || Epoch == member.Epoch
+        return
+            found.Member is not { } member
+            || Epoch == member.Epoch
             || (Epoch < member.Epoch && Epoch == member.PreviousEpoch && ownsOnlyAssigned(member))
             ? found
             : new(null, null, GroupError.FencedEpoch(group.Type, Epoch, member));
@@ -41,8 +43,12 @@ internal readonly record struct MemberIdentity(string MemberId, string? Instance
     {
         var member = InstanceId is null ? group.Find(MemberId) : group.FindStatic(InstanceId);
         var error = member is null
-            ? InstanceId is null ? GroupError.UnknownMember(group.Id, MemberId) : GroupError.UnknownInstance(InstanceId)
-            : member.Id == MemberId ? null : GroupError.FencedInstance(MemberId, InstanceId!, member.Id);
+            ? InstanceId is null
+                ? GroupError.UnknownMember(group.Id, MemberId)
+                : GroupError.UnknownInstance(InstanceId)
+            : member.Id == MemberId
+                ? null
+                : GroupError.FencedInstance(MemberId, InstanceId!, member.Id);
         return new(error is null ? member : null, null, error);
     }
 }

@@ -48,9 +48,11 @@ internal sealed class ExpireRevocationOperation(string groupId, string memberId,
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
         _coordinator = stateMachine;
-        if (stateMachine.Find(groupId) is HeartbeatGroup group
+        if (
+            stateMachine.Find(groupId) is HeartbeatGroup group
             && group.FindMember(memberId) is { Progress: MemberProgress.Unrevoked } member
-            && member.Epoch == memberEpoch)
+            && member.Epoch == memberEpoch
+        )
         {
             group.RemoveMember(memberId, new GroupContext(stateMachine, decision, nowMs));
         }

@@ -24,8 +24,9 @@ internal sealed class MemberTimers(GroupCoordinator coordinator)
     {
         var timers = GetTimers(groupId, memberId);
         timers.Revocation?.Cancel();
-        timers.Revocation =
-            new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRevocationOperation(groupId, memberId, memberEpoch)));
+        timers.Revocation = new LoopTimer(coordinator.Loop, () =>
+            coordinator.Submit(new ExpireRevocationOperation(groupId, memberId, memberEpoch))
+        );
         timers.Revocation.Set(timeoutMs);
     }
 
@@ -35,8 +36,9 @@ internal sealed class MemberTimers(GroupCoordinator coordinator)
         var timers = GetTimers(groupId, memberId);
         if (timers.Join is null)
         {
-            timers.Join =
-                new LoopTimer(coordinator.Loop, () => coordinator.Submit(new ExpireRejoinOperation(groupId, memberId, memberEpoch)));
+            timers.Join = new LoopTimer(coordinator.Loop, () =>
+                coordinator.Submit(new ExpireRejoinOperation(groupId, memberId, memberEpoch))
+            );
             timers.Join.Set(timeoutMs);
         }
     }

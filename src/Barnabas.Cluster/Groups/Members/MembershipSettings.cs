@@ -16,8 +16,8 @@ internal readonly record struct MembershipSettings(int HeartbeatIntervalMs, int 
         return new MembershipSettings(
             overrides.GetInt(config.HeartbeatIntervalKey, config.HeartbeatIntervalMs, config.HeartbeatIntervalBoundsMs),
             overrides.GetInt(config.SessionTimeoutKey, config.SessionTimeoutMs, config.SessionTimeoutBoundsMs),
-            overrides.GetInt(
-                config.AssignmentIntervalKey, (int?)cluster ?? config.AssignmentIntervalMs, config.AssignmentIntervalBoundsMs));
+            overrides.GetInt(config.AssignmentIntervalKey, (int?)cluster ?? config.AssignmentIntervalMs, config.AssignmentIntervalBoundsMs)
+        );
     }
 
     /// <summary>Whether the assignment interval has passed since a target assignment. A clock that was set back causes no delay.</summary>

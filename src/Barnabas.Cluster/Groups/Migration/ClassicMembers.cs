@@ -58,8 +58,11 @@ internal static class ClassicMembers
         var classic = new ClassicMetadata
         {
             SessionTimeoutMs = request.SessionTimeoutMs,
-            SupportedProtocols = request.Protocols.ConvertAll(
-                protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol { Name = protocol.Name, Metadata = protocol.Metadata }),
+            SupportedProtocols = request.Protocols.ConvertAll(protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol
+            {
+                Name = protocol.Name,
+                Metadata = protocol.Metadata,
+            }),
         };
         turn.Coordinator.Sessions.StopExpectingJoin(group.Id, memberId);
 
@@ -84,8 +87,10 @@ internal static class ClassicMembers
 
         // A member that joined before the upgrade may have been given any of its supported protocols.
         var protocol = request.ProtocolName ?? member!.Classic!.SupportedProtocols[0].Name;
-        if ((request.ProtocolType is { } type && type != ClassicProtocolCodec.ProtocolType)
-            || !member!.Classic!.SupportedProtocols.Exists(known => known.Name == protocol))
+        if (
+            (request.ProtocolType is { } type && type != ClassicProtocolCodec.ProtocolType)
+            || !member!.Classic!.SupportedProtocols.Exists(known => known.Name == protocol)
+        )
         {
             return new SyncGroupResponse { ErrorCode = ErrorCode.InconsistentGroupProtocol };
         }

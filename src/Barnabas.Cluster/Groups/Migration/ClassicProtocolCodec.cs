@@ -94,7 +94,8 @@ internal static class ClassicProtocolCodec
 
     /// <summary>Whether the member must rejoin to continue its reconciliation.</summary>
     public static bool MustJoin(ConsumerGroup group, ConsumerMember member) =>
-        member.Epoch < group.Epoch || member.Progress == MemberProgress.Unrevoked
+        member.Epoch < group.Epoch
+        || member.Progress == MemberProgress.Unrevoked
         || (member.Progress == MemberProgress.Unreleased && HasReleasedPartition(group, member));
 
     // Whether at least one of the partitions that the member waits for has been released.

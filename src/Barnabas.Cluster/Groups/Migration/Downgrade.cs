@@ -37,8 +37,15 @@ internal static class Downgrade
         var image = turn.Coordinator.Image;
 
         // A member owns the partitions pending revocation until it rejoins, in case the group is upgraded again before then.
-        var assignments = remaining.ToDictionary(member => member.Id, member => ClassicProtocolCodec.WriteAssignment(
-            member, [.. member.Assigned.Concat(member.Revoking).OrderBy(held => held.Partition)], image));
+        var assignments = remaining.ToDictionary(
+            member => member.Id,
+            member =>
+                ClassicProtocolCodec.WriteAssignment(
+                    member,
+                    [.. member.Assigned.Concat(member.Revoking).OrderBy(held => held.Partition)],
+                    image
+                )
+        );
         var classic = CreateClassicGroup(group, remaining, turn.NowMs);
         turn.Decision.Add(RecordedGroup.CreateRecord(classic, member => assignments[member.Id]));
 
@@ -59,12 +66,14 @@ internal static class Downgrade
                 {
                     Protocols = member.Classic!.SupportedProtocols.ConvertAll(protocol => new JoinGroupRequest.JoinGroupRequestProtocol
                     {
-                        Name = protocol.Name, Metadata = protocol.Metadata,
+                        Name = protocol.Name,
+                        Metadata = protocol.Metadata,
                     }),
                     RebalanceTimeoutMs = member.RebalanceTimeoutMs,
                     SessionTimeoutMs = member.Classic.SessionTimeoutMs,
                 },
-                ClassicProtocolCodec.ProtocolType);
+                ClassicProtocolCodec.ProtocolType
+            );
         }
 
         classic.ProtocolName = classic.SelectProtocol();

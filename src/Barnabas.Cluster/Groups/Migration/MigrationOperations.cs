@@ -35,8 +35,12 @@ internal sealed class ExpireRejoinOperation(string groupId, string memberId, int
     {
         _coordinator = stateMachine;
         stateMachine.Sessions.StopExpectingJoin(groupId, memberId);
-        if (stateMachine.Find(groupId) is ConsumerGroup group && group.Find(memberId) is { Classic: not null } member
-            && member.Epoch == memberEpoch && ClassicProtocolCodec.MustJoin(group, member))
+        if (
+            stateMachine.Find(groupId) is ConsumerGroup group
+            && group.Find(memberId) is { Classic: not null } member
+            && member.Epoch == memberEpoch
+            && ClassicProtocolCodec.MustJoin(group, member)
+        )
         {
             MemberRemoval.Remove(group, [member], new GroupContext(stateMachine, decision, nowMs));
         }

@@ -11,17 +11,22 @@ internal static class Upgrade
 {
     /// <summary>Whether upgrades are enabled and all current members can be converted.</summary>
     public static bool IsPossible(ClassicGroup group, ConsumerGroupConfig config) =>
-        config.AllowsUpgrade && group.HasConsumers && group.Members.Count <= config.MaxGroupSize
-        && group.Members.All(
-            member => member.Protocols.Count > 0 && ClassicProtocolCodec.ReadSubscription(member.Protocols[0].Metadata) is not null);
+        config.AllowsUpgrade
+        && group.HasConsumers
+        && group.Members.Count <= config.MaxGroupSize
+        && group.Members.All(member =>
+            member.Protocols.Count > 0 && ClassicProtocolCodec.ReadSubscription(member.Protocols[0].Metadata) is not null
+        );
 
     /// <summary>Adds the records of a consumer group with the same members, generation and assignment, and returns that group.</summary>
     public static ConsumerGroup Convert(ClassicGroup classic, in GroupContext turn)
     {
         var image = turn.Coordinator.Image;
         var group = new ConsumerGroup(classic.Id);
-        var members = classic.Members.Select(member => ConvertMember(classic, member, image))
-            .OrderBy(m => m.Id, StringComparer.Ordinal).ToList();
+        var members = classic
+            .Members.Select(member => ConvertMember(classic, member, image))
+            .OrderBy(m => m.Id, StringComparer.Ordinal)
+            .ToList();
         var records = new List<ConsumerGroupRecord>();
         records.AddRange(members.Select(member => MemberRecords.CreateMetadataRecord(group.Id, member)));
 
@@ -29,14 +34,20 @@ internal static class Upgrade
         // makes the same heartbeat raise it.
         var hash = GroupTopics.Resolve(group, members, image).Hash(image);
         var isSettled = classic.State == ClassicState.Stable && OwnAllPartitions(members, image);
-        records.Add(new ConsumerEpochRecord(group.Id, new ConsumerGroupMetadataValue
-        {
-            Epoch = classic.Generation, MetadataHash = isSettled ? hash : ~hash,
-        }));
-        records.AddRange(members.Select(member =>
-            MemberRecords.CreateTargetRecord(group.Id, member.Id, [.. member.Assigned.Select(held => held.Partition)])));
-        records.Add(new ConsumerTargetEpochRecord(
-            group.Id, new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = classic.Generation }));
+        records.Add(
+            new ConsumerEpochRecord(
+                group.Id,
+                new ConsumerGroupMetadataValue { Epoch = classic.Generation, MetadataHash = isSettled ? hash : ~hash }
+            )
+        );
+        records.AddRange(
+            members.Select(member =>
+                MemberRecords.CreateTargetRecord(group.Id, member.Id, [.. member.Assigned.Select(held => held.Partition)])
+            )
+        );
+        records.Add(
+            new ConsumerTargetEpochRecord(group.Id, new ConsumerGroupTargetAssignmentMetadataValue { AssignmentEpoch = classic.Generation })
+        );
         records.AddRange(members.Select(member => MemberRecords.CreateAssignmentRecord(group.Id, member)));
         turn.Decision.Add(new GroupMetadataRecord(classic.Id, null));
         foreach (var record in records)
@@ -50,9 +61,17 @@ internal static class Upgrade
     }
 
     private static bool OwnAllPartitions(List<ConsumerMember> members, MetadataImage image) =>
-        members.SelectMany(member => member.Assigned, (_, held) => held.Partition).ToHashSet().SetEquals(
-            members.SelectMany(member => member.Topics).Distinct().Select(name => image.Topics.Find(name)).OfType<TopicImage>()
-                .SelectMany(topic => topic.Partitions.Select((_, index) => new TopicIdPartition(topic.Id, index))));
+        members
+            .SelectMany(member => member.Assigned, (_, held) => held.Partition)
+            .ToHashSet()
+            .SetEquals(
+                members
+                    .SelectMany(member => member.Topics)
+                    .Distinct()
+                    .Select(name => image.Topics.Find(name))
+                    .OfType<TopicImage>()
+                    .SelectMany(topic => topic.Partitions.Select((_, index) => new TopicIdPartition(topic.Id, index)))
+            );
 
     private static ConsumerMember ConvertMember(ClassicGroup group, ClassicMember member, MetadataImage image)
     {
@@ -72,11 +91,11 @@ internal static class Upgrade
             Classic = new ConsumerGroupMemberMetadataValue.ClassicMemberMetadataData
             {
                 SessionTimeoutMs = member.SessionTimeoutMs,
-                SupportedProtocols = member.Protocols.ConvertAll(
-                    protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol
-                    {
-                        Name = protocol.Name, Metadata = protocol.Metadata,
-                    }),
+                SupportedProtocols = member.Protocols.ConvertAll(protocol => new ConsumerGroupMemberMetadataValue.ClassicProtocol
+                {
+                    Name = protocol.Name,
+                    Metadata = protocol.Metadata,
+                }),
             },
             Epoch = epoch,
             PreviousEpoch = epoch,

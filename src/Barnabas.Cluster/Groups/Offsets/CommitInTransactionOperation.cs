@@ -20,8 +20,7 @@ using ResponseTopic = TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic;
 /// <param name="request">The request, with existing topics and partitions only.</param>
 /// <param name="reply">Receives the response, in request order.</param>
 /// <param name="version">The request's API version.</param>
-public sealed class CommitInTransactionOperation(
-    TxnOffsetCommitRequest request, Action<TxnOffsetCommitResponse> reply, short version = 0)
+public sealed class CommitInTransactionOperation(TxnOffsetCommitRequest request, Action<TxnOffsetCommitResponse> reply, short version = 0)
     : GroupRequest<TxnOffsetCommitResponse>(reply)
 {
     /// <summary>
@@ -30,8 +29,7 @@ public sealed class CommitInTransactionOperation(
     public const short FirstVersionWithTopicIds = 6;
 
     /// <inheritdoc/>
-    public override ErrorCode Precheck(GroupConfig config) =>
-        request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
+    public override ErrorCode Precheck(GroupConfig config) => request.GroupId.Length == 0 ? ErrorCode.InvalidGroupId : ErrorCode.None;
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
@@ -43,33 +41,44 @@ public sealed class CommitInTransactionOperation(
             return;
         }
 
-        Response = CreateResponse((topic, partition) =>
-        {
-            var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
+        Response = CreateResponse(
+            (topic, partition) =>
             {
-                return ErrorCode.OffsetMetadataTooLarge;
-            }
+                var metadata = partition.CommittedMetadata ?? "";
+                if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
+                {
+                    return ErrorCode.OffsetMetadataTooLarge;
+                }
 
-            var value = new CommittedOffset(
-                partition.CommittedOffset, partition.CommittedLeaderEpoch, metadata, nowMs, -1, topic.TopicId);
-            decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, value, request.ProducerId)
-            {
-                ProducerEpoch = request.ProducerEpoch,
-            });
-            return ErrorCode.None;
-        });
+                var value = new CommittedOffset(
+                    partition.CommittedOffset,
+                    partition.CommittedLeaderEpoch,
+                    metadata,
+                    nowMs,
+                    -1,
+                    topic.TopicId
+                );
+                decision.Add(
+                    new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, value, request.ProducerId)
+                    {
+                        ProducerEpoch = request.ProducerEpoch,
+                    }
+                );
+                return ErrorCode.None;
+            }
+        );
     }
 
     /// <inheritdoc/>
     protected override TxnOffsetCommitResponse CreateErrorResponse(ErrorCode error) => CreateResponse((_, _) => error);
 
     /// <inheritdoc/>
-    protected override ErrorCode Translate(ErrorCode error) => error switch
-    {
-        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
-        _ => CoordinatorErrors.FromLogError(error),
-    };
+    protected override ErrorCode Translate(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
+            _ => CoordinatorErrors.FromLogError(error),
+        };
 
     // Older producers do not identify their group member, so their membership is not validated.
     private ErrorCode Validate(GroupCoordinator coordinator)
@@ -88,7 +97,9 @@ public sealed class CommitInTransactionOperation(
     private ErrorCode Validate(HeartbeatGroup group)
     {
         var partitions = request.Topics.SelectMany(
-            topic => topic.Partitions, (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex)));
+            topic => topic.Partitions,
+            (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex))
+        );
         var error = OffsetChecks.ValidateCommit(group, request.MemberId, request.GenerationIdOrMemberEpoch, true, partitions);
         return error == ErrorCode.StaleMemberEpoch && version < FirstVersionWithTopicIds ? ErrorCode.IllegalGeneration : error;
     }
@@ -108,16 +119,18 @@ public sealed class CommitInTransactionOperation(
         return request.GenerationIdOrMemberEpoch == group.Generation ? ErrorCode.None : ErrorCode.IllegalGeneration;
     }
 
-    private TxnOffsetCommitResponse CreateResponse(Func<RequestTopic, RequestPartition, ErrorCode> getError) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new ResponseTopic
+    private TxnOffsetCommitResponse CreateResponse(Func<RequestTopic, RequestPartition, ErrorCode> getError) =>
+        new()
         {
-            Name = topic.Name,
-            TopicId = topic.TopicId,
-            Partitions = topic.Partitions.ConvertAll(partition => new ResponsePartition
+            Topics = request.Topics.ConvertAll(topic => new ResponseTopic
             {
-                PartitionIndex = partition.PartitionIndex, ErrorCode = getError(topic, partition),
+                Name = topic.Name,
+                TopicId = topic.TopicId,
+                Partitions = topic.Partitions.ConvertAll(partition => new ResponsePartition
+                {
+                    PartitionIndex = partition.PartitionIndex,
+                    ErrorCode = getError(topic, partition),
+                }),
             }),
-        }),
-    };
+        };
 }

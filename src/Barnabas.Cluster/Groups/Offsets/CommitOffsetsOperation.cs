@@ -17,7 +17,8 @@ namespace Barnabas.Cluster.Groups.Offsets;
 public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCaller caller, Action<OffsetCommitResponse> reply)
     : GroupRequest<OffsetCommitResponse>(reply)
 {
-    private const short FirstVersionWithGroupIdNotFound = 9, FirstVersionWithMemberEpoch = 9;
+    private const short FirstVersionWithGroupIdNotFound = 9,
+        FirstVersionWithMemberEpoch = 9;
 
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
@@ -30,30 +31,39 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
         }
 
         var expiresMs = request.RetentionTimeMs < 0 ? -1 : nowMs + request.RetentionTimeMs;
-        Response = CreateResponse((topic, partition) =>
-        {
-            var metadata = partition.CommittedMetadata ?? "";
-            if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
+        Response = CreateResponse(
+            (topic, partition) =>
             {
-                return ErrorCode.OffsetMetadataTooLarge;
-            }
+                var metadata = partition.CommittedMetadata ?? "";
+                if (metadata.Length > stateMachine.Config.MaxOffsetMetadataLength)
+                {
+                    return ErrorCode.OffsetMetadataTooLarge;
+                }
 
-            var value = new CommittedOffset(
-                partition.CommittedOffset, partition.CommittedLeaderEpoch, metadata, nowMs, expiresMs, topic.TopicId);
-            decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, value));
-            return ErrorCode.None;
-        });
+                var value = new CommittedOffset(
+                    partition.CommittedOffset,
+                    partition.CommittedLeaderEpoch,
+                    metadata,
+                    nowMs,
+                    expiresMs,
+                    topic.TopicId
+                );
+                decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, value));
+                return ErrorCode.None;
+            }
+        );
     }
 
     /// <inheritdoc/>
     protected override OffsetCommitResponse CreateErrorResponse(ErrorCode error) => CreateResponse((_, _) => error);
 
     /// <inheritdoc/>
-    protected override ErrorCode Translate(ErrorCode error) => error switch
-    {
-        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
-        _ => CoordinatorErrors.FromLogError(error),
-    };
+    protected override ErrorCode Translate(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidFetchSize => ErrorCode.InvalidCommitOffsetSize,
+            _ => CoordinatorErrors.FromLogError(error),
+        };
 
     private ErrorCode Validate(GroupCoordinator coordinator)
     {
@@ -70,13 +80,19 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
                 return error;
             case HeartbeatGroup group:
                 return OffsetChecks.ValidateCommit(
-                    group, request.MemberId, request.GenerationIdOrMemberEpoch, caller.Version >= FirstVersionWithMemberEpoch,
+                    group,
+                    request.MemberId,
+                    request.GenerationIdOrMemberEpoch,
+                    caller.Version >= FirstVersionWithMemberEpoch,
                     request.Topics.SelectMany(
                         topic => topic.Partitions,
-                        (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex))));
+                        (topic, each) => (topic.Name, new TopicIdPartition(topic.TopicId, each.PartitionIndex))
+                    )
+                );
             default:
                 return isSimple ? ErrorCode.None
-                    : caller.Version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
+                    : caller.Version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound
+                    : ErrorCode.IllegalGeneration;
         }
     }
 
@@ -103,7 +119,8 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
     }
 
     private OffsetCommitResponse CreateResponse(
-        Func<OffsetCommitRequest.OffsetCommitRequestTopic, OffsetCommitRequest.OffsetCommitRequestPartition, ErrorCode> getError)
+        Func<OffsetCommitRequest.OffsetCommitRequestTopic, OffsetCommitRequest.OffsetCommitRequestPartition, ErrorCode> getError
+    )
     {
         var response = new OffsetCommitResponse();
         foreach (var topic in request.Topics)
@@ -111,11 +128,13 @@ public sealed class CommitOffsetsOperation(OffsetCommitRequest request, GroupCal
             var responseTopic = new OffsetCommitResponse.OffsetCommitResponseTopic { Name = topic.Name, TopicId = topic.TopicId };
             foreach (var partition in topic.Partitions)
             {
-                responseTopic.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
-                {
-                    PartitionIndex = partition.PartitionIndex,
-                    ErrorCode = getError(topic, partition),
-                });
+                responseTopic.Partitions.Add(
+                    new OffsetCommitResponse.OffsetCommitResponsePartition
+                    {
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = getError(topic, partition),
+                    }
+                );
             }
 
             response.Topics.Add(responseTopic);

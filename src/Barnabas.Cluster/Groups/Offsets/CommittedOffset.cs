@@ -10,4 +10,10 @@ namespace Barnabas.Cluster.Groups.Offsets;
 /// <param name="ExpireTimestampMs">The expiry time that OffsetCommit versions 2 to 4 can set; otherwise -1.</param>
 /// <param name="TopicId">The topic ID, or <see cref="Uuid.Zero"/> in old records.</param>
 public sealed record CommittedOffset(
-    long Offset, int LeaderEpoch, string Metadata, long CommitTimestampMs, long ExpireTimestampMs, Uuid TopicId);
+    long Offset,
+    int LeaderEpoch,
+    string Metadata,
+    long CommitTimestampMs,
+    long ExpireTimestampMs,
+    Uuid TopicId
+);

@@ -39,11 +39,13 @@ public sealed class DeleteOffsetsOperation(OffsetDeleteRequest request, Action<O
                     decision.Add(new OffsetRecord(request.GroupId, topic.Name, partition.PartitionIndex, null));
                 }
 
-                responseTopic.Partitions.Add(new OffsetDeleteResponse.OffsetDeleteResponsePartition
-                {
-                    PartitionIndex = partition.PartitionIndex,
-                    ErrorCode = subscribed ? ErrorCode.GroupSubscribedToTopic : ErrorCode.None,
-                });
+                responseTopic.Partitions.Add(
+                    new OffsetDeleteResponse.OffsetDeleteResponsePartition
+                    {
+                        PartitionIndex = partition.PartitionIndex,
+                        ErrorCode = subscribed ? ErrorCode.GroupSubscribedToTopic : ErrorCode.None,
+                    }
+                );
             }
 
             response.Topics.Add(responseTopic);

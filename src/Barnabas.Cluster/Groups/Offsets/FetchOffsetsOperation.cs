@@ -24,8 +24,10 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
     /// <inheritdoc/>
     public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
     {
-        if (stateMachine.Find(request.GroupId) is HeartbeatGroup group
-            && OffsetChecks.ValidateFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None)
+        if (
+            stateMachine.Find(request.GroupId) is HeartbeatGroup group
+            && OffsetChecks.ValidateFetch(group, request.MemberId, request.MemberEpoch) is var error and not ErrorCode.None
+        )
         {
             Response = CreateErrorResponse(error);
             return;
@@ -46,7 +48,8 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
                 {
                     var offset = offsets?.Find(topic.Name, partition);
                     responseTopic.Partitions.Add(
-                        Read(stateMachine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId)));
+                        Read(stateMachine.Offsets.Pending, topic.Name, partition, FilterByTopicId(offset, topic.TopicId))
+                    );
                 }
 
                 response.Topics.Add(responseTopic);
@@ -89,21 +92,24 @@ public sealed class FetchOffsetsOperation(RequestGroup request, bool requireStab
             return CreateEmpty(partition, ErrorCode.UnstableOffsetCommit);
         }
 
-        return offset is null ? CreateEmpty(partition, ErrorCode.None) : new ResponsePartition
-        {
-            PartitionIndex = partition,
-            CommittedOffset = offset.Offset,
-            CommittedLeaderEpoch = offset.LeaderEpoch,
-            Metadata = offset.Metadata,
-        };
+        return offset is null
+            ? CreateEmpty(partition, ErrorCode.None)
+            : new ResponsePartition
+            {
+                PartitionIndex = partition,
+                CommittedOffset = offset.Offset,
+                CommittedLeaderEpoch = offset.LeaderEpoch,
+                Metadata = offset.Metadata,
+            };
     }
 
-    private static ResponsePartition CreateEmpty(int partition, ErrorCode error) => new()
-    {
-        PartitionIndex = partition,
-        CommittedOffset = -1,
-        CommittedLeaderEpoch = -1,
-        Metadata = "",
-        ErrorCode = error,
-    };
+    private static ResponsePartition CreateEmpty(int partition, ErrorCode error) =>
+        new()
+        {
+            PartitionIndex = partition,
+            CommittedOffset = -1,
+            CommittedLeaderEpoch = -1,
+            Metadata = "",
+            ErrorCode = error,
+        };
 }

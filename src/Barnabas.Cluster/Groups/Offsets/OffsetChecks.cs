@@ -18,18 +18,24 @@ internal static class OffsetChecks
     /// <param name="supportsEpochs">Whether the request's version supports member epochs.</param>
     /// <param name="partitions">The partitions in the request.</param>
     public static ErrorCode ValidateCommit(
-        HeartbeatGroup group, string memberId, int memberEpoch, bool supportsEpochs,
-        IEnumerable<(string Topic, TopicIdPartition Partition)> partitions) => group.FindMember(memberId) switch
-    {
-        _ when group is ShareGroup => ErrorCode.GroupIdNotFound,
-        null => memberEpoch < 0 && group.IsEmpty ? ErrorCode.None : ErrorCode.UnknownMemberId,
-        ConsumerMember { Classic: not null } classic => memberEpoch == classic.Epoch ? ErrorCode.None : ErrorCode.IllegalGeneration,
-        _ when !supportsEpochs => ErrorCode.UnsupportedVersion,
-        var member when memberEpoch == member.Epoch => ErrorCode.None,
-        var member when memberEpoch < member.Epoch
-            && partitions.All(each => group.HasOwnedSince(memberId, each.Topic, each.Partition, memberEpoch)) => ErrorCode.None,
-        _ => ErrorCode.StaleMemberEpoch,
-    };
+        HeartbeatGroup group,
+        string memberId,
+        int memberEpoch,
+        bool supportsEpochs,
+        IEnumerable<(string Topic, TopicIdPartition Partition)> partitions
+    ) =>
+        group.FindMember(memberId) switch
+        {
+            _ when group is ShareGroup => ErrorCode.GroupIdNotFound,
+            null => memberEpoch < 0 && group.IsEmpty ? ErrorCode.None : ErrorCode.UnknownMemberId,
+            ConsumerMember { Classic: not null } classic => memberEpoch == classic.Epoch ? ErrorCode.None : ErrorCode.IllegalGeneration,
+            _ when !supportsEpochs => ErrorCode.UnsupportedVersion,
+            var member when memberEpoch == member.Epoch => ErrorCode.None,
+            var member
+                when memberEpoch < member.Epoch
+                    && partitions.All(each => group.HasOwnedSince(memberId, each.Topic, each.Partition, memberEpoch)) => ErrorCode.None,
+            _ => ErrorCode.StaleMemberEpoch,
+        };
 
     /// <summary>Validates that a fetch comes from a member with the current epoch, or names no member.</summary>
     public static ErrorCode ValidateFetch(HeartbeatGroup group, string? memberId, int memberEpoch)

@@ -24,8 +24,10 @@ internal static class OffsetExpiry
         {
             foreach (var (partition, stored) in partitions)
             {
-                if (!HasExpired(group, topic, stored.Value, turn.NowMs, coordinator.Config.OffsetsRetentionMs)
-                    || coordinator.Offsets.Pending.Contains(groupId, topic, partition))
+                if (
+                    !HasExpired(group, topic, stored.Value, turn.NowMs, coordinator.Config.OffsetsRetentionMs)
+                    || coordinator.Offsets.Pending.Contains(groupId, topic, partition)
+                )
                 {
                     hasRemaining = true;
                 }
@@ -79,8 +81,6 @@ internal static class OffsetExpiry
         }
 
         // Never expire during a rebalance: a returning member would lose its position.
-        return group.State == ClassicState.Stable && group.HasConsumers && !group.Subscribes(topic)
-            ? offset.CommitTimestampMs
-            : null;
+        return group.State == ClassicState.Stable && group.HasConsumers && !group.Subscribes(topic) ? offset.CommitTimestampMs : null;
     }
 }

@@ -36,8 +36,14 @@ internal sealed class OffsetStore
         foreach (var (group, topic, partition, stored) in Pending.Take(end.ProducerId))
         {
             // A non-transactional commit that came later takes precedence.
-            if (end.IsCommit && !(Find(group) is { } offsets && offsets.TryGet(topic, partition, out var existing)
-                && existing.RecordOffset > stored.RecordOffset))
+            if (
+                end.IsCommit
+                && !(
+                    Find(group) is { } offsets
+                    && offsets.TryGet(topic, partition, out var existing)
+                    && existing.RecordOffset > stored.RecordOffset
+                )
+            )
             {
                 Put(group, topic, partition, stored);
             }

@@ -33,9 +33,17 @@ internal sealed class PendingOffsets
     public bool HasAny(string group) => _groups.ContainsKey(group);
 
     /// <summary>Returns the group's partitions that have a pending offset, in order.</summary>
-    public IReadOnlyList<(string Topic, int Partition)> GetPartitions(string group) => !HasAny(group) ? [] :
-        [.. _producers.Keys.Where(key => key.Group == group).Select(key => (key.Topic, key.Partition))
-            .OrderBy(key => key.Topic, StringComparer.Ordinal).ThenBy(key => key.Partition)];
+    public IReadOnlyList<(string Topic, int Partition)> GetPartitions(string group) =>
+        !HasAny(group)
+            ? []
+            :
+            [
+                .. _producers
+                    .Keys.Where(key => key.Group == group)
+                    .Select(key => (key.Topic, key.Partition))
+                    .OrderBy(key => key.Topic, StringComparer.Ordinal)
+                    .ThenBy(key => key.Partition),
+            ];
 
     /// <summary>Removes and returns a producer's pending offsets. The order does not matter, because each partition occurs once.</summary>
     public IEnumerable<(string Group, string Topic, int Partition, StoredOffset Stored)> Take(long producerId)

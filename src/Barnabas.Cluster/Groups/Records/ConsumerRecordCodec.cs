@@ -21,34 +21,39 @@ internal static class ConsumerRecordCodec
                 Key(key, ConsumerGroupPartitionMetadataKey.RecordType, new ConsumerGroupPartitionMetadataKey { GroupId = topics.GroupId });
                 return false;
             case ConsumerMemberRecord member:
-                Key(key, ConsumerGroupMemberMetadataKey.RecordType, new ConsumerGroupMemberMetadataKey
-                {
-                    GroupId = member.GroupId, MemberId = member.MemberId,
-                });
+                Key(
+                    key,
+                    ConsumerGroupMemberMetadataKey.RecordType,
+                    new ConsumerGroupMemberMetadataKey { GroupId = member.GroupId, MemberId = member.MemberId }
+                );
                 return RecordValues.Write(value, member.Value);
             case ConsumerTargetEpochRecord target:
-                Key(key, ConsumerGroupTargetAssignmentMetadataKey.RecordType, new ConsumerGroupTargetAssignmentMetadataKey
-                {
-                    GroupId = target.GroupId,
-                });
+                Key(
+                    key,
+                    ConsumerGroupTargetAssignmentMetadataKey.RecordType,
+                    new ConsumerGroupTargetAssignmentMetadataKey { GroupId = target.GroupId }
+                );
                 return RecordValues.Write(value, target.Value);
             case ConsumerTargetRecord target:
-                Key(key, ConsumerGroupTargetAssignmentMemberKey.RecordType, new ConsumerGroupTargetAssignmentMemberKey
-                {
-                    GroupId = target.GroupId, MemberId = target.MemberId,
-                });
+                Key(
+                    key,
+                    ConsumerGroupTargetAssignmentMemberKey.RecordType,
+                    new ConsumerGroupTargetAssignmentMemberKey { GroupId = target.GroupId, MemberId = target.MemberId }
+                );
                 return RecordValues.Write(value, target.Value);
             case ConsumerCurrentRecord current:
-                Key(key, ConsumerGroupCurrentMemberAssignmentKey.RecordType, new ConsumerGroupCurrentMemberAssignmentKey
-                {
-                    GroupId = current.GroupId, MemberId = current.MemberId,
-                });
+                Key(
+                    key,
+                    ConsumerGroupCurrentMemberAssignmentKey.RecordType,
+                    new ConsumerGroupCurrentMemberAssignmentKey { GroupId = current.GroupId, MemberId = current.MemberId }
+                );
                 return RecordValues.Write(value, current.Value);
             case ConsumerPatternRecord pattern:
-                Key(key, ConsumerGroupRegularExpressionKey.RecordType, new ConsumerGroupRegularExpressionKey
-                {
-                    GroupId = pattern.GroupId, RegularExpression = pattern.Pattern,
-                });
+                Key(
+                    key,
+                    ConsumerGroupRegularExpressionKey.RecordType,
+                    new ConsumerGroupRegularExpressionKey { GroupId = pattern.GroupId, RegularExpression = pattern.Pattern }
+                );
                 return RecordValues.Write(value, pattern.Value);
             default:
                 throw new ArgumentException($"{record.GetType().Name} cannot be encoded", nameof(record));
@@ -63,29 +68,44 @@ internal static class ConsumerRecordCodec
         {
             case ConsumerGroupMetadataKey.RecordType:
                 return new ConsumerEpochRecord(
-                    ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId, RecordValues.Read<ConsumerGroupMetadataValue>(value));
+                    ReadKey<ConsumerGroupMetadataKey>(ref key).GroupId,
+                    RecordValues.Read<ConsumerGroupMetadataValue>(value)
+                );
             case ConsumerGroupPartitionMetadataKey.RecordType:
                 return new ConsumerTopicsRecord(ReadKey<ConsumerGroupPartitionMetadataKey>(ref key).GroupId, !value.HasValue);
             case ConsumerGroupMemberMetadataKey.RecordType:
                 var member = ReadKey<ConsumerGroupMemberMetadataKey>(ref key);
                 return new ConsumerMemberRecord(
-                    member.GroupId, member.MemberId, RecordValues.Read<ConsumerGroupMemberMetadataValue>(value));
+                    member.GroupId,
+                    member.MemberId,
+                    RecordValues.Read<ConsumerGroupMemberMetadataValue>(value)
+                );
             case ConsumerGroupTargetAssignmentMetadataKey.RecordType:
                 return new ConsumerTargetEpochRecord(
                     ReadKey<ConsumerGroupTargetAssignmentMetadataKey>(ref key).GroupId,
-                    RecordValues.Read<ConsumerGroupTargetAssignmentMetadataValue>(value));
+                    RecordValues.Read<ConsumerGroupTargetAssignmentMetadataValue>(value)
+                );
             case ConsumerGroupTargetAssignmentMemberKey.RecordType:
                 var target = ReadKey<ConsumerGroupTargetAssignmentMemberKey>(ref key);
                 return new ConsumerTargetRecord(
-                    target.GroupId, target.MemberId, RecordValues.Read<ConsumerGroupTargetAssignmentMemberValue>(value));
+                    target.GroupId,
+                    target.MemberId,
+                    RecordValues.Read<ConsumerGroupTargetAssignmentMemberValue>(value)
+                );
             case ConsumerGroupCurrentMemberAssignmentKey.RecordType:
                 var current = ReadKey<ConsumerGroupCurrentMemberAssignmentKey>(ref key);
                 return new ConsumerCurrentRecord(
-                    current.GroupId, current.MemberId, RecordValues.Read<ConsumerGroupCurrentMemberAssignmentValue>(value));
+                    current.GroupId,
+                    current.MemberId,
+                    RecordValues.Read<ConsumerGroupCurrentMemberAssignmentValue>(value)
+                );
             case ConsumerGroupRegularExpressionKey.RecordType:
                 var pattern = ReadKey<ConsumerGroupRegularExpressionKey>(ref key);
                 return new ConsumerPatternRecord(
-                    pattern.GroupId, pattern.RegularExpression, RecordValues.Read<ConsumerGroupRegularExpressionValue>(value));
+                    pattern.GroupId,
+                    pattern.RegularExpression,
+                    RecordValues.Read<ConsumerGroupRegularExpressionValue>(value)
+                );
             default:
                 return null;
         }

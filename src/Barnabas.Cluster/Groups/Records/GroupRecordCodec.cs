@@ -54,7 +54,12 @@ public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
     private bool WriteOffset(OffsetRecord record)
     {
         _key.WriteInt16(OffsetCommitKey.RecordType);
-        new OffsetCommitKey { Group = record.GroupId, Topic = record.Topic, Partition = record.Partition }.Write(_key, 0);
+        new OffsetCommitKey
+        {
+            Group = record.GroupId,
+            Topic = record.Topic,
+            Partition = record.Partition,
+        }.Write(_key, 0);
         if (record.Value is not { } value)
         {
             return false;
@@ -81,13 +86,14 @@ public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
         return true;
     }
 
-    private static OffsetCommitValue ToMessage(CommittedOffset value) => new()
-    {
-        Offset = value.Offset,
-        LeaderEpoch = value.LeaderEpoch,
-        Metadata = value.Metadata,
-        CommitTimestamp = value.CommitTimestampMs,
-        ExpireTimestamp = value.ExpireTimestampMs,
-        TopicId = value.TopicId,
-    };
+    private static OffsetCommitValue ToMessage(CommittedOffset value) =>
+        new()
+        {
+            Offset = value.Offset,
+            LeaderEpoch = value.LeaderEpoch,
+            Metadata = value.Metadata,
+            CommitTimestamp = value.CommitTimestampMs,
+            ExpireTimestamp = value.ExpireTimestampMs,
+            TopicId = value.TopicId,
+        };
 }

@@ -44,7 +44,13 @@ public static class GroupRecordReader
         var version = body.ReadInt16();
         var message = MessageCodec.Decode<OffsetCommitValue>(body.ReadSpan(body.Remaining), version);
         var offset = new CommittedOffset(
-            message.Offset, message.LeaderEpoch, message.Metadata, message.CommitTimestamp, message.ExpireTimestamp, message.TopicId);
+            message.Offset,
+            message.LeaderEpoch,
+            message.Metadata,
+            message.CommitTimestamp,
+            message.ExpireTimestamp,
+            message.TopicId
+        );
         return new OffsetRecord(name.Group, name.Topic, name.Partition, offset, producerId);
     }
 

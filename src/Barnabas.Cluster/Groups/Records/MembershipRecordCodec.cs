@@ -39,21 +39,26 @@ internal static class MembershipRecordCodec
         var memberId = type is ShareMember or ShareTarget or ShareCurrent or StreamsMember or StreamsTarget or StreamsCurrent
             ? ReadId(ref key)
             : null;
-        return new MembershipRecord(type, groupId, memberId, type switch
-        {
-            ShareMember => RecordValues.Read<ShareGroupMemberMetadataValue>(value),
-            ShareEpoch => RecordValues.Read<ShareGroupMetadataValue>(value),
-            ShareTargetEpoch => RecordValues.Read<ShareGroupTargetAssignmentMetadataValue>(value),
-            ShareTarget => RecordValues.Read<ShareGroupTargetAssignmentMemberValue>(value),
-            ShareCurrent => RecordValues.Read<ShareGroupCurrentMemberAssignmentValue>(value),
-            SharePartitions => RecordValues.Read<ShareGroupStatePartitionMetadataValue>(value),
-            StreamsEpoch => RecordValues.Read<StreamsGroupMetadataValue>(value),
-            StreamsMember => RecordValues.Read<StreamsGroupMemberMetadataValue>(value),
-            StreamsTargetEpoch => RecordValues.Read<StreamsGroupTargetAssignmentMetadataValue>(value),
-            StreamsTarget => RecordValues.Read<StreamsGroupTargetAssignmentMemberValue>(value),
-            StreamsCurrent => RecordValues.Read<StreamsGroupCurrentMemberAssignmentValue>(value),
-            _ => RecordValues.Read<StreamsGroupTopologyValue>(value),
-        });
+        return new MembershipRecord(
+            type,
+            groupId,
+            memberId,
+            type switch
+            {
+                ShareMember => RecordValues.Read<ShareGroupMemberMetadataValue>(value),
+                ShareEpoch => RecordValues.Read<ShareGroupMetadataValue>(value),
+                ShareTargetEpoch => RecordValues.Read<ShareGroupTargetAssignmentMetadataValue>(value),
+                ShareTarget => RecordValues.Read<ShareGroupTargetAssignmentMemberValue>(value),
+                ShareCurrent => RecordValues.Read<ShareGroupCurrentMemberAssignmentValue>(value),
+                SharePartitions => RecordValues.Read<ShareGroupStatePartitionMetadataValue>(value),
+                StreamsEpoch => RecordValues.Read<StreamsGroupMetadataValue>(value),
+                StreamsMember => RecordValues.Read<StreamsGroupMemberMetadataValue>(value),
+                StreamsTargetEpoch => RecordValues.Read<StreamsGroupTargetAssignmentMetadataValue>(value),
+                StreamsTarget => RecordValues.Read<StreamsGroupTargetAssignmentMemberValue>(value),
+                StreamsCurrent => RecordValues.Read<StreamsGroupCurrentMemberAssignmentValue>(value),
+                _ => RecordValues.Read<StreamsGroupTopologyValue>(value),
+            }
+        );
     }
 
     private static void WriteId(ByteWriter key, string id)

@@ -63,8 +63,18 @@ public sealed class AlterShareOffsetsOperation(AlterShareGroupOffsetsRequest req
         }
 
         decision.Add(share.Partitions.WithInitializing(offsets.Keys).CreateRecord(share.Id, image));
-        _change = stateMachine.ShareState.Begin(share.Id, [.. offsets.Select(each => ShareStateRequest.Initialize(
-            new SharePartitionKey(share.Id, each.Key.TopicId, each.Key.Partition), share.Epoch, each.Value))]);
+        _change = stateMachine.ShareState.Begin(
+            share.Id,
+            [
+                .. offsets.Select(each =>
+                    ShareStateRequest.Initialize(
+                        new SharePartitionKey(share.Id, each.Key.TopicId, each.Key.Partition),
+                        share.Epoch,
+                        each.Value
+                    )
+                ),
+            ]
+        );
         _change.AcceptsPartialTopics = true;
     }
 

@@ -44,10 +44,14 @@ public sealed class DeleteShareOffsetsOperation(DeleteShareGroupOffsetsRequest r
             }
 
             var (code, message) = ShareOffsetErrors.UnknownPartition;
-            _rejected.Add(new ResponseTopic
-            {
-                TopicName = name, ErrorCode = code, ErrorMessage = topic is null ? message : "The group has no offsets for this topic.",
-            });
+            _rejected.Add(
+                new ResponseTopic
+                {
+                    TopicName = name,
+                    ErrorCode = code,
+                    ErrorMessage = topic is null ? message : "The group has no offsets for this topic.",
+                }
+            );
         }
 
         if (_topics.Count == 0)
@@ -70,10 +74,11 @@ public sealed class DeleteShareOffsetsOperation(DeleteShareGroupOffsetsRequest r
     /// <inheritdoc/>
     protected override DeleteShareGroupOffsetsResponse? CreateResponseAfterCommit()
     {
-        _change!.Send(outcome => _reply(new DeleteShareGroupOffsetsResponse
-        {
-            Responses = [.. _topics.Select(topic => CreateResult(topic, outcome)), .. _rejected],
-        }));
+        _change!.Send(outcome =>
+            _reply(
+                new DeleteShareGroupOffsetsResponse { Responses = [.. _topics.Select(topic => CreateResult(topic, outcome)), .. _rejected] }
+            )
+        );
         return null;
     }
 
@@ -82,7 +87,10 @@ public sealed class DeleteShareOffsetsOperation(DeleteShareGroupOffsetsRequest r
         var failure = outcome.FindFailure(topic.Id);
         return new ResponseTopic
         {
-            TopicName = topic.Name, TopicId = topic.Id, ErrorCode = failure?.Error ?? ErrorCode.None, ErrorMessage = failure?.ErrorMessage,
+            TopicName = topic.Name,
+            TopicId = topic.Id,
+            ErrorCode = failure?.Error ?? ErrorCode.None,
+            ErrorMessage = failure?.ErrorMessage,
         };
     }
 }

@@ -20,7 +20,12 @@ public sealed class DescribeShareGroupOperation(string groupId, Action<Described
         if (stateMachine.Find(groupId) is not ShareGroup group)
         {
             var error = GroupError.NotFound(stateMachine, groupId, ShareGroup.TypeName);
-            Response = new DescribedGroup { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
+            Response = new DescribedGroup
+            {
+                GroupId = groupId,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
+            };
             return;
         }
 
@@ -43,9 +48,11 @@ public sealed class DescribeShareGroupOperation(string groupId, Action<Described
     {
         // Deleted topics have no name and are omitted.
         var topics = PartitionLists.ByTopic(member.Assigned, (id, list) => new ShareGroupDescribeResponse.TopicPartitions
-        {
-            TopicId = id, TopicName = image.Topics.Find(id)?.Name ?? "", Partitions = list,
-        });
+            {
+                TopicId = id,
+                TopicName = image.Topics.Find(id)?.Name ?? "",
+                Partitions = list,
+            });
         return new ShareGroupDescribeResponse.Member
         {
             MemberId = member.Id,
@@ -54,8 +61,10 @@ public sealed class DescribeShareGroupOperation(string groupId, Action<Described
             ClientId = member.ClientId,
             ClientHost = member.ClientHost,
             SubscribedTopicNames = [.. member.Topics],
-            Assignment =
-                new ShareGroupDescribeResponse.Assignment { TopicPartitions = topics.FindAll(topic => topic.TopicName.Length > 0) },
+            Assignment = new ShareGroupDescribeResponse.Assignment
+            {
+                TopicPartitions = topics.FindAll(topic => topic.TopicName.Length > 0),
+            },
         };
     }
 }

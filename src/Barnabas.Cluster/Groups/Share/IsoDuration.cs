@@ -36,7 +36,15 @@ public static class IsoDuration
                 return null;
             }
 
-            totalMs += count * units[unit] switch { 'D' => 86_400_000, 'H' => 3_600_000, 'M' => 60_000, _ => 1_000 };
+            totalMs +=
+                count
+                * units[unit] switch
+                {
+                    'D' => 86_400_000,
+                    'H' => 3_600_000,
+                    'M' => 60_000,
+                    _ => 1_000,
+                };
             units = units[(unit + 1)..];
             text = text[(digits + 1)..];
         }

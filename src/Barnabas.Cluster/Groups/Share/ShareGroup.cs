@@ -46,10 +46,14 @@ internal sealed class ShareGroup(string id) : HeartbeatGroup<ShareMember, TopicI
 
     /// <summary>Returns the existing topics that any of the members subscribes to, in ordinal name order.</summary>
     public static List<TopicImage> GetTopics(IEnumerable<ShareMember> members, MetadataImage image) =>
-    [
-        .. members.SelectMany(member => member.Topics).Distinct().Order(StringComparer.Ordinal)
-            .Select(name => image.Topics.Find(name)).OfType<TopicImage>(),
-    ];
+        [
+            .. members
+                .SelectMany(member => member.Topics)
+                .Distinct()
+                .Order(StringComparer.Ordinal)
+                .Select(name => image.Topics.Find(name))
+                .OfType<TopicImage>(),
+        ];
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => _topicMembers.ContainsKey(topic);
@@ -86,16 +90,26 @@ internal sealed class ShareGroup(string id) : HeartbeatGroup<ShareMember, TopicI
 
     /// <inheritdoc/>
     public override GroupRecord CreateTargetRecord(string memberId, ImmutableArray<TopicIdPartition> target) =>
-        new MembershipRecord(MembershipRecordType.ShareTarget, Id, memberId, new ShareGroupTargetAssignmentMemberValue
-        {
-            TopicPartitions = PartitionLists.ByTopic(
-                target, (topic, list) => new ShareGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic, Partitions = list }),
-        });
+        new MembershipRecord(
+            MembershipRecordType.ShareTarget,
+            Id,
+            memberId,
+            new ShareGroupTargetAssignmentMemberValue
+            {
+                TopicPartitions = PartitionLists.ByTopic(target, (topic, list) =>
+                    new ShareGroupTargetAssignmentMemberValue.TopicPartition { TopicId = topic, Partitions = list }
+                ),
+            }
+        );
 
     /// <inheritdoc/>
-    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new MembershipRecord(
-        MembershipRecordType.ShareTargetEpoch, Id, null,
-        new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs });
+    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) =>
+        new MembershipRecord(
+            MembershipRecordType.ShareTargetEpoch,
+            Id,
+            null,
+            new ShareGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs }
+        );
 
     /// <summary>Whether the target assignment contains exactly the assignable partitions of these topics.</summary>
     public bool IsAssigned(List<TopicImage> topics) =>

@@ -78,14 +78,19 @@ public sealed record ShareGroupSettings
         var backoffMs = overrides.GetInt("share.release.backoff.ms", Math.Min(DefaultReleaseBackoffMs, limitMs), (0, limitMs));
         return new ShareGroupSettings
         {
-            RecordLockDurationMs =
-                overrides.GetInt("share.record.lock.duration.ms", config.RecordLockDurationMs, config.RecordLockDurationBoundsMs),
+            RecordLockDurationMs = overrides.GetInt(
+                "share.record.lock.duration.ms",
+                config.RecordLockDurationMs,
+                config.RecordLockDurationBoundsMs
+            ),
             DeliveryCountLimit = overrides.GetInt("share.delivery.count.limit", config.DeliveryCountLimit, config.DeliveryCountLimitBounds),
             MaxRecordLocks = overrides.GetInt("share.partition.max.record.locks", config.MaxRecordLocks, config.MaxRecordLocksBounds),
             IsReadCommitted = overrides.Find("share.isolation.level") == "read_committed",
             AllowsRenew = overrides.GetBoolean("share.renew.acknowledge.enable", true),
-            OffsetReset = durationMs is not null ? ShareOffsetReset.ByDuration
-                : reset == "earliest" ? ShareOffsetReset.Earliest : ShareOffsetReset.Latest,
+            OffsetReset =
+                durationMs is not null ? ShareOffsetReset.ByDuration
+                : reset == "earliest" ? ShareOffsetReset.Earliest
+                : ShareOffsetReset.Latest,
             OffsetResetDurationMs = durationMs ?? 0,
             DeadLetterTopic = overrides.Find("errors.deadletterqueue.topic.name") is { Length: > 0 } topic ? topic : null,
             CopiesDeadLetterRecords = overrides.GetBoolean("errors.deadletterqueue.copy.record.enable", false),

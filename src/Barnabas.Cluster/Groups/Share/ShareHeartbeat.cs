@@ -20,8 +20,13 @@ internal sealed class ShareHeartbeat(ShareGroup group, GroupDraft<ShareMember, T
         var toInitialize = changesSubscription || !group.Watch.IsUnchanged(image) ? CheckTopics(changesSubscription, turn) : [];
         if (draft.IsTargetDue(turn.NowMs))
         {
-            var members = draft.Members.ConvertAll(
-                member => new AssignedMember(member.Id, null, member.RackId, GetTopicIds(member), group.GetTarget(member.Id) ?? []));
+            var members = draft.Members.ConvertAll(member => new AssignedMember(
+                member.Id,
+                null,
+                member.RackId,
+                GetTopicIds(member),
+                group.GetTarget(member.Id) ?? []
+            ));
             draft.SetTargets(SimpleAssignor.Assign(members, Topics.SelectMany(group.Partitions.GetAssignable)), turn);
         }
 
@@ -78,7 +83,15 @@ internal sealed class ShareHeartbeat(ShareGroup group, GroupDraft<ShareMember, T
 
         // A partition that was added to a topic in use must be read from its start. For a new topic, the group's reset strategy decides.
         var inUse = before.Initialized.Select(partition => partition.TopicId).ToHashSet();
-        return turn.Coordinator.ShareState.Begin(group.Id, partitions.ConvertAll(each => ShareStateRequest.Initialize(
-            new SharePartitionKey(group.Id, each.TopicId, each.Partition), draft.Epoch, inUse.Contains(each.TopicId) ? 0 : -1)));
+        return turn.Coordinator.ShareState.Begin(
+            group.Id,
+            partitions.ConvertAll(each =>
+                ShareStateRequest.Initialize(
+                    new SharePartitionKey(group.Id, each.TopicId, each.Partition),
+                    draft.Epoch,
+                    inUse.Contains(each.TopicId) ? 0 : -1
+                )
+            )
+        );
     }
 }

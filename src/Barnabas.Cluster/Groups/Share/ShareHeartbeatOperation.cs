@@ -12,8 +12,10 @@ namespace Barnabas.Cluster.Groups.Share;
 /// state is initialized, which a heartbeat also starts. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class ShareHeartbeatOperation(
-    ShareGroupHeartbeatRequest request, GroupCaller caller, Action<ShareGroupHeartbeatResponse> reply)
-    : GroupRequest<ShareGroupHeartbeatResponse>(reply)
+    ShareGroupHeartbeatRequest request,
+    GroupCaller caller,
+    Action<ShareGroupHeartbeatResponse> reply
+) : GroupRequest<ShareGroupHeartbeatResponse>(reply)
 {
     private GroupError? _error;
     private ShareStateChange? _initialization;
@@ -23,13 +25,15 @@ public sealed class ShareHeartbeatOperation(
     /// <inheritdoc/>
     public override ErrorCode Precheck(GroupConfig config)
     {
-        _error = MemberIdChecks.Validate(request.GroupId, request.MemberId, null, request.RackId) ?? request switch
-        {
-            { MemberEpoch: 0, SubscribedTopicNames: null or [] } =>
-                GroupError.Invalid("A joining member must subscribe to at least one topic."),
-            { MemberEpoch: < GroupMember.LeaveEpoch } => GroupError.Invalid("The member epoch must be -1 or higher."),
-            _ => null,
-        };
+        _error = MemberIdChecks.Validate(request.GroupId, request.MemberId, null, request.RackId)
+            ?? request switch
+            {
+                { MemberEpoch: 0, SubscribedTopicNames: null or [] } => GroupError.Invalid(
+                    "A joining member must subscribe to at least one topic."
+                ),
+                { MemberEpoch: < GroupMember.LeaveEpoch } => GroupError.Invalid("The member epoch must be -1 or higher."),
+                _ => null,
+            };
         return _error?.Error ?? ErrorCode.None;
     }
 
@@ -79,8 +83,11 @@ public sealed class ShareHeartbeatOperation(
         }
 
         // A partition stays assignable while its offset is being set, and a retry of that request would erase this member's progress.
-        if (group.IsEmpty && turn.Coordinator.ShareState.IsBusy(group.Id)
-            && group.Partitions.Initializing.Intersect(group.Partitions.Initialized).Any())
+        if (
+            group.IsEmpty
+            && turn.Coordinator.ShareState.IsBusy(group.Id)
+            && group.Partitions.Initializing.Intersect(group.Partitions.Initialized).Any()
+        )
         {
             return CreateRejection(new GroupError(ErrorCode.CoordinatorLoadInProgress, "A change to the group's offsets is in progress."));
         }
@@ -97,12 +104,15 @@ public sealed class ShareHeartbeatOperation(
             MemberId = sender.Id,
             MemberEpoch = draft.Sender.Epoch,
             HeartbeatIntervalMs = draft.Settings.HeartbeatIntervalMs,
-            Assignment = request.SubscribedTopicNames is null && draft.Sender.Assigned.SequenceEqual(before.Assigned) ? null : new()
-            {
-                TopicPartitions = PartitionLists.ByTopic(
-                    draft.Sender.Assigned,
-                    (id, list) => new ShareGroupHeartbeatResponse.TopicPartitions { TopicId = id, Partitions = list }),
-            },
+            Assignment =
+                request.SubscribedTopicNames is null && draft.Sender.Assigned.SequenceEqual(before.Assigned)
+                    ? null
+                    : new()
+                    {
+                        TopicPartitions = PartitionLists.ByTopic(draft.Sender.Assigned, (id, list) =>
+                            new ShareGroupHeartbeatResponse.TopicPartitions { TopicId = id, Partitions = list }
+                        ),
+                    },
         };
     }
 }

@@ -21,33 +21,49 @@ internal sealed record ShareMember(string Id) : GroupMember(Id), IRecordedMember
     /// <summary>Whether both members have the same current assignment record.</summary>
     public bool HasSameAssignmentAs(ShareMember other) => HasSameProgressAs(other) && Assigned.SequenceEqual(other.Assigned);
 
-    public ShareMember With(ShareGroupMemberMetadataValue value) => this with
-    {
-        RackId = value.RackId,
-        ClientId = value.ClientId,
-        ClientHost = value.ClientHost,
-        Topics = MemberRecords.SortNames(value.SubscribedTopicNames),
-    };
+    public ShareMember With(ShareGroupMemberMetadataValue value) =>
+        this with
+        {
+            RackId = value.RackId,
+            ClientId = value.ClientId,
+            ClientHost = value.ClientHost,
+            Topics = MemberRecords.SortNames(value.SubscribedTopicNames),
+        };
 
-    public ShareMember With(ShareGroupCurrentMemberAssignmentValue value) => this with
-    {
-        Epoch = value.MemberEpoch,
-        PreviousEpoch = value.PreviousMemberEpoch,
-        Assigned = PartitionLists.From(value.AssignedPartitions, topic => (topic.TopicId, topic.Partitions)),
-    };
+    public ShareMember With(ShareGroupCurrentMemberAssignmentValue value) =>
+        this with
+        {
+            Epoch = value.MemberEpoch,
+            PreviousEpoch = value.PreviousMemberEpoch,
+            Assigned = PartitionLists.From(value.AssignedPartitions, topic => (topic.TopicId, topic.Partitions)),
+        };
 
     public GroupRecord CreateMetadataRecord(string groupId) =>
-        new MembershipRecord(MembershipRecordType.ShareMember, groupId, Id, new ShareGroupMemberMetadataValue
-        {
-            RackId = RackId, ClientId = ClientId, ClientHost = ClientHost, SubscribedTopicNames = [.. Topics],
-        });
+        new MembershipRecord(
+            MembershipRecordType.ShareMember,
+            groupId,
+            Id,
+            new ShareGroupMemberMetadataValue
+            {
+                RackId = RackId,
+                ClientId = ClientId,
+                ClientHost = ClientHost,
+                SubscribedTopicNames = [.. Topics],
+            }
+        );
 
     public GroupRecord CreateAssignmentRecord(string groupId) =>
-        new MembershipRecord(MembershipRecordType.ShareCurrent, groupId, Id, new ShareGroupCurrentMemberAssignmentValue
-        {
-            MemberEpoch = Epoch,
-            PreviousMemberEpoch = PreviousEpoch,
-            AssignedPartitions = PartitionLists.ByTopic(
-                Assigned, (id, list) => new ShareGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = id, Partitions = list }),
-        });
+        new MembershipRecord(
+            MembershipRecordType.ShareCurrent,
+            groupId,
+            Id,
+            new ShareGroupCurrentMemberAssignmentValue
+            {
+                MemberEpoch = Epoch,
+                PreviousMemberEpoch = PreviousEpoch,
+                AssignedPartitions = PartitionLists.ByTopic(Assigned, (id, list) =>
+                    new ShareGroupCurrentMemberAssignmentValue.TopicPartitions { TopicId = id, Partitions = list }
+                ),
+            }
+        );
 }

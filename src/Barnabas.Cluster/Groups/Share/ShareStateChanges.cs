@@ -48,7 +48,12 @@ internal sealed record ShareStateOutcome(SortedDictionary<TopicIdPartition, Shar
 /// Initializes or deletes the state of some partitions of one group, and records the result in the group. Owned by the coordinator's loop.
 /// </summary>
 internal sealed class ShareStateChange(
-    GroupCoordinator coordinator, ShareStateSender send, string groupId, List<ShareStateRequest> requests, Action release)
+    GroupCoordinator coordinator,
+    ShareStateSender send,
+    string groupId,
+    List<ShareStateRequest> requests,
+    Action release
+)
 {
     private readonly Dictionary<SharePartitionKey, ShareStateResult> _results = [];
     private Action<ShareStateOutcome>? _done;
@@ -75,9 +80,9 @@ internal sealed class ShareStateChange(
         _timeout.Set(coordinator.Config.Share.InitializeRetryIntervalMs);
         foreach (var request in requests)
         {
-            send(
-                request with { IsAbandoned = () => _isEnded },
-                result => coordinator.Loop.Post(new ActionTask(() => OnResult(request.Key, result))));
+            send(request with { IsAbandoned = () => _isEnded }, result =>
+                coordinator.Loop.Post(new ActionTask(() => OnResult(request.Key, result)))
+            );
         }
     }
 
@@ -130,13 +135,16 @@ internal sealed class ShareStateChange(
     private void AddRecord(ShareStateOutcome outcome, Decision<GroupRecord> decision)
     {
         var failedTopics = outcome.Failures.Keys.Select(partition => partition.TopicId).ToHashSet();
-        var succeeded = requests.Select(GetPartition)
-            .Where(each => AcceptsPartialTopics ? !outcome.Failures.ContainsKey(each) : !failedTopics.Contains(each.TopicId)).ToList();
+        var succeeded = requests
+            .Select(GetPartition)
+            .Where(each => AcceptsPartialTopics ? !outcome.Failures.ContainsKey(each) : !failedTopics.Contains(each.TopicId))
+            .ToList();
         if (succeeded.Count > 0 && coordinator.Find(groupId) is ShareGroup group)
         {
-            var partitions = requests[0].Api == ApiKey.InitializeShareGroupState
-                ? group.Partitions.WithInitialized(succeeded)
-                : group.Partitions.Without([.. succeeded.Select(partition => partition.TopicId)]);
+            var partitions =
+                requests[0].Api == ApiKey.InitializeShareGroupState
+                    ? group.Partitions.WithInitialized(succeeded)
+                    : group.Partitions.Without([.. succeeded.Select(partition => partition.TopicId)]);
             decision.Add(partitions.CreateRecord(groupId, coordinator.Image));
         }
     }

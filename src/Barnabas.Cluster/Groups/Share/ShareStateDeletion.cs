@@ -13,7 +13,8 @@ internal static class ShareStateDeletion
     public static ShareStateChange Begin(ShareGroup group, List<TopicImage> topics, in GroupContext turn)
     {
         turn.Decision.Add(
-            group.Partitions.WithDeleting([.. topics.Select(topic => topic.Id)]).CreateRecord(group.Id, turn.Coordinator.Image));
+            group.Partitions.WithDeleting([.. topics.Select(topic => topic.Id)]).CreateRecord(group.Id, turn.Coordinator.Image)
+        );
         var keys = topics.SelectMany(StatePartitions.GetAll).Select(each => new SharePartitionKey(group.Id, each.TopicId, each.Partition));
         return turn.Coordinator.ShareState.Begin(group.Id, [.. keys.Select(ShareStateRequest.Delete)]);
     }

@@ -26,7 +26,8 @@ internal sealed class SimpleAssignor
     /// <param name="partitions">The partitions that may be assigned.</param>
     public static ImmutableArray<TopicIdPartition>[] Assign(IReadOnlyList<AssignedMember> members, IEnumerable<TopicIdPartition> partitions)
     {
-        var subscribers = members.SelectMany((member, index) => member.Topics.Select(topic => (topic, index)))
+        var subscribers = members
+            .SelectMany((member, index) => member.Topics.Select(topic => (topic, index)))
             .ToLookup(each => each.topic, each => each.index);
         var assignor = new SimpleAssignor(members);
         foreach (var topics in partitions.GroupBy(each => each.TopicId).GroupBy(topic => string.Join(',', subscribers[topic.Key])))

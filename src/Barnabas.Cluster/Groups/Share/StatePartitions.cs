@@ -18,8 +18,11 @@ using StoredTopic = ShareGroupStatePartitionMetadataValue.TopicInfo;
 /// <param name="Deleting">The topics whose state deletion was requested but not confirmed.</param>
 /// <param name="Names">The topic names as stored, for topics that this broker's metadata does not contain.</param>
 internal sealed record StatePartitions(
-    ImmutableArray<TopicIdPartition> Initializing, ImmutableArray<TopicIdPartition> Initialized, ImmutableArray<Uuid> Deleting,
-    IReadOnlyDictionary<Uuid, string> Names)
+    ImmutableArray<TopicIdPartition> Initializing,
+    ImmutableArray<TopicIdPartition> Initialized,
+    ImmutableArray<Uuid> Deleting,
+    IReadOnlyDictionary<Uuid, string> Names
+)
 {
     public static StatePartitions Empty { get; } = new([], [], [], new Dictionary<Uuid, string>());
 
@@ -36,7 +39,8 @@ internal sealed record StatePartitions(
             PartitionLists.From(value.InitializingTopics, topic => (topic.TopicId, topic.Partitions)),
             PartitionLists.From(value.InitializedTopics, topic => (topic.TopicId, topic.Partitions)),
             [.. value.DeletingTopics.Select(topic => topic.TopicId).Order()],
-            names);
+            names
+        );
     }
 
     /// <summary>Returns all partitions of a topic.</summary>
@@ -53,40 +57,53 @@ internal sealed record StatePartitions(
     public List<TopicImage> GetExistingTopics(MetadataImage image) =>
         [.. TopicIds.Distinct().Order().Select(id => image.Topics.Find(id)).OfType<TopicImage>()];
 
-    public StatePartitions WithInitializing(IReadOnlyCollection<TopicIdPartition> partitions) => this with
-    {
-        Initializing = [.. Initializing.Union(partitions).Order()],
-        Deleting = [.. Deleting.Except(partitions.Select(partition => partition.TopicId))],
-    };
+    public StatePartitions WithInitializing(IReadOnlyCollection<TopicIdPartition> partitions) =>
+        this with
+        {
+            Initializing = [.. Initializing.Union(partitions).Order()],
+            Deleting = [.. Deleting.Except(partitions.Select(partition => partition.TopicId))],
+        };
 
     /// <summary>Confirms initializations. A partition that is no longer initializing, because its topic was deleted, is ignored.</summary>
-    public StatePartitions WithInitialized(IReadOnlyCollection<TopicIdPartition> partitions) => this with
-    {
-        Initializing = [.. Initializing.Except(partitions)],
-        Initialized = [.. Initialized.Union(Initializing.Intersect(partitions)).Order()],
-    };
+    public StatePartitions WithInitialized(IReadOnlyCollection<TopicIdPartition> partitions) =>
+        this with
+        {
+            Initializing = [.. Initializing.Except(partitions)],
+            Initialized = [.. Initialized.Union(Initializing.Intersect(partitions)).Order()],
+        };
 
     public StatePartitions WithDeleting(HashSet<Uuid> topics) => Without(topics) with { Deleting = [.. Deleting.Union(topics).Order()] };
 
-    public StatePartitions Without(HashSet<Uuid> topics) => this with
-    {
-        Initializing = Initializing.RemoveAll(partition => topics.Contains(partition.TopicId)),
-        Initialized = Initialized.RemoveAll(partition => topics.Contains(partition.TopicId)),
-        Deleting = Deleting.RemoveAll(topics.Contains),
-    };
+    public StatePartitions Without(HashSet<Uuid> topics) =>
+        this with
+        {
+            Initializing = Initializing.RemoveAll(partition => topics.Contains(partition.TopicId)),
+            Initialized = Initialized.RemoveAll(partition => topics.Contains(partition.TopicId)),
+            Deleting = Deleting.RemoveAll(topics.Contains),
+        };
 
     public MembershipRecord CreateRecord(string groupId, MetadataImage image)
     {
-        return new MembershipRecord(MembershipRecordType.SharePartitions, groupId, null, new ShareGroupStatePartitionMetadataValue
-        {
-            InitializingTopics = PartitionLists.ByTopic(Initializing, ToStored),
-            InitializedTopics = PartitionLists.ByTopic(Initialized, ToStored),
-            DeletingTopics = [.. Deleting.Select(id => new StoredTopic { TopicId = id, TopicName = GetName(id) })],
-        });
+        return new MembershipRecord(
+            MembershipRecordType.SharePartitions,
+            groupId,
+            null,
+            new ShareGroupStatePartitionMetadataValue
+            {
+                InitializingTopics = PartitionLists.ByTopic(Initializing, ToStored),
+                InitializedTopics = PartitionLists.ByTopic(Initialized, ToStored),
+                DeletingTopics = [.. Deleting.Select(id => new StoredTopic { TopicId = id, TopicName = GetName(id) })],
+            }
+        );
 
         string GetName(Uuid id) => image.Topics.Find(id)?.Name ?? Names.GetValueOrDefault(id, "<UNKNOWN>");
 
         StoredPartitions ToStored(Uuid id, List<int> partitions) =>
-            new() { TopicId = id, TopicName = GetName(id), Partitions = partitions };
+            new()
+            {
+                TopicId = id,
+                TopicName = GetName(id),
+                Partitions = partitions,
+            };
     }
 }

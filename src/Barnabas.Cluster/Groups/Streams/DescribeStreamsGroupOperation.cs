@@ -21,7 +21,12 @@ public sealed class DescribeStreamsGroupOperation(string groupId, Action<Describ
         if (stateMachine.Find(groupId) is not StreamsGroup group)
         {
             var error = GroupError.NotFound(stateMachine, groupId, StreamsGroup.TypeName);
-            Response = new DescribedGroup { GroupId = groupId, ErrorCode = error.Error, ErrorMessage = error.Message };
+            Response = new DescribedGroup
+            {
+                GroupId = groupId,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
+            };
             return;
         }
 
@@ -61,47 +66,61 @@ public sealed class DescribeStreamsGroupOperation(string groupId, Action<Describ
         };
 
         List<Described.TopicInfo> DescribeTopics(List<StreamsGroupTopologyValue.TopicInfo> topics) =>
-        [
-            .. topics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(topic => new Described.TopicInfo
-            {
-                Name = topic.Name,
-                Partitions = isReady ? image.Topics.Find(topic.Name)!.Partitions.Length : topic.Partitions,
-                ReplicationFactor = topic.ReplicationFactor,
-                TopicConfigs = topic.TopicConfigs.ConvertAll(config => new Described.KeyValue { Key = config.Key, Value = config.Value }),
-            }),
-        ];
+            [
+                .. topics
+                    .OrderBy(topic => topic.Name, StringComparer.Ordinal)
+                    .Select(topic => new Described.TopicInfo
+                    {
+                        Name = topic.Name,
+                        Partitions = isReady ? image.Topics.Find(topic.Name)!.Partitions.Length : topic.Partitions,
+                        ReplicationFactor = topic.ReplicationFactor,
+                        TopicConfigs = topic.TopicConfigs.ConvertAll(config => new Described.KeyValue
+                        {
+                            Key = config.Key,
+                            Value = config.Value,
+                        }),
+                    }),
+            ];
     }
 
-    private static Described.Member Describe(StreamsGroup group, StreamsMember member) => new()
-    {
-        MemberId = member.Id,
-        MemberEpoch = member.Epoch,
-        InstanceId = member.InstanceId,
-        RackId = member.RackId,
-        ClientId = member.ClientId,
-        ClientHost = member.ClientHost,
-        TopologyEpoch = member.TopologyEpoch,
-        ProcessId = member.ProcessId,
-        UserEndpoint = member.Endpoint is var (host, port) ? new Described.Endpoint { Host = host, Port = port } : null,
-        ClientTags = [.. member.Tags.Select(tag => new Described.KeyValue { Key = tag.Key, Value = tag.Value })],
-        TaskOffsets = Describe(group.Offsets.GetValueOrDefault(member.Id)?.Offsets ?? []),
-        TaskEndOffsets = Describe(group.Offsets.GetValueOrDefault(member.Id)?.EndOffsets ?? []),
-        Assignment = Describe(member.Tasks),
-        TargetAssignment = Describe(group.GetTarget(member.Id) ?? []),
-    };
+    private static Described.Member Describe(StreamsGroup group, StreamsMember member) =>
+        new()
+        {
+            MemberId = member.Id,
+            MemberEpoch = member.Epoch,
+            InstanceId = member.InstanceId,
+            RackId = member.RackId,
+            ClientId = member.ClientId,
+            ClientHost = member.ClientHost,
+            TopologyEpoch = member.TopologyEpoch,
+            ProcessId = member.ProcessId,
+            UserEndpoint = member.Endpoint is var (host, port) ? new Described.Endpoint { Host = host, Port = port } : null,
+            ClientTags = [.. member.Tags.Select(tag => new Described.KeyValue { Key = tag.Key, Value = tag.Value })],
+            TaskOffsets = Describe(group.Offsets.GetValueOrDefault(member.Id)?.Offsets ?? []),
+            TaskEndOffsets = Describe(group.Offsets.GetValueOrDefault(member.Id)?.EndOffsets ?? []),
+            Assignment = Describe(member.Tasks),
+            TargetAssignment = Describe(group.GetTarget(member.Id) ?? []),
+        };
 
     private static List<Described.TaskOffset> Describe(List<StreamsGroupHeartbeatRequest.TaskOffset> offsets) =>
-    [
-        .. offsets.OrderBy(each => new TaskId(each.SubtopologyId, each.Partition))
-            .Select(
-                each => new Described.TaskOffset { SubtopologyId = each.SubtopologyId, Partition = each.Partition, Offset = each.Offset }),
-    ];
+        [
+            .. offsets
+                .OrderBy(each => new TaskId(each.SubtopologyId, each.Partition))
+                .Select(each => new Described.TaskOffset
+                {
+                    SubtopologyId = each.SubtopologyId,
+                    Partition = each.Partition,
+                    Offset = each.Offset,
+                }),
+        ];
 
     private static Described.Assignment Describe(IEnumerable<StreamsTask> tasks)
     {
         return new Described.Assignment
         {
-            ActiveTasks = Get(TaskRole.Active), StandbyTasks = Get(TaskRole.Standby), WarmupTasks = Get(TaskRole.Warmup),
+            ActiveTasks = Get(TaskRole.Active),
+            StandbyTasks = Get(TaskRole.Standby),
+            WarmupTasks = Get(TaskRole.Warmup),
         };
 
         List<Described.TaskIds> Get(TaskRole role) =>

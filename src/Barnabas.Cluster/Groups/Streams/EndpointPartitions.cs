@@ -14,26 +14,32 @@ internal static class EndpointPartitions
     {
         var inputs = topology.Subtopologies.ToDictionary(
             each => each.SubtopologyId,
-            each => StreamsTopology.GetInputs(each).Distinct().Select(name => image.Topics.Find(name)).OfType<TopicImage>().ToList());
+            each => StreamsTopology.GetInputs(each).Distinct().Select(name => image.Topics.Find(name)).OfType<TopicImage>().ToList()
+        );
         return
         [
-            .. members.Where(member => member.Endpoint is not null).Select(member => new EndpointEntry
-            {
-                UserEndpoint =
-                    new StreamsGroupHeartbeatResponse.Endpoint { Host = member.Endpoint!.Value.Host, Port = member.Endpoint.Value.Port },
-                ActivePartitions = GetPartitions(member.Tasks.Where(task => task.Role == TaskRole.Active)),
-                StandbyPartitions = GetPartitions(member.Tasks.Where(task => task.Role != TaskRole.Active)),
-            }),
+            .. members
+                .Where(member => member.Endpoint is not null)
+                .Select(member => new EndpointEntry
+                {
+                    UserEndpoint = new StreamsGroupHeartbeatResponse.Endpoint
+                    {
+                        Host = member.Endpoint!.Value.Host,
+                        Port = member.Endpoint.Value.Port,
+                    },
+                    ActivePartitions = GetPartitions(member.Tasks.Where(task => task.Role == TaskRole.Active)),
+                    StandbyPartitions = GetPartitions(member.Tasks.Where(task => task.Role != TaskRole.Active)),
+                }),
         ];
 
         // An input topic may have fewer partitions than its subtopology has tasks.
         List<TopicEntry> GetPartitions(IEnumerable<StreamsTask> tasks) =>
-        [
-            .. from partitions in tasks.GroupBy(task => task.Id.Subtopology, task => task.Id.Partition)
-               from topic in inputs.GetValueOrDefault(partitions.Key) ?? []
-               let existing = partitions.Where(partition => partition < topic.Partitions.Length).ToList()
-               where existing.Count > 0
-               select new TopicEntry { Topic = topic.Name, Partitions = existing },
-        ];
+            [
+                .. from partitions in tasks.GroupBy(task => task.Id.Subtopology, task => task.Id.Partition)
+                from topic in inputs.GetValueOrDefault(partitions.Key) ?? []
+                let existing = partitions.Where(partition => partition < topic.Partitions.Length).ToList()
+                where existing.Count > 0
+                select new TopicEntry { Topic = topic.Name, Partitions = existing },
+            ];
     }
 }

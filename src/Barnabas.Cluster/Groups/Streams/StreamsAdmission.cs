@@ -12,17 +12,26 @@ namespace Barnabas.Cluster.Groups.Streams;
 /// <param name="Plan">What that topology requires of the current topics.</param>
 /// <param name="Owned">The sorted tasks that the sender reports, or null if it does not report them.</param>
 internal sealed record StreamsAdmission(
-    MemberLookup<StreamsMember> Found, StreamsTopology Topology, TopologyPlan Plan, ImmutableArray<StreamsTask>? Owned)
+    MemberLookup<StreamsMember> Found,
+    StreamsTopology Topology,
+    TopologyPlan Plan,
+    ImmutableArray<StreamsTask>? Owned
+)
 {
     /// <summary>Returns either the admission or the error with the highest precedence, without changing the group.</summary>
     public static (StreamsAdmission? Admission, GroupError? Error) Validate(
-        StreamsGroup group, StreamsGroupHeartbeatRequest request, GroupConfig config, MetadataImage image)
+        StreamsGroup group,
+        StreamsGroupHeartbeatRequest request,
+        GroupConfig config,
+        MetadataImage image
+    )
     {
         ImmutableArray<StreamsTask>? owned = request is { ActiveTasks: { } active, StandbyTasks: { } standby, WarmupTasks: { } warmup }
             ? TaskLists.From(active, standby, warmup, tasks => (tasks.SubtopologyId, tasks.Partitions))
             : null;
-        var found = new MemberIdentity(request.MemberId, request.InstanceId, request.MemberEpoch)
-            .Find(group, member => owned?.All(task => member.Assigned.Find(task) is not null) == true);
+        var found = new MemberIdentity(request.MemberId, request.InstanceId, request.MemberEpoch).Find(group, member =>
+            owned?.All(task => member.Assigned.Find(task) is not null) == true
+        );
         var sent = request.Topology is null ? null : StreamsTopology.From(request.Topology);
         var error = found.Error ?? group.CheckCapacity(request.MemberId, request.InstanceId, config) ?? Compare(sent, group.Topology);
         if (error is not null || (group.Topology ?? sent) is not { } topology)

@@ -79,8 +79,11 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
     /// <param name="member">The member.</param>
     /// <param name="storedId">The ID under which the group knows the member.</param>
     public bool IsFree(StreamsTask task, StreamsMember member, string storedId) =>
-        !_holders.TryGetValue(task.Id, out var holders) || !holders.Exists(holder => holder.Member.Id != storedId
-            && (holder.Member.ProcessId == member.ProcessId || (holder.Role == TaskRole.Active && task.Role == TaskRole.Active)));
+        !_holders.TryGetValue(task.Id, out var holders)
+        || !holders.Exists(holder =>
+            holder.Member.Id != storedId
+            && (holder.Member.ProcessId == member.ProcessId || (holder.Role == TaskRole.Active && task.Role == TaskRole.Active))
+        );
 
     /// <inheritdoc/>
     public override bool Subscribes(string topic) => !IsEmpty && Topology?.FindReader(topic) is not null;
@@ -137,17 +140,28 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
 
     /// <summary>Adds the record of the next group epoch, and returns that epoch.</summary>
     public int BumpEpoch(
-        long topicsHash, int validatedTopologyEpoch, List<StreamsGroupMetadataValue.LastAssignmentConfig> configs, in GroupContext turn)
+        long topicsHash,
+        int validatedTopologyEpoch,
+        List<StreamsGroupMetadataValue.LastAssignmentConfig> configs,
+        in GroupContext turn
+    )
     {
-        turn.Decision.Add(new MembershipRecord(MembershipRecordType.StreamsEpoch, Id, null, new StreamsGroupMetadataValue
-        {
-            Epoch = Epoch + 1,
-            MetadataHash = topicsHash,
-            ValidatedTopologyEpoch = validatedTopologyEpoch,
-            LastAssignmentConfigs = configs,
-            StoredDescriptionTopologyEpoch = Metadata.StoredDescriptionTopologyEpoch,
-            FailedDescriptionTopologyEpoch = Metadata.FailedDescriptionTopologyEpoch,
-        }));
+        turn.Decision.Add(
+            new MembershipRecord(
+                MembershipRecordType.StreamsEpoch,
+                Id,
+                null,
+                new StreamsGroupMetadataValue
+                {
+                    Epoch = Epoch + 1,
+                    MetadataHash = topicsHash,
+                    ValidatedTopologyEpoch = validatedTopologyEpoch,
+                    LastAssignmentConfigs = configs,
+                    StoredDescriptionTopologyEpoch = Metadata.StoredDescriptionTopologyEpoch,
+                    FailedDescriptionTopologyEpoch = Metadata.FailedDescriptionTopologyEpoch,
+                }
+            )
+        );
         return Epoch + 1;
     }
 
@@ -156,9 +170,13 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
         TaskAssignment.CreateTargetRecord(Id, memberId, target);
 
     /// <inheritdoc/>
-    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) => new MembershipRecord(
-        MembershipRecordType.StreamsTargetEpoch, Id, null,
-        new StreamsGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs });
+    public override GroupRecord CreateTargetEpochRecord(int epoch, long timestampMs) =>
+        new MembershipRecord(
+            MembershipRecordType.StreamsTargetEpoch,
+            Id,
+            null,
+            new StreamsGroupTargetAssignmentMetadataValue { AssignmentEpoch = epoch, AssignmentTimestamp = timestampMs }
+        );
 
     /// <inheritdoc/>
     protected override MembershipConfig GetConfig(GroupConfig config) => config.Streams;
@@ -209,8 +227,9 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
                 Put((Find(memberId) ?? new StreamsMember(memberId)).With(current));
                 break;
             case StreamsGroupTargetAssignmentMemberValue target:
-                Targets[memberId] = TaskLists.From(
-                    target.ActiveTasks, target.StandbyTasks, target.WarmupTasks, tasks => (tasks.SubtopologyId, tasks.Partitions));
+                Targets[memberId] = TaskLists.From(target.ActiveTasks, target.StandbyTasks, target.WarmupTasks, tasks =>
+                    (tasks.SubtopologyId, tasks.Partitions)
+                );
                 break;
         }
     }

@@ -9,8 +9,13 @@ using Draft = GroupDraft<StreamsMember, StreamsTask>;
 
 /// <summary>Applies an accepted heartbeat to a streams group. Owned by the coordinator's loop.</summary>
 internal sealed class StreamsHeartbeat(
-    GroupCoordinator coordinator, StreamsGroup group, StreamsGroupHeartbeatRequest request, GroupCaller caller, StreamsAdmission admission,
-    MetadataImage image)
+    GroupCoordinator coordinator,
+    StreamsGroup group,
+    StreamsGroupHeartbeatRequest request,
+    GroupCaller caller,
+    StreamsAdmission admission,
+    MetadataImage image
+)
 {
     private const short FirstVersionWithMissingTags = 1;
 
@@ -31,8 +36,9 @@ internal sealed class StreamsHeartbeat(
             draft.SetTargets(assignment.Compute(draft.Members, draft.GetPreviousTarget), turn);
         }
 
-        var reconciliation = new TaskReconciliation(
-            draft.TargetEpoch, draft.Target, admission.Owned, task => group.IsFree(task, draft.Sender, draft.StoredId));
+        var reconciliation = new TaskReconciliation(draft.TargetEpoch, draft.Target, admission.Owned, task =>
+            group.IsFree(task, draft.Sender, draft.StoredId)
+        );
         draft.Complete(reconciliation.Next(draft.Sender), turn);
 
         var hasOtherTasks = !draft.Sender.Tasks.SequenceEqual(_before.Tasks);
@@ -68,8 +74,10 @@ internal sealed class StreamsHeartbeat(
     {
         // A static member may have lost its state directory while it was away.
         var known = admission.Found.ReplacedId is null ? group.Offsets.GetValueOrDefault(request.MemberId) : null;
-        group.Offsets[request.MemberId] =
-            new ReportedOffsets(request.TaskOffsets ?? known?.Offsets ?? [], request.TaskEndOffsets ?? known?.EndOffsets ?? []);
+        group.Offsets[request.MemberId] = new ReportedOffsets(
+            request.TaskOffsets ?? known?.Offsets ?? [],
+            request.TaskEndOffsets ?? known?.EndOffsets ?? []
+        );
         group.ShutdownRequester ??= request.ShutdownApplication ? request.MemberId : null;
         if (group.IsEmpty)
         {
@@ -83,7 +91,10 @@ internal sealed class StreamsHeartbeat(
         {
             TopologyEpoch = request.Topology?.Epoch ?? _before.TopologyEpoch,
             ProcessId = request.ProcessId ?? _before.ProcessId,
-            Endpoint = request.UserEndpoint is { } endpoint ? (endpoint.Host, endpoint.Port) : IsJoin ? null : _before.Endpoint,
+            Endpoint =
+                request.UserEndpoint is { } endpoint ? (endpoint.Host, endpoint.Port)
+                : IsJoin ? null
+                : _before.Endpoint,
             Tags = request.ClientTags is { } tags ? StreamsMember.SortTags(tags.Select(tag => (tag.Key, tag.Value))) : _before.Tags,
         };
         if (admission.Found.ReplacedId is not null)
@@ -112,11 +123,14 @@ internal sealed class StreamsHeartbeat(
         }
 
         // A static member may restart at another address without causing a rebalance.
-        var isSameMember = admission.Found.Member is not null
+        var isSameMember =
+            admission.Found.Member is not null
             && (request.InstanceId is null ? _before.HasSameMetadataAs(draft.Sender) : _before.HasSamePlacementAs(draft.Sender));
         var (hash, validatedEpoch) = (admission.Plan.TopicsHash, admission.Plan.IsReady ? admission.Topology.Epoch : -1);
         var configs = _settings.GetAssignmentConfigs();
-        var hasSameConfigs = configs.Select(each => (each.Key, each.Value)).ToHashSet()
+        var hasSameConfigs = configs
+            .Select(each => (each.Key, each.Value))
+            .ToHashSet()
             .SetEquals((group.Metadata.LastAssignmentConfigs ?? []).Select(each => (each.Key, each.Value)));
         if (!isSameMember || !hasSameConfigs || hash != group.TopicsHash || validatedEpoch != group.Metadata.ValidatedTopologyEpoch)
         {
@@ -140,13 +154,18 @@ internal sealed class StreamsHeartbeat(
 
             // The object that replay creates for a new group counts from 0.
             EndpointInformationEpoch = coordinator.Find(group.Id) == group ? group.EndpointEpoch : 0,
-            PartitionsByUserEndpoint = request.EndpointInformationEpoch == group.EndpointEpoch
-                ? null
-                : EndpointPartitions.List(draft.Members, admission.Topology, image),
+            PartitionsByUserEndpoint =
+                request.EndpointInformationEpoch == group.EndpointEpoch
+                    ? null
+                    : EndpointPartitions.List(draft.Members, admission.Topology, image),
         };
 
-        List<StreamsGroupHeartbeatResponse.TaskIds>? GetTasks(TaskRole role) => !includesTasks ? null : draft.Sender.Tasks.BySubtopology(
-            role, (id, partitions) => new StreamsGroupHeartbeatResponse.TaskIds { SubtopologyId = id, Partitions = partitions });
+        List<StreamsGroupHeartbeatResponse.TaskIds>? GetTasks(TaskRole role) =>
+            !includesTasks
+                ? null
+                : draft.Sender.Tasks.BySubtopology(role, (id, partitions) =>
+                    new StreamsGroupHeartbeatResponse.TaskIds { SubtopologyId = id, Partitions = partitions }
+                );
     }
 
     private IEnumerable<StreamsStatus> GetStatuses(Draft draft)
@@ -154,12 +173,16 @@ internal sealed class StreamsHeartbeat(
         if (coordinator.InitialDelays.IsRunning(group.Id))
         {
             yield return new(
-                StreamsStatusCode.AssignmentDelayed, "The new group waits for more members (streams.initial.rebalance.delay.ms).");
+                StreamsStatusCode.AssignmentDelayed,
+                "The new group waits for more members (streams.initial.rebalance.delay.ms)."
+            );
         }
         else if (draft.IsTargetOutdated)
         {
             yield return new(
-                StreamsStatusCode.AssignmentDelayed, "The previous assignment is too recent (streams.assignment.interval.ms).");
+                StreamsStatusCode.AssignmentDelayed,
+                "The previous assignment is too recent (streams.assignment.interval.ms)."
+            );
         }
 
         if (admission.Plan.Status is { } status)
@@ -167,26 +190,31 @@ internal sealed class StreamsHeartbeat(
             yield return status;
         }
 
-        if (caller.Version >= FirstVersionWithMissingTags
-            && _settings.RackAwareTags.Except(draft.Sender.Tags.Select(tag => tag.Key)).ToList() is [_, ..] missing)
+        if (
+            caller.Version >= FirstVersionWithMissingTags
+            && _settings.RackAwareTags.Except(draft.Sender.Tags.Select(tag => tag.Key)).ToList() is [_, ..] missing
+        )
         {
             yield return new(
                 StreamsStatusCode.MissingClientTags,
-                $"The group expects the client tags {StreamsStatus.Summarize(missing)}. Set client.tag.NAME for each.");
+                $"The group expects the client tags {StreamsStatus.Summarize(missing)}. Set client.tag.NAME for each."
+            );
         }
 
         if (group.ShutdownRequester is { } requester)
         {
             yield return new(
                 StreamsStatusCode.ShutdownApplication,
-                $"Member {requester} has requested that all instances of the application shut down.");
+                $"Member {requester} has requested that all instances of the application shut down."
+            );
         }
 
         if (draft.Sender.TopologyEpoch < admission.Topology.Epoch)
         {
             yield return new(
                 StreamsStatusCode.StaleTopology,
-                $"The member runs topology epoch {draft.Sender.TopologyEpoch}, but the group has reached {admission.Topology.Epoch}.");
+                $"The member runs topology epoch {draft.Sender.TopologyEpoch}, but the group has reached {admission.Topology.Epoch}."
+            );
         }
     }
 }

@@ -11,15 +11,19 @@ namespace Barnabas.Cluster.Groups.Streams;
 /// <param name="Response">The response.</param>
 /// <param name="MissingTopics">The internal topics that the broker must create with the member's permissions.</param>
 public sealed record StreamsHeartbeatResult(
-    StreamsGroupHeartbeatResponse Response, IReadOnlyList<CreateTopicsRequest.CreatableTopic> MissingTopics);
+    StreamsGroupHeartbeatResponse Response,
+    IReadOnlyList<CreateTopicsRequest.CreatableTopic> MissingTopics
+);
 
 /// <summary>
 /// Handles StreamsGroupHeartbeat, with which a member joins, reports its tasks, leaves, and receives its assignment. Created on any thread,
 /// then owned by the coordinator's loop.
 /// </summary>
 public sealed class StreamsHeartbeatOperation(
-    StreamsGroupHeartbeatRequest request, GroupCaller caller, Action<StreamsHeartbeatResult> reply)
-    : GroupRequest<StreamsHeartbeatResult>(reply)
+    StreamsGroupHeartbeatRequest request,
+    GroupCaller caller,
+    Action<StreamsHeartbeatResult> reply
+) : GroupRequest<StreamsHeartbeatResult>(reply)
 {
     private GroupError? _error;
     private StreamsHeartbeat? _accepted;
@@ -111,7 +115,9 @@ public sealed class StreamsHeartbeatOperation(
             // The member keeps its tasks until its session expires. Its successor starts at epoch 0, so the tasks' epochs do too.
             var absent = member with
             {
-                Epoch = GroupMember.StaticLeaveEpoch, Assigned = [.. member.Tasks.Select(task => new HeldTask(task))], Revoking = [],
+                Epoch = GroupMember.StaticLeaveEpoch,
+                Assigned = [.. member.Tasks.Select(task => new HeldTask(task))],
+                Revoking = [],
             };
             turn.Decision.Add(absent.CreateAssignmentRecord(group.Id));
         }
@@ -121,6 +127,8 @@ public sealed class StreamsHeartbeatOperation(
         }
 
         return new StreamsHeartbeatResult(
-            new StreamsGroupHeartbeatResponse { MemberId = member.Id, MemberEpoch = request.MemberEpoch }, []);
+            new StreamsGroupHeartbeatResponse { MemberId = member.Id, MemberEpoch = request.MemberEpoch },
+            []
+        );
     }
 }

@@ -49,74 +49,101 @@ internal sealed record StreamsMember(string Id) : GroupMember(Id), IRecordedMemb
     public bool HasSameAssignmentAs(StreamsMember other) =>
         HasSameProgressAs(other) && Assigned.SequenceEqual(other.Assigned) && Revoking.SequenceEqual(other.Revoking);
 
-    public StreamsMember With(StreamsGroupMemberMetadataValue value) => this with
-    {
-        InstanceId = value.InstanceId,
-        RackId = value.RackId,
-        ClientId = value.ClientId,
-        ClientHost = value.ClientHost,
-        RebalanceTimeoutMs = value.RebalanceTimeoutMs,
-        TopologyEpoch = value.TopologyEpoch,
-        ProcessId = value.ProcessId,
-        Endpoint = value.UserEndpoint is { } endpoint ? (endpoint.Host, endpoint.Port) : null,
-        Tags = SortTags(value.ClientTags.Select(tag => (tag.Key, tag.Value))),
-    };
+    public StreamsMember With(StreamsGroupMemberMetadataValue value) =>
+        this with
+        {
+            InstanceId = value.InstanceId,
+            RackId = value.RackId,
+            ClientId = value.ClientId,
+            ClientHost = value.ClientHost,
+            RebalanceTimeoutMs = value.RebalanceTimeoutMs,
+            TopologyEpoch = value.TopologyEpoch,
+            ProcessId = value.ProcessId,
+            Endpoint = value.UserEndpoint is { } endpoint ? (endpoint.Host, endpoint.Port) : null,
+            Tags = SortTags(value.ClientTags.Select(tag => (tag.Key, tag.Value))),
+        };
 
-    public StreamsMember With(StreamsGroupCurrentMemberAssignmentValue value) => this with
-    {
-        Epoch = value.MemberEpoch,
-        PreviousEpoch = value.PreviousMemberEpoch,
-        Progress = value.State - StoredStateOffset is var state and >= 0 and <= 2 ? (MemberProgress)state : MemberProgress.Unknown,
-        Assigned = Read(value.ActiveTasks, value.StandbyTasks, value.WarmupTasks, value.MemberEpoch),
-        Revoking = Read(
-            value.ActiveTasksPendingRevocation, value.StandbyTasksPendingRevocation, value.WarmupTasksPendingRevocation, value.MemberEpoch),
-    };
+    public StreamsMember With(StreamsGroupCurrentMemberAssignmentValue value) =>
+        this with
+        {
+            Epoch = value.MemberEpoch,
+            PreviousEpoch = value.PreviousMemberEpoch,
+            Progress = value.State - StoredStateOffset is var state and >= 0 and <= 2 ? (MemberProgress)state : MemberProgress.Unknown,
+            Assigned = Read(value.ActiveTasks, value.StandbyTasks, value.WarmupTasks, value.MemberEpoch),
+            Revoking = Read(
+                value.ActiveTasksPendingRevocation,
+                value.StandbyTasksPendingRevocation,
+                value.WarmupTasksPendingRevocation,
+                value.MemberEpoch
+            ),
+        };
 
     public GroupRecord CreateMetadataRecord(string groupId) =>
-        new MembershipRecord(MembershipRecordType.StreamsMember, groupId, Id, new StreamsGroupMemberMetadataValue
-        {
-            InstanceId = InstanceId,
-            RackId = RackId,
-            ClientId = ClientId,
-            ClientHost = ClientHost,
-            RebalanceTimeoutMs = RebalanceTimeoutMs,
-            TopologyEpoch = TopologyEpoch,
-            ProcessId = ProcessId,
-            UserEndpoint = Endpoint is var (host, port) ? new StreamsGroupMemberMetadataValue.Endpoint { Host = host, Port = port } : null,
-            ClientTags = [.. Tags.Select(tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
-        });
+        new MembershipRecord(
+            MembershipRecordType.StreamsMember,
+            groupId,
+            Id,
+            new StreamsGroupMemberMetadataValue
+            {
+                InstanceId = InstanceId,
+                RackId = RackId,
+                ClientId = ClientId,
+                ClientHost = ClientHost,
+                RebalanceTimeoutMs = RebalanceTimeoutMs,
+                TopologyEpoch = TopologyEpoch,
+                ProcessId = ProcessId,
+                UserEndpoint = Endpoint is var (host, port)
+                    ? new StreamsGroupMemberMetadataValue.Endpoint { Host = host, Port = port }
+                    : null,
+                ClientTags = [.. Tags.Select(tag => new StreamsGroupMemberMetadataValue.KeyValue { Key = tag.Key, Value = tag.Value })],
+            }
+        );
 
     public GroupRecord CreateAssignmentRecord(string groupId) =>
-        new MembershipRecord(MembershipRecordType.StreamsCurrent, groupId, Id, new StreamsGroupCurrentMemberAssignmentValue
-        {
-            MemberEpoch = Epoch,
-            PreviousMemberEpoch = PreviousEpoch,
-            State = (sbyte)(Progress == MemberProgress.Unknown ? (int)Progress : (int)Progress + StoredStateOffset),
-            ActiveTasks = Write(Assigned, TaskRole.Active),
-            StandbyTasks = Write(Assigned, TaskRole.Standby),
-            WarmupTasks = Write(Assigned, TaskRole.Warmup),
-            ActiveTasksPendingRevocation = Write(Revoking, TaskRole.Active),
-            StandbyTasksPendingRevocation = Write(Revoking, TaskRole.Standby),
-            WarmupTasksPendingRevocation = Write(Revoking, TaskRole.Warmup),
-        });
+        new MembershipRecord(
+            MembershipRecordType.StreamsCurrent,
+            groupId,
+            Id,
+            new StreamsGroupCurrentMemberAssignmentValue
+            {
+                MemberEpoch = Epoch,
+                PreviousMemberEpoch = PreviousEpoch,
+                State = (sbyte)(Progress == MemberProgress.Unknown ? (int)Progress : (int)Progress + StoredStateOffset),
+                ActiveTasks = Write(Assigned, TaskRole.Active),
+                StandbyTasks = Write(Assigned, TaskRole.Standby),
+                WarmupTasks = Write(Assigned, TaskRole.Warmup),
+                ActiveTasksPendingRevocation = Write(Revoking, TaskRole.Active),
+                StandbyTasksPendingRevocation = Write(Revoking, TaskRole.Standby),
+                WarmupTasksPendingRevocation = Write(Revoking, TaskRole.Warmup),
+            }
+        );
 
     // Active tasks without an assignment epoch, from older brokers, get the member epoch.
     private static ImmutableArray<HeldTask> Read(List<StoredTasks> active, List<StoredTasks> standby, List<StoredTasks> warmup, int epoch)
     {
-        var actives = active.SelectMany(tasks => tasks.Partitions.Select((partition, i) => new HeldTask(
-            new StreamsTask(new TaskId(tasks.SubtopologyId, partition), TaskRole.Active),
-            tasks.AssignmentEpochs is { } epochs && i < epochs.Count ? epochs[i] : epoch)));
+        var actives = active.SelectMany(tasks =>
+            tasks.Partitions.Select(
+                (partition, i) =>
+                    new HeldTask(
+                        new StreamsTask(new TaskId(tasks.SubtopologyId, partition), TaskRole.Active),
+                        tasks.AssignmentEpochs is { } epochs && i < epochs.Count ? epochs[i] : epoch
+                    )
+            )
+        );
         var replicas = TaskLists.From([], standby, warmup, tasks => (tasks.SubtopologyId, tasks.Partitions));
         return [.. actives.Concat(replicas.Select(task => new HeldTask(task))).Order()];
     }
 
     private static List<StoredTasks> Write(ImmutableArray<HeldTask> tasks, TaskRole role) =>
-    [
-        .. tasks.Where(held => held.Task.Role == role).GroupBy(held => held.Task.Id.Subtopology).Select(each => new StoredTasks
-        {
-            SubtopologyId = each.Key,
-            Partitions = [.. each.Select(held => held.Task.Id.Partition)],
-            AssignmentEpochs = role == TaskRole.Active ? [.. each.Select(held => held.Epoch)] : null,
-        }),
-    ];
+        [
+            .. tasks
+                .Where(held => held.Task.Role == role)
+                .GroupBy(held => held.Task.Id.Subtopology)
+                .Select(each => new StoredTasks
+                {
+                    SubtopologyId = each.Key,
+                    Partitions = [.. each.Select(held => held.Task.Id.Partition)],
+                    AssignmentEpochs = role == TaskRole.Active ? [.. each.Select(held => held.Epoch)] : null,
+                }),
+        ];
 }

@@ -28,11 +28,13 @@ public sealed record StreamsStatus(StreamsStatusCode Code, string Detail)
     public static string Summarize(IReadOnlyCollection<string> items) =>
         string.Join(", ", items.Take(MaxNamed)) + (items.Count > MaxNamed ? $" and {items.Count - MaxNamed} more" : "");
 
-    internal StreamsGroupHeartbeatResponse.StatusData ToResponse() => new()
-    {
-        StatusCode = (sbyte)Code,
-        StatusDetail = Detail.Length <= MaxDetailLength
-            ? Detail
-            : Detail[..(char.IsLowSurrogate(Detail[MaxDetailLength]) ? MaxDetailLength - 1 : MaxDetailLength)],
-    };
+    internal StreamsGroupHeartbeatResponse.StatusData ToResponse() =>
+        new()
+        {
+            StatusCode = (sbyte)Code,
+            StatusDetail =
+                Detail.Length <= MaxDetailLength
+                    ? Detail
+                    : Detail[..(char.IsLowSurrogate(Detail[MaxDetailLength]) ? MaxDetailLength - 1 : MaxDetailLength)],
+        };
 }

@@ -44,20 +44,27 @@ internal static class TaskLists
 {
     /// <summary>Converts the three lists of a message.</summary>
     public static ImmutableArray<StreamsTask> From<T>(
-        List<T> active, List<T> standby, List<T> warmup, Func<T, (string Subtopology, List<int> Partitions)> read)
+        List<T> active,
+        List<T> standby,
+        List<T> warmup,
+        Func<T, (string Subtopology, List<int> Partitions)> read
+    )
     {
         return [.. Read(active, TaskRole.Active).Concat(Read(standby, TaskRole.Standby)).Concat(Read(warmup, TaskRole.Warmup)).Order()];
 
-        IEnumerable<StreamsTask> Read(List<T> list, TaskRole role) => list.Select(read)
-            .SelectMany(each => each.Partitions, (each, partition) => new StreamsTask(new TaskId(each.Subtopology, partition), role));
+        IEnumerable<StreamsTask> Read(List<T> list, TaskRole role) =>
+            list.Select(read)
+                .SelectMany(each => each.Partitions, (each, partition) => new StreamsTask(new TaskId(each.Subtopology, partition), role));
     }
 
     /// <summary>Groups the sorted tasks of one role by subtopology.</summary>
     public static List<T> BySubtopology<T>(this IEnumerable<StreamsTask> tasks, TaskRole role, Func<string, List<int>, T> create) =>
-    [
-        .. tasks.Where(task => task.Role == role).GroupBy(task => task.Id.Subtopology, task => task.Id.Partition)
-            .Select(partitions => create(partitions.Key, [.. partitions])),
-    ];
+        [
+            .. tasks
+                .Where(task => task.Role == role)
+                .GroupBy(task => task.Id.Subtopology, task => task.Id.Partition)
+                .Select(partitions => create(partitions.Key, [.. partitions])),
+        ];
 
     /// <summary>Whether the sorted array contains the task in its role.</summary>
     public static bool ContainsTask(this ImmutableArray<StreamsTask> tasks, StreamsTask task) => tasks.BinarySearch(task) >= 0;

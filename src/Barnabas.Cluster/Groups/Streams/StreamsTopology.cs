@@ -17,8 +17,10 @@ internal sealed class StreamsTopology
         Subtopologies = [.. value.Subtopologies.OrderBy(each => each.SubtopologyId, StringComparer.Ordinal)];
         RequiredTopics =
         [
-            .. Subtopologies.SelectMany(each => GetInputs(each).Concat(each.StateChangelogTopics.Select(topic => topic.Name)))
-                .Distinct().Order(StringComparer.Ordinal),
+            .. Subtopologies
+                .SelectMany(each => GetInputs(each).Concat(each.StateChangelogTopics.Select(topic => topic.Name)))
+                .Distinct()
+                .Order(StringComparer.Ordinal),
         ];
         foreach (var subtopology in Subtopologies)
         {
@@ -40,25 +42,28 @@ internal sealed class StreamsTopology
     /// <summary>The source, repartition and changelog topics, in ordinal order.</summary>
     public ImmutableArray<string> RequiredTopics { get; }
 
-    public static StreamsTopology From(StreamsGroupHeartbeatRequest.TopologyData topology) => new(new StreamsGroupTopologyValue
-    {
-        Epoch = topology.Epoch,
-        Subtopologies = topology.Subtopologies.ConvertAll(each => new Subtopology
-        {
-            SubtopologyId = each.SubtopologyId,
-            SourceTopics = each.SourceTopics,
-            SourceTopicRegex = each.SourceTopicRegex,
-            StateChangelogTopics = each.StateChangelogTopics.ConvertAll(Convert),
-            RepartitionSinkTopics = each.RepartitionSinkTopics,
-            RepartitionSourceTopics = each.RepartitionSourceTopics.ConvertAll(Convert),
-            CopartitionGroups = each.CopartitionGroups.ConvertAll(group => new StreamsGroupTopologyValue.CopartitionGroup
+    public static StreamsTopology From(StreamsGroupHeartbeatRequest.TopologyData topology) =>
+        new(
+            new StreamsGroupTopologyValue
             {
-                SourceTopics = group.SourceTopics,
-                SourceTopicRegex = group.SourceTopicRegex,
-                RepartitionSourceTopics = group.RepartitionSourceTopics,
-            }),
-        }),
-    });
+                Epoch = topology.Epoch,
+                Subtopologies = topology.Subtopologies.ConvertAll(each => new Subtopology
+                {
+                    SubtopologyId = each.SubtopologyId,
+                    SourceTopics = each.SourceTopics,
+                    SourceTopicRegex = each.SourceTopicRegex,
+                    StateChangelogTopics = each.StateChangelogTopics.ConvertAll(Convert),
+                    RepartitionSinkTopics = each.RepartitionSinkTopics,
+                    RepartitionSourceTopics = each.RepartitionSourceTopics.ConvertAll(Convert),
+                    CopartitionGroups = each.CopartitionGroups.ConvertAll(group => new StreamsGroupTopologyValue.CopartitionGroup
+                    {
+                        SourceTopics = group.SourceTopics,
+                        SourceTopicRegex = group.SourceTopicRegex,
+                        RepartitionSourceTopics = group.RepartitionSourceTopics,
+                    }),
+                }),
+            }
+        );
 
     /// <summary>Returns the source and repartition topics that a subtopology reads.</summary>
     public static IEnumerable<string> GetInputs(Subtopology subtopology) =>
@@ -70,14 +75,18 @@ internal sealed class StreamsTopology
     /// <summary>Whether both topologies are equal, in whatever order they list their subtopologies.</summary>
     public bool IsSameAs(StreamsTopology other) => Encode().AsSpan().SequenceEqual(other.Encode());
 
-    private static StreamsGroupTopologyValue.TopicInfo Convert(RequestTopic topic) => new()
-    {
-        Name = topic.Name,
-        Partitions = topic.Partitions,
-        ReplicationFactor = topic.ReplicationFactor,
-        TopicConfigs =
-            topic.TopicConfigs.ConvertAll(each => new StreamsGroupTopologyValue.TopicConfig { Key = each.Key, Value = each.Value }),
-    };
+    private static StreamsGroupTopologyValue.TopicInfo Convert(RequestTopic topic) =>
+        new()
+        {
+            Name = topic.Name,
+            Partitions = topic.Partitions,
+            ReplicationFactor = topic.ReplicationFactor,
+            TopicConfigs = topic.TopicConfigs.ConvertAll(each => new StreamsGroupTopologyValue.TopicConfig
+            {
+                Key = each.Key,
+                Value = each.Value,
+            }),
+        };
 
     private byte[] Encode() => MessageCodec.Encode(new StreamsGroupTopologyValue { Epoch = Epoch, Subtopologies = [.. Subtopologies] }, 0);
 }

@@ -16,13 +16,22 @@ internal sealed record TaskAssignment(StreamsGroup Group, StreamsTopology Topolo
 {
     public static MembershipRecord CreateTargetRecord(string groupId, string memberId, ImmutableArray<StreamsTask> tasks)
     {
-        return new MembershipRecord(MembershipRecordType.StreamsTarget, groupId, memberId, new StreamsGroupTargetAssignmentMemberValue
-        {
-            ActiveTasks = Write(TaskRole.Active), StandbyTasks = Write(TaskRole.Standby), WarmupTasks = Write(TaskRole.Warmup),
-        });
+        return new MembershipRecord(
+            MembershipRecordType.StreamsTarget,
+            groupId,
+            memberId,
+            new StreamsGroupTargetAssignmentMemberValue
+            {
+                ActiveTasks = Write(TaskRole.Active),
+                StandbyTasks = Write(TaskRole.Standby),
+                WarmupTasks = Write(TaskRole.Warmup),
+            }
+        );
 
-        List<StreamsGroupTargetAssignmentMemberValue.TaskIds> Write(TaskRole role) => tasks.BySubtopology(
-            role, (id, partitions) => new StreamsGroupTargetAssignmentMemberValue.TaskIds { SubtopologyId = id, Partitions = partitions });
+        List<StreamsGroupTargetAssignmentMemberValue.TaskIds> Write(TaskRole role) =>
+            tasks.BySubtopology(role, (id, partitions) =>
+                new StreamsGroupTargetAssignmentMemberValue.TaskIds { SubtopologyId = id, Partitions = partitions }
+            );
     }
 
     /// <summary>Returns each member's sorted tasks, in member order.</summary>
@@ -32,11 +41,16 @@ internal sealed record TaskAssignment(StreamsGroup Group, StreamsTopology Topolo
     {
         var candidates = members.ConvertAll(each => new TaskCandidate(each.ProcessId, getTarget(each.Id) ?? [], GetOffsets(each.Id)));
         var subtopologies = Topology.Subtopologies.Select(each => new SubtopologyTasks(
-            each.SubtopologyId, Plan.TaskCounts.GetValueOrDefault(each.SubtopologyId), each.StateChangelogTopics.Count > 0));
+            each.SubtopologyId,
+            Plan.TaskCounts.GetValueOrDefault(each.SubtopologyId),
+            each.StateChangelogTopics.Count > 0
+        ));
         return TaskAssignor.Assign(candidates, [.. subtopologies], StandbyReplicas);
 
-        IEnumerable<(TaskId, long)> GetOffsets(string memberId) => (Group.Offsets.GetValueOrDefault(memberId)?.Offsets ?? [])
-            .Select(each => (new TaskId(each.SubtopologyId, each.Partition), each.Offset));
+        IEnumerable<(TaskId, long)> GetOffsets(string memberId) =>
+            (Group.Offsets.GetValueOrDefault(memberId)?.Offsets ?? []).Select(each =>
+                (new TaskId(each.SubtopologyId, each.Partition), each.Offset)
+            );
     }
 }
 
@@ -79,14 +93,18 @@ internal sealed class InitialDelays(GroupCoordinator coordinator)
     {
         public override void Decide(GroupCoordinator stateMachine, Decision<GroupRecord> decision, long nowMs)
         {
-            if (stateMachine.Find(groupId) is StreamsGroup { IsEmpty: false, Topology: { } topology } group
-                && group.Epoch > group.TargetEpoch)
+            if (
+                stateMachine.Find(groupId) is StreamsGroup { IsEmpty: false, Topology: { } topology } group
+                && group.Epoch > group.TargetEpoch
+            )
             {
                 var image = stateMachine.Image;
                 var settings = StreamsSettings.From(image, stateMachine.Config.Streams, groupId);
                 var members = group.Members.ToList();
-                var targets = new TaskAssignment(group, topology, group.GetPlan(image), settings.StandbyReplicas)
-                    .Compute(members, group.GetTarget);
+                var targets = new TaskAssignment(group, topology, group.GetPlan(image), settings.StandbyReplicas).Compute(
+                    members,
+                    group.GetTarget
+                );
                 group.AddTargetRecords(members, targets, group.GetTarget, group.Epoch, new GroupContext(stateMachine, decision, nowMs));
             }
         }

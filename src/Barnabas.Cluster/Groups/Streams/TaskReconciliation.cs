@@ -12,7 +12,11 @@ namespace Barnabas.Cluster.Groups.Streams;
 /// <param name="Owned">The sorted tasks that the member reports as owned, or null if it did not report them.</param>
 /// <param name="IsFree">Returns whether the other members allow the member to receive a task.</param>
 internal sealed record TaskReconciliation(
-    int TargetEpoch, ImmutableArray<StreamsTask> Target, ImmutableArray<StreamsTask>? Owned, Func<StreamsTask, bool> IsFree)
+    int TargetEpoch,
+    ImmutableArray<StreamsTask> Target,
+    ImmutableArray<StreamsTask>? Owned,
+    Func<StreamsTask, bool> IsFree
+)
 {
     /// <summary>Returns the member after this heartbeat.</summary>
     public StreamsMember Next(StreamsMember member)
@@ -47,9 +51,20 @@ internal sealed record TaskReconciliation(
     }
 
     private static StreamsMember Move(
-        StreamsMember member, int epoch, MemberProgress progress, IEnumerable<HeldTask> assigned, ImmutableArray<HeldTask> revoking) =>
-        member with { PreviousEpoch = member.Epoch, Epoch = epoch, Progress = progress, Assigned = [.. assigned.Order()],
-            Revoking = revoking };
+        StreamsMember member,
+        int epoch,
+        MemberProgress progress,
+        IEnumerable<HeldTask> assigned,
+        ImmutableArray<HeldTask> revoking
+    ) =>
+        member with
+        {
+            PreviousEpoch = member.Epoch,
+            Epoch = epoch,
+            Progress = progress,
+            Assigned = [.. assigned.Order()],
+            Revoking = revoking,
+        };
 
     private (Dictionary<TaskId, HeldTask> Kept, ImmutableArray<HeldTask> Revoking) Partition(ImmutableArray<HeldTask> assigned)
     {

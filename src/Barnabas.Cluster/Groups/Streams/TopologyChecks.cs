@@ -13,10 +13,14 @@ public static class TopologyChecks
 
     /// <summary>Returns the distinct names of all topics in a request's topology.</summary>
     public static List<string> GetTopics(StreamsGroupHeartbeatRequest request) =>
-    [
-        .. (request.Topology?.Subtopologies ?? []).SelectMany(each => each.SourceTopics.Concat(each.RepartitionSinkTopics)
-            .Concat(each.RepartitionSourceTopics.Concat(each.StateChangelogTopics).Select(topic => topic.Name))).Distinct(),
-    ];
+        [
+            .. (request.Topology?.Subtopologies ?? [])
+                .SelectMany(each =>
+                    each.SourceTopics.Concat(each.RepartitionSinkTopics)
+                        .Concat(each.RepartitionSourceTopics.Concat(each.StateChangelogTopics).Select(topic => topic.Name))
+                )
+                .Distinct(),
+        ];
 
     /// <summary>Returns the first error of a request, in Kafka's order, or null.</summary>
     internal static GroupError? Validate(StreamsGroupHeartbeatRequest request)
@@ -39,12 +43,15 @@ public static class TopologyChecks
         string? previousId = null;
         foreach (var each in topology.Subtopologies)
         {
-            var problem = each.SubtopologyId == previousId ? $"Subtopology {each.SubtopologyId} occurs more than once."
+            var problem =
+                each.SubtopologyId == previousId ? $"Subtopology {each.SubtopologyId} occurs more than once."
                 : !StreamsTopology.GetInputs(each).Any() ? $"Subtopology {each.SubtopologyId} reads no topic."
                 : each.RepartitionSourceTopics.Find(topic => topic.Partitions < 0) is { } negative
                     ? $"Repartition topic {negative.Name} has the negative partition count {negative.Partitions}."
-                : each.CopartitionGroups.Exists(group => HasInvalidIndex(group.SourceTopics, each.SourceTopics.Count)
-                    || HasInvalidIndex(group.RepartitionSourceTopics, each.RepartitionSourceTopics.Count))
+                : each.CopartitionGroups.Exists(group =>
+                    HasInvalidIndex(group.SourceTopics, each.SourceTopics.Count)
+                    || HasInvalidIndex(group.RepartitionSourceTopics, each.RepartitionSourceTopics.Count)
+                )
                     ? $"A copartition group of subtopology {each.SubtopologyId} refers to a topic that the subtopology does not read."
                 : null;
             if (problem is not null)
@@ -69,25 +76,34 @@ public static class TopologyChecks
             ? InvalidTopology($"The topology has invalid topic names: {StreamsStatus.Summarize(invalid)}.")
         : null;
 
-    private static GroupError? ValidateJoin(StreamsGroupHeartbeatRequest request) => request switch
-    {
-        { RebalanceTimeoutMs: -1 } => GroupError.Invalid("A joining member must send its rebalance timeout."),
-        not { ActiveTasks: [], StandbyTasks: [], WarmupTasks: [] } => GroupError.Invalid("A joining member must send empty task lists."),
-        { Topology: null } => GroupError.Invalid("A joining member must send its topology."),
-        _ => request.Topology.Subtopologies.SelectMany(each => each.StateChangelogTopics).FirstOrDefault(topic => topic.Partitions != 0)
-            is { } changelog
-            ? InvalidTopology($"The topology sets a partition count for the changelog {changelog.Name}, but the coordinator derives it.")
-            : null,
-    };
+    private static GroupError? ValidateJoin(StreamsGroupHeartbeatRequest request) =>
+        request switch
+        {
+            { RebalanceTimeoutMs: -1 } => GroupError.Invalid("A joining member must send its rebalance timeout."),
+            not { ActiveTasks: [], StandbyTasks: [], WarmupTasks: [] } => GroupError.Invalid(
+                "A joining member must send empty task lists."
+            ),
+            { Topology: null } => GroupError.Invalid("A joining member must send its topology."),
+            _ => request.Topology.Subtopologies.SelectMany(each => each.StateChangelogTopics).FirstOrDefault(topic => topic.Partitions != 0)
+                is { } changelog
+                ? InvalidTopology(
+                    $"The topology sets a partition count for the changelog {changelog.Name}, but the coordinator derives it."
+                )
+                : null,
+        };
 
-    private static GroupError? ValidateLaterHeartbeat(StreamsGroupHeartbeatRequest request) => request switch
-    {
-        { MemberEpoch: GroupMember.StaticLeaveEpoch, InstanceId: null } =>
-            GroupError.Invalid("Only a static member may leave with epoch -2."),
-        { MemberEpoch: < GroupMember.StaticLeaveEpoch } => GroupError.Invalid("The member epoch must be -2 or higher."),
-        not ({ ActiveTasks: null, StandbyTasks: null, WarmupTasks: null } or { ActiveTasks: { }, StandbyTasks: { }, WarmupTasks: { } }) =>
-            GroupError.Invalid("A heartbeat must have all three task lists or none."),
-        { Topology: not null } => GroupError.Invalid("Only a joining member may send a topology."),
-        _ => null,
-    };
+    private static GroupError? ValidateLaterHeartbeat(StreamsGroupHeartbeatRequest request) =>
+        request switch
+        {
+            { MemberEpoch: GroupMember.StaticLeaveEpoch, InstanceId: null } => GroupError.Invalid(
+                "Only a static member may leave with epoch -2."
+            ),
+            { MemberEpoch: < GroupMember.StaticLeaveEpoch } => GroupError.Invalid("The member epoch must be -2 or higher."),
+            not (
+                { ActiveTasks: null, StandbyTasks: null, WarmupTasks: null }
+                or { ActiveTasks: { }, StandbyTasks: { }, WarmupTasks: { } }
+            ) => GroupError.Invalid("A heartbeat must have all three task lists or none."),
+            { Topology: not null } => GroupError.Invalid("Only a joining member may send a topology."),
+            _ => null,
+        };
 }

@@ -65,7 +65,8 @@ internal sealed class TopologyPlanner
     // rank at which it ends. The nearest writer of a topic decides its count, from the inputs that the search has reached by then.
     private TopologyPlan? PropagateCounts()
     {
-        var readers = _ranked.SelectMany((each, rank) => StreamsTopology.GetInputs(each).Select(topic => (topic, rank)))
+        var readers = _ranked
+            .SelectMany((each, rank) => StreamsTopology.GetInputs(each).Select(topic => (topic, rank)))
             .ToLookup(each => each.topic, each => each.rank);
         var frontier = new SortedSet<(int BackHops, int Rank)>(_needed.Keys.SelectMany(topic => readers[topic], (_, rank) => (0, rank)));
         var visited = new HashSet<int>();
@@ -102,18 +103,22 @@ internal sealed class TopologyPlanner
     private TopologyPlan? AlignCopartitions()
     {
         var fixedTopics = new SortedSet<string>(
-            _repartitions.Where(topic => topic.Partitions > 0).Select(topic => topic.Name), StringComparer.Ordinal);
+            _repartitions.Where(topic => topic.Partitions > 0).Select(topic => topic.Name),
+            StringComparer.Ordinal
+        );
         var fixedSamples = Sample(fixedTopics);
         foreach (var (reader, group) in _ranked.SelectMany(each => each.CopartitionGroups, (each, group) => (each, group)))
         {
             var followers = group.RepartitionSourceTopics.ConvertAll(index => reader.RepartitionSourceTopics[index].Name);
-            var deciding = group.SourceTopics.Count > 0 ? Sample(group.SourceTopics.Select(index => reader.SourceTopics[index]))
+            var deciding =
+                group.SourceTopics.Count > 0 ? Sample(group.SourceTopics.Select(index => reader.SourceTopics[index]))
                 : followers.Count > 0 ? fixedSamples
                 : [];
             if (deciding is [var a, var b])
             {
                 return Mismatch(
-                    $"Copartitioned topics must have equal partition counts, but {a} has {GetCount(a)}, {b} has {GetCount(b)}.");
+                    $"Copartitioned topics must have equal partition counts, but {a} has {GetCount(a)}, {b} has {GetCount(b)}."
+                );
             }
 
             var count = (deciding.Count > 0 ? deciding : followers).Select(GetCount).DefaultIfEmpty().Max();
@@ -126,7 +131,8 @@ internal sealed class TopologyPlanner
                 else if (GetCount(name) != count)
                 {
                     return Mismatch(
-                        $"The repartition topic {name} has {GetCount(name)} partitions, but its copartitioned topics have {count}.");
+                        $"The repartition topic {name} has {GetCount(name)} partitions, but its copartitioned topics have {count}."
+                    );
                 }
             }
         }
@@ -159,14 +165,19 @@ internal sealed class TopologyPlanner
         {
             if (!_existing.TryGetValue(topic.Name, out var actual))
             {
-                absent.Add(new CreateTopicsRequest.CreatableTopic
-                {
-                    Name = topic.Name,
-                    NumPartitions = count,
-                    ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
-                    Configs = topic.TopicConfigs.ConvertAll(
-                        config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
-                });
+                absent.Add(
+                    new CreateTopicsRequest.CreatableTopic
+                    {
+                        Name = topic.Name,
+                        NumPartitions = count,
+                        ReplicationFactor = topic.ReplicationFactor == 0 ? (short)-1 : topic.ReplicationFactor,
+                        Configs = topic.TopicConfigs.ConvertAll(config => new CreateTopicsRequest.CreatableTopicConfig
+                        {
+                            Name = config.Key,
+                            Value = config.Value,
+                        }),
+                    }
+                );
             }
             else if (actual != count)
             {

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>
@@ -161,11 +162,11 @@ public sealed class LocalMoves
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
             var (old, round) = (move.Source, _replicas.BeginRound());
             old.Shard.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
-            {
-                _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);
-                RemoveMove(old.Partition);
-                round.Done();
-            }));
+                {
+                    _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);
+                    RemoveMove(old.Partition);
+                    round.Done();
+                }));
             return;
         }
 

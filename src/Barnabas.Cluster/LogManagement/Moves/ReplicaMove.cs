@@ -2,6 +2,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
 using Barnabas.Log.Directories;
+
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>The progress of a replica move.</summary>

@@ -5,6 +5,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
+
 namespace Barnabas.Cluster.LogManagement.Moves;
 
 /// <summary>The dependencies of <see cref="ReplicaMoves"/>.</summary>
@@ -48,39 +49,45 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     /// <summary>
     /// Starts a move. <paramref name="ended"/> runs once on the owning loop, with no log if the broker stops first. Thread-safe.
     /// </summary>
-    public void Start(ReplicaMove move, Action<MoveResult> ended) => dependencies.Loop.Post(new ActionTask(() =>
-    {
-        move.Ended = ended;
-        if (_isStopped)
-        {
-            Release(move);
-            ended(MoveResult.Stopped);
-            return;
-        }
+    public void Start(ReplicaMove move, Action<MoveResult> ended) =>
+        dependencies.Loop.Post(
+            new ActionTask(() =>
+            {
+                move.Ended = ended;
+                if (_isStopped)
+                {
+                    Release(move);
+                    ended(MoveResult.Stopped);
+                    return;
+                }
 
-        _moves.Add(move);
-        PauseCompaction(move, isPaused: true, () => Post(() => Step(move)));
-    }));
+                _moves.Add(move);
+                PauseCompaction(move, isPaused: true, () => Post(() => Step(move)));
+            })
+        );
 
     /// <summary>Closes the future logs so that the next startup resumes them, then runs <paramref name="done"/>. Thread-safe.</summary>
-    public void Stop(Action done) => dependencies.Loop.Post(new ActionTask(() =>
-    {
-        _isStopped = true;
-        foreach (var move in _moves)
-        {
-            // The next startup compares leader epochs, which do not show a truncation within one epoch, as that of a mirror topic.
-            TryOnDestination(move, () =>
+    public void Stop(Action done) =>
+        dependencies.Loop.Post(
+            new ActionTask(() =>
             {
-                move.Copy?.Follow(move.Source.View, dependencies.Loop.NowWallMs);
-                move.Copy?.Log.Close();
-            });
-            Release(move);
-            move.Ended!(MoveResult.Stopped);
-        }
+                _isStopped = true;
+                foreach (var move in _moves)
+                {
+                    // The next startup compares leader epochs, which do not show a truncation within one epoch, as that of a mirror topic.
+                    TryOnDestination(move, () =>
+                    {
+                        move.Copy?.Follow(move.Source.View, dependencies.Loop.NowWallMs);
+                        move.Copy?.Log.Close();
+                    });
+                    Release(move);
+                    move.Ended!(MoveResult.Stopped);
+                }
 
-        _moves.Clear();
-        done();
-    }));
+                _moves.Clear();
+                done();
+            })
+        );
 
     private void Step(ReplicaMove move)
     {
@@ -146,23 +153,25 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         move.HasAssigned = true;
         var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
         dependencies.Assign(assignment, error => Post(() =>
-        {
-            if (error != ErrorCode.None || move.IsCancelled)
             {
-                Abort(move);
-                return;
-            }
+                if (error != ErrorCode.None || move.IsCancelled)
+                {
+                    Abort(move);
+                    return;
+                }
 
-            move.Stage = MoveStage.Freezing;
-            move.Source.Shard.Loop.Post(new ActionTask(() =>
-            {
-                // A replica that is already offline, or whose final writes fail, may be incomplete.
-                var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
-                move.Source.Retire(moves);
-                var isComplete = ReferenceEquals(move.Source.Failure, moves);
-                Post(() => StoreLogStart(move, isComplete));
+                move.Stage = MoveStage.Freezing;
+                move.Source.Shard.Loop.Post(
+                    new ActionTask(() =>
+                    {
+                        // A replica that is already offline, or whose final writes fail, may be incomplete.
+                        var moves = new ReplicaFailure(ErrorCode.NotLeaderOrFollower, $"it is moving to {move.To.Files.Path}");
+                        move.Source.Retire(moves);
+                        var isComplete = ReferenceEquals(move.Source.Failure, moves);
+                        Post(() => StoreLogStart(move, isComplete));
+                    })
+                );
             }));
-        }));
     }
 
     // A crash after the rename would otherwise restore the records that were deleted from the first segment.
@@ -189,18 +198,17 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 Abort(move);
                 return;
             }
-        }
-        while (bytes > 0);
+        } while (bytes > 0);
 
         // A copy from before the restart may have records that the source has compacted since.
         var firstDirtyOffset = move.Leftover is null ? last.FirstDirtyOffset : -1;
         PartitionLog? log = null;
         var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && TryOnDestination(move, () =>
-        {
-            move.Copy.Complete(last);
-            log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs).Log;
-            move.Copy.PassRecentBatches(log);
-        });
+            {
+                move.Copy.Complete(last);
+                log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs).Log;
+                move.Copy.PassRecentBatches(log);
+            });
         if (!isDone)
         {
             Abort(move);
@@ -253,7 +261,13 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         var opened = move.Leftover is { } leftover
             ? move.To.Files.OpenFuture(leftover, config, nowMs)
             : move.To.Files.CreateFuture(
-                move.Source.Partition, move.Source.TopicId, dependencies.Randomness.NextUuid(), config, source.LogStartOffset, nowMs);
+                move.Source.Partition,
+                move.Source.TopicId,
+                dependencies.Randomness.NextUuid(),
+                config,
+                source.LogStartOffset,
+                nowMs
+            );
         var copy = move.Copy = new LogCopy(opened.Log, source, dependencies.ChunkBytes);
         if (move.Leftover is not null && !copy.Reconcile(source))
         {
@@ -283,8 +297,11 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             }
 
             copy.Log.Abandon();
-            TryOnDestination(move, () => leftover = keepsCopy ? null
-                : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, dependencies.Randomness.NextUuid()));
+            TryOnDestination(move, () =>
+                leftover = keepsCopy
+                    ? null
+                    : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, dependencies.Randomness.NextUuid())
+            );
         }
 
         PauseCompaction(move, isPaused: false, static () => { });
@@ -299,11 +316,14 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     }
 
     // A later move of the same log posts to the same shard, so the last change wins.
-    private static void PauseCompaction(ReplicaMove move, bool isPaused, Action done) => move.Source.Shard.Loop.Post(new ActionTask(() =>
-    {
-        move.Source.Log.Compaction.IsPaused = isPaused;
-        done();
-    }));
+    private static void PauseCompaction(ReplicaMove move, bool isPaused, Action done) =>
+        move.Source.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                move.Source.Log.Compaction.IsPaused = isPaused;
+                done();
+            })
+        );
 
     private static void Release(ReplicaMove move)
     {

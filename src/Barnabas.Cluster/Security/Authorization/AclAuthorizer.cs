@@ -23,7 +23,11 @@ public sealed class AclAuthorizer
     private readonly PrincipalAcls? _wildcardAcls;
 
     private AclAuthorizer(
-        AuthorizerSettings settings, SecurityImage security, bool hasNetworks, PersistentMap<string, PrincipalAcls> byPrincipal)
+        AuthorizerSettings settings,
+        SecurityImage security,
+        bool hasNetworks,
+        PersistentMap<string, PrincipalAcls> byPrincipal
+    )
     {
         _settings = settings;
         _security = security;
@@ -118,15 +122,24 @@ public sealed class AclAuthorizer
             return new AuthorizationReason(true, $"{caller.Name} is listed in super.users", null);
         }
 
-        var matching = _byPrincipal.Values.SelectMany(principal => principal.Acls.Values)
-            .Where(acl => acl.Kind == kind && acl.MatchesName(name)).ToList();
-        var deciding = matching.Where(acl => acl.Principal == caller.Name || acl.Principal == AclEntry.WildcardPrincipal)
+        var matching = _byPrincipal
+            .Values.SelectMany(principal => principal.Acls.Values)
+            .Where(acl => acl.Kind == kind && acl.MatchesName(name))
+            .ToList();
+        var deciding = matching
+            .Where(acl => acl.Principal == caller.Name || acl.Principal == AclEntry.WildcardPrincipal)
             .Where(acl => acl.Host == AclEntry.Wildcard || new AclHost(acl.Host, _hasNetworks).Matches(caller))
             .Where(acl => (acl.Operations & ResourceKinds.Bit(operation)) != 0)
-            .OrderByDescending(acl => acl.IsDenial).ThenBy(acl => acl.ToString(), StringComparer.Ordinal).FirstOrDefault();
+            .OrderByDescending(acl => acl.IsDenial)
+            .ThenBy(acl => acl.ToString(), StringComparer.Ordinal)
+            .FirstOrDefault();
         return deciding is not null ? new AuthorizationReason(!deciding.IsDenial, $"matched ACL: {deciding}", deciding)
-            : matching.Count > 0 ? new AuthorizationReason(
-                false, $"the resource has ACLs, but none allows {caller.Name} to {operation} from {caller.Host}", null)
+            : matching.Count > 0
+                ? new AuthorizationReason(
+                    false,
+                    $"the resource has ACLs, but none allows {caller.Name} to {operation} from {caller.Host}",
+                    null
+                )
             : _settings.AllowsIfNoAclFound
                 ? new AuthorizationReason(true, "the resource has no ACLs, and allow.everyone.if.no.acl.found is true", null)
             : new AuthorizationReason(false, "the resource has no ACLs", null);
@@ -161,9 +174,8 @@ public sealed class AclAuthorizer
         var byPrincipal = _byPrincipal;
         foreach (var (principal, acls) in changed)
         {
-            byPrincipal = acls.Count == 0
-                ? byPrincipal.Remove(principal)
-                : byPrincipal.Set(principal, new PrincipalAcls(acls, hasNetworks));
+            byPrincipal =
+                acls.Count == 0 ? byPrincipal.Remove(principal) : byPrincipal.Set(principal, new PrincipalAcls(acls, hasNetworks));
         }
 
         return new AclAuthorizer(_settings, security, hasNetworks, byPrincipal);

@@ -29,7 +29,14 @@ public enum NamePattern : sbyte
 /// <param name="Operation">The operation.</param>
 /// <param name="IsDenial">Whether this is a deny ACL, which overrides all allow ACLs.</param>
 public sealed record AclEntry(
-    ResourceKind Kind, string Name, NamePattern Pattern, string Principal, string Host, AclOperationCode Operation, bool IsDenial)
+    ResourceKind Kind,
+    string Name,
+    NamePattern Pattern,
+    string Principal,
+    string Host,
+    AclOperationCode Operation,
+    bool IsDenial
+)
 {
     /// <summary>The wildcard for resource names and hosts.</summary>
     public const string Wildcard = "*";
@@ -38,11 +45,19 @@ public sealed record AclEntry(
     public const string WildcardPrincipal = "User:*";
 
     /// <summary>Kafka's permission type codes.</summary>
-    public const sbyte Deny = 2, Allow = 3;
+    public const sbyte Deny = 2,
+        Allow = 3;
 
-    public static AclEntry From(AccessControlEntryRecord record) => new(
-        (ResourceKind)record.ResourceType, record.ResourceName, (NamePattern)record.PatternType, record.Principal, record.Host,
-        (AclOperationCode)record.Operation, record.PermissionType == Deny);
+    public static AclEntry From(AccessControlEntryRecord record) =>
+        new(
+            (ResourceKind)record.ResourceType,
+            record.ResourceName,
+            (NamePattern)record.PatternType,
+            record.Principal,
+            record.Host,
+            (AclOperationCode)record.Operation,
+            record.PermissionType == Deny
+        );
 
     /// <summary>Whether the ACL's resource pattern matches the name.</summary>
     public bool MatchesName(string name) =>
@@ -56,14 +71,15 @@ public sealed record AclEntry(
     {
         get
         {
-            const int Describe = 1 << (int)AclOperationCode.Describe, DescribeConfigs = 1 << (int)AclOperationCode.DescribeConfigs;
+            const int Describe = 1 << (int)AclOperationCode.Describe,
+                DescribeConfigs = 1 << (int)AclOperationCode.DescribeConfigs;
             var named = ResourceKinds.Bit(Operation);
             return Operation == AclOperationCode.All ? ~0
                 : IsDenial ? named
                 : Operation switch
                 {
-                    AclOperationCode.Read or AclOperationCode.Write or AclOperationCode.Delete or AclOperationCode.Alter =>
-                        named | Describe,
+                    AclOperationCode.Read or AclOperationCode.Write or AclOperationCode.Delete or AclOperationCode.Alter => named
+                        | Describe,
                     AclOperationCode.AlterConfigs => named | DescribeConfigs,
                     _ => named,
                 };
@@ -73,5 +89,5 @@ public sealed record AclEntry(
     /// <summary>Formats the ACL for display: <c>deny User:alice Read on Topic orders from *</c>.</summary>
     public override string ToString() =>
         $"{(IsDenial ? "deny" : "allow")} {Principal} {Operation} on {Kind} "
-            + $"{Name}{(Pattern == NamePattern.Prefixed ? "*" : "")} from {Host}";
+        + $"{Name}{(Pattern == NamePattern.Prefixed ? "*" : "")} from {Host}";
 }

@@ -11,19 +11,38 @@ namespace Barnabas.Cluster.Security.Authorization;
 /// <param name="Operation">The operation.</param>
 /// <param name="Permission">Kafka's permission type; 1 matches both allow and deny.</param>
 public sealed record AclFilter(
-    ResourceKind Kind, string? Name, NamePattern Pattern, string? Principal, string? Host, AclOperationCode Operation, sbyte Permission)
+    ResourceKind Kind,
+    string? Name,
+    NamePattern Pattern,
+    string? Principal,
+    string? Host,
+    AclOperationCode Operation,
+    sbyte Permission
+)
 {
     private const sbyte AnyPermission = 1;
 
-    public static AclFilter From(DescribeAclsRequest request) => new(
-        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter,
-        request.PrincipalFilter, request.HostFilter,
-        (AclOperationCode)request.Operation, request.PermissionType);
+    public static AclFilter From(DescribeAclsRequest request) =>
+        new(
+            (ResourceKind)request.ResourceTypeFilter,
+            request.ResourceNameFilter,
+            (NamePattern)request.PatternTypeFilter,
+            request.PrincipalFilter,
+            request.HostFilter,
+            (AclOperationCode)request.Operation,
+            request.PermissionType
+        );
 
-    public static AclFilter From(DeleteAclsRequest.DeleteAclsFilter request) => new(
-        (ResourceKind)request.ResourceTypeFilter, request.ResourceNameFilter, (NamePattern)request.PatternTypeFilter,
-        request.PrincipalFilter, request.HostFilter,
-        (AclOperationCode)request.Operation, request.PermissionType);
+    public static AclFilter From(DeleteAclsRequest.DeleteAclsFilter request) =>
+        new(
+            (ResourceKind)request.ResourceTypeFilter,
+            request.ResourceNameFilter,
+            (NamePattern)request.PatternTypeFilter,
+            request.PrincipalFilter,
+            request.HostFilter,
+            (AclOperationCode)request.Operation,
+            request.PermissionType
+        );
 
     public bool Matches(AclEntry acl) =>
         (Kind == ResourceKind.Any || Kind == acl.Kind)
@@ -33,10 +52,11 @@ public sealed record AclFilter(
         && (Operation == AclOperationCode.Any || Operation == acl.Operation)
         && (Permission == AnyPermission || Permission == (acl.IsDenial ? AclEntry.Deny : AclEntry.Allow));
 
-    private bool MatchesName(AclEntry acl) => Pattern switch
-    {
-        NamePattern.Any => Name is null || Name == acl.Name,
-        NamePattern.Match => Name is null || acl.MatchesName(Name),
-        _ => Pattern == acl.Pattern && (Name is null || Name == acl.Name),
-    };
+    private bool MatchesName(AclEntry acl) =>
+        Pattern switch
+        {
+            NamePattern.Any => Name is null || Name == acl.Name,
+            NamePattern.Match => Name is null || acl.MatchesName(Name),
+            _ => Pattern == acl.Pattern && (Name is null || Name == acl.Name),
+        };
 }

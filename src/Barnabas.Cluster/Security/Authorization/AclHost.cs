@@ -1,5 +1,5 @@
-using System.Net;
 using System.Globalization;
+using System.Net;
 
 namespace Barnabas.Cluster.Security.Authorization;
 
@@ -53,8 +53,11 @@ internal sealed class AclHost
     {
         (address, bits) = ([], 0);
         var slash = text.IndexOf('/');
-        if (slash < 0 || !IPAddress.TryParse(text.AsSpan(0, slash), out var parsed)
-            || !int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out bits))
+        if (
+            slash < 0
+            || !IPAddress.TryParse(text.AsSpan(0, slash), out var parsed)
+            || !int.TryParse(text.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out bits)
+        )
         {
             return false;
         }

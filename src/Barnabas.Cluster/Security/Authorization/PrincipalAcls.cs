@@ -1,4 +1,5 @@
 using Barnabas.Base;
+
 namespace Barnabas.Cluster.Security.Authorization;
 
 /// <summary>One principal's ACLs, indexed by resource type and name. Immutable.</summary>

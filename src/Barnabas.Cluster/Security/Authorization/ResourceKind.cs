@@ -23,21 +23,26 @@ public static class ResourceKinds
     /// <summary>The name of the cluster resource.</summary>
     public const string ClusterName = "kafka-cluster";
 
-    private const int Topic = 3576, Group = 3400, Cluster = 8096;
+    private const int Topic = 3576,
+        Group = 3400,
+        Cluster = 8096;
 
     /// <summary>
     /// Returns the bit mask of operations for a resource type. The authorized operations reported to clients are a subset.
     /// </summary>
-    public static int GetOperations(ResourceKind kind) => kind switch
-    {
-        ResourceKind.Topic => Topic,
-        ResourceKind.Group => Group,
-        ResourceKind.Cluster => Cluster,
-        ResourceKind.TransactionalId => Bit(AclOperationCode.Describe) | Bit(AclOperationCode.Write) | Bit(AclOperationCode.TwoPhaseCommit),
-        ResourceKind.DelegationToken => Bit(AclOperationCode.Describe),
-        ResourceKind.User => Bit(AclOperationCode.CreateTokens) | Bit(AclOperationCode.DescribeTokens),
-        _ => 0,
-    };
+    public static int GetOperations(ResourceKind kind) =>
+        kind switch
+        {
+            ResourceKind.Topic => Topic,
+            ResourceKind.Group => Group,
+            ResourceKind.Cluster => Cluster,
+            ResourceKind.TransactionalId => Bit(AclOperationCode.Describe)
+                | Bit(AclOperationCode.Write)
+                | Bit(AclOperationCode.TwoPhaseCommit),
+            ResourceKind.DelegationToken => Bit(AclOperationCode.Describe),
+            ResourceKind.User => Bit(AclOperationCode.CreateTokens) | Bit(AclOperationCode.DescribeTokens),
+            _ => 0,
+        };
 
     /// <summary>Returns the operation's bit in a mask.</summary>
     public static int Bit(AclOperationCode operation) => 1 << (int)operation;

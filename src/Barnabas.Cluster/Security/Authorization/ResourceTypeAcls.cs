@@ -5,7 +5,8 @@ namespace Barnabas.Cluster.Security.Authorization;
 /// </summary>
 internal sealed class ResourceTypeAcls
 {
-    private readonly Dictionary<string, ResourceAcls> _literal = new(StringComparer.Ordinal), _prefixed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ResourceAcls> _literal = new(StringComparer.Ordinal),
+        _prefixed = new(StringComparer.Ordinal);
     private readonly Dictionary<string, ResourceAcls>.AlternateLookup<ReadOnlySpan<char>> _byPrefix;
     private readonly SortedSet<int> _lengths = [];
     private int[] _prefixLengths = [];

@@ -33,8 +33,13 @@ public static class Acknowledgements
     {
         var remaining = (ReadOnlySpan<sbyte>)CollectionsMarshal.AsSpan(types);
         var highest = (sbyte)(allowsRenew ? AcknowledgeType.Renew : AcknowledgeType.Reject);
-        if (firstOffset < 0 || firstOffset > lastOffset || (ranges is [.., var previous] && firstOffset <= previous.LastOffset)
-            || (types.Count != 1 && lastOffset - firstOffset != types.Count - 1) || remaining.ContainsAnyExceptInRange((sbyte)0, highest))
+        if (
+            firstOffset < 0
+            || firstOffset > lastOffset
+            || (ranges is [.., var previous] && firstOffset <= previous.LastOffset)
+            || (types.Count != 1 && lastOffset - firstOffset != types.Count - 1)
+            || remaining.ContainsAnyExceptInRange((sbyte)0, highest)
+        )
         {
             return false;
         }
@@ -66,12 +71,14 @@ public static class Acknowledgements
             {
                 return new ShareError(
                     records.Ranges.IsEmpty ? ErrorCode.InvalidRecordState : ErrorCode.InvalidRequest,
-                    $"This leader has not delivered offset {last}.");
+                    $"This leader has not delivered offset {last}."
+                );
             }
 
             foreach (ref readonly var range in records.Ranges[records.FindIndex(first)..(records.FindIndex(last) + 1)])
             {
-                var problem = range.Owner is null ? "No member holds the record. Its lock may have expired."
+                var problem =
+                    range.Owner is null ? "No member holds the record. Its lock may have expired."
                     : range.Owner != member ? "Another member holds the record."
                     : !range.IsLocked ? "An earlier acknowledgement or release of the record is being stored."
                     : type == AcknowledgeType.Renew && !allowsRenew ? "The group has share.renew.acknowledge.enable=false."

@@ -35,9 +35,9 @@ public sealed class Acquisition
     internal static int? GetNarrowedSize(in InFlightRange range, ShareGroupSettings settings)
     {
         var steps = range.DeliveryCount - Math.Max(2, (settings.DeliveryCountLimit + 1) / 2) + 1;
-        return steps <= 0
-            ? null
-            : range.DeliveryCount >= settings.DeliveryCountLimit - 1 ? 1 : Math.Max(1, range.FirstDeliverySize >> steps);
+        return steps <= 0 ? null
+            : range.DeliveryCount >= settings.DeliveryCountLimit - 1 ? 1
+            : Math.Max(1, range.FirstDeliverySize >> steps);
     }
 
     /// <summary>Adds a batch unless it is already the last one. Returns false if it does not fit.</summary>
@@ -73,8 +73,12 @@ public sealed class Acquisition
     internal void AddRange(AcquiredRange range, ref FetchBudget budget)
     {
         budget.Records -= range.LastOffset - range.FirstOffset + 1;
-        if (Ranges is [.., var last] && last.LastOffset + 1 == range.FirstOffset && last.DeliveryCount == range.DeliveryCount
-            && (budget.IsExact || range.DeliveryCount > 1 || range.FirstOffset - last.FirstOffset < budget.BatchSize))
+        if (
+            Ranges is [.., var last]
+            && last.LastOffset + 1 == range.FirstOffset
+            && last.DeliveryCount == range.DeliveryCount
+            && (budget.IsExact || range.DeliveryCount > 1 || range.FirstOffset - last.FirstOffset < budget.BatchSize)
+        )
         {
             Ranges[^1] = last with { LastOffset = range.LastOffset };
         }

@@ -25,13 +25,15 @@ internal sealed class InFlightRecords
             }
 
             var isKept = InFlightRange.IsFinished(state) || state == DeliveryState.Archiving;
-            _ranges.Add(new InFlightRange(first, last, isKept ? state : DeliveryState.Available, Math.Max(count, (short)0))
-            {
-                FirstDeliverySize = (int)Math.Min(last - first + 1, int.MaxValue),
+            _ranges.Add(
+                new InFlightRange(first, last, isKept ? state : DeliveryState.Available, Math.Max(count, (short)0))
+                {
+                    FirstDeliverySize = (int)Math.Min(last - first + 1, int.MaxValue),
 
-                // The cause is not stored.
-                IsRejected = state == DeliveryState.Archiving && count < deliveryCountLimit,
-            });
+                    // The cause is not stored.
+                    IsRejected = state == DeliveryState.Archiving && count < deliveryCountLimit,
+                }
+            );
         }
 
         Compact();
@@ -84,8 +86,12 @@ internal sealed class InFlightRecords
     public void Acquire(long firstOffset, long lastOffset, ShareSession owner, long dueUs)
     {
         // Consecutive new batches of one fetch form one range.
-        if (firstOffset == EndOffset && Ranges is [.., { IsLocked: true, DeliveryCount: 1 } last] && last.Owner == owner
-            && last.DueUs == dueUs)
+        if (
+            firstOffset == EndOffset
+            && Ranges is [.., { IsLocked: true, DeliveryCount: 1 } last]
+            && last.Owner == owner
+            && last.DueUs == dueUs
+        )
         {
             Ranges[^1].LastOffset = lastOffset;
             Ranges[^1].FirstDeliverySize = (int)Math.Min(Ranges[^1].Count, int.MaxValue);

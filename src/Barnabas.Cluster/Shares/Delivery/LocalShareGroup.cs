@@ -16,7 +16,9 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     private const short DeadLetterLevel = 2;
 
     // The size of a stored range, an upper bound for the rest of a state batch, and the smallest segment of the state topic.
-    private const int RangeBytes = 20, StateOverheadBytes = 256, MaxStateBytes = 1 << 20;
+    private const int RangeBytes = 20,
+        StateOverheadBytes = 256,
+        MaxStateBytes = 1 << 20;
 
     private readonly Dictionary<string, ShareSession> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<(Uuid TopicId, int Partition), SharePartition> _partitions = [];

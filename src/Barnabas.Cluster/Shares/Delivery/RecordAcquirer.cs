@@ -32,9 +32,9 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
 
         return view.LogStartOffset > records.StartOffset ? int.MaxValue
             : records.TryFindAvailable(0, group.Settings.MaxRecordLocks, group.MaxInFlight, out var range)
-                && range.FirstOffset < view.GetOffset(limit)
+            && range.FirstOffset < view.GetOffset(limit)
                 ? Math.Max(1, view.GetAvailableBytes(range.FirstOffset, limit))
-                : 0;
+            : 0;
     }
 
     /// <summary>
@@ -75,13 +75,20 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     }
 
     private ErrorCode AcquireBatches(
-        InFlightRecords records, (ShareSession Member, long DueUs) holder, long stopOffset, ref FetchBudget budget,
-        ref Acquisition? acquisition)
+        InFlightRecords records,
+        (ShareSession Member, long DueUs) holder,
+        long stopOffset,
+        ref FetchBudget budget,
+        ref Acquisition? acquisition
+    )
     {
         var (reader, settings, maxInFlight) = (group.Shard.Reader, group.Settings, group.MaxInFlight);
         var (offset, isNarrowed) = (0L, false);
-        while (budget.Records > 0 && records.TryFindAvailable(offset, settings.MaxRecordLocks, maxInFlight, out var range)
-            && range.FirstOffset < stopOffset)
+        while (
+            budget.Records > 0
+            && records.TryFindAvailable(offset, settings.MaxRecordLocks, maxInFlight, out var range)
+            && range.FirstOffset < stopOffset
+        )
         {
             var (first, last) = (range.FirstOffset, Math.Min(range.LastOffset, stopOffset - 1));
             var search = reader.MoveTo(first);
@@ -92,12 +99,17 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
 
             // librdkafka can leave a response that has only markers unacknowledged. Further deliveries would hold back the start offset
             // until the delivery limit, and then turn the markers into dead letters.
-            if (search == BatchSearch.Missing || reader.FirstOffset > first || reader.IsAborted
-                || (reader.IsMarker && range.DeliveryCount > 0))
+            if (
+                search == BatchSearch.Missing
+                || reader.FirstOffset > first
+                || reader.IsAborted
+                || (reader.IsMarker && range.DeliveryCount > 0)
+            )
             {
-                last = search == BatchSearch.Missing
-                    ? last
-                    : Math.Min(last, reader.FirstOffset > first ? reader.FirstOffset - 1 : reader.LastOffset);
+                last =
+                    search == BatchSearch.Missing
+                        ? last
+                        : Math.Min(last, reader.FirstOffset > first ? reader.FirstOffset - 1 : reader.LastOffset);
                 records.Isolate(first, last)[0].BeginChange(DeliveryState.Archived, isAcknowledgement: false);
                 (offset, HasSkipped) = (last + 1, true);
                 continue;
@@ -139,29 +151,31 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     {
         var (replica, shard, limit) = (partition.Replica, group.Shard, Limit);
         _isLoading = true;
-        shard.Dependencies.RunInBackground(new ActionTask(() =>
-        {
-            var (view, slice) = (replica.View, default(LogSlice));
-            try
+        shard.Dependencies.RunInBackground(
+            new ActionTask(() =>
             {
-                slice = view.Slice(offset, LoadBytes, limit, minOneBatch: true);
-                if (!slice.Bytes.IsEmpty)
+                var (view, slice) = (replica.View, default(LogSlice));
+                try
                 {
-                    shard.Dependencies.LoadIntoPageCache(slice.Bytes);
-                }
+                    slice = view.Slice(offset, LoadBytes, limit, minOneBatch: true);
+                    if (!slice.Bytes.IsEmpty)
+                    {
+                        shard.Dependencies.LoadIntoPageCache(slice.Bytes);
+                    }
 
-                shard.Loop.Post(new ActionTask(() => OnLoaded(offset)));
-            }
-            catch (IOException e)
-            {
-                replica.ReadFailed(e, view);
-                shard.Loop.Post(new ActionTask(() => new LoopTimer(shard.Loop, () => OnLoaded(-1)).Set(LoadRetryMs)));
-            }
-            finally
-            {
-                slice.Bytes.Release();
-            }
-        }));
+                    shard.Loop.Post(new ActionTask(() => OnLoaded(offset)));
+                }
+                catch (IOException e)
+                {
+                    replica.ReadFailed(e, view);
+                    shard.Loop.Post(new ActionTask(() => new LoopTimer(shard.Loop, () => OnLoaded(-1)).Set(LoadRetryMs)));
+                }
+                finally
+                {
+                    slice.Bytes.Release();
+                }
+            })
+        );
         return ErrorCode.None;
     }
 

@@ -31,7 +31,8 @@ internal sealed class ShareBatchReader
     /// <summary>The number of bytes whose presence in the page cache is checked at a time.</summary>
     public const int WindowBytes = 256 << 10;
 
-    private const int BufferBytes = 8 << 10, LargeBatchBytes = BufferBytes / 4;
+    private const int BufferBytes = 8 << 10,
+        LargeBatchBytes = BufferBytes / 4;
 
     private readonly byte[] _buffer = new byte[BufferBytes];
     private IReadOnlyList<AbortedTransaction> _aborted = [];
@@ -39,7 +40,10 @@ internal sealed class ShareBatchReader
     private ReadLimit _limit;
     private FileSlice _window;
     private long _cachedOffset;
-    private int _bufferPosition, _bufferLength, _position, _sizeBytes;
+    private int _bufferPosition,
+        _bufferLength,
+        _position,
+        _sizeBytes;
 
     /// <summary>The base offset of the current batch.</summary>
     public long FirstOffset { get; private set; }
@@ -101,7 +105,9 @@ internal sealed class ShareBatchReader
         {
             // A slice is too small for its first batch only if that batch's header is invalid.
             Error = slice.IsTooSmall ? ErrorCode.CorruptMessage : Error;
-            return slice.IsStale ? BatchSearch.MustWait : Error == ErrorCode.None ? BatchSearch.Missing : BatchSearch.Failed;
+            return slice.IsStale ? BatchSearch.MustWait
+                : Error == ErrorCode.None ? BatchSearch.Missing
+                : BatchSearch.Failed;
         }
 
         _aborted = _limit == ReadLimit.LastStable ? _view.ListAborted(slice, offset) : [];
@@ -136,9 +142,10 @@ internal sealed class ShareBatchReader
         }
 
         // Offsets beyond the limit can only come from a corrupt header, and trusting them would archive records.
-        Error = LastOffset >= offset && FirstOffset <= LastOffset && LastOffset < _view.LogEndOffset
-            ? ErrorCode.None
-            : ErrorCode.CorruptMessage;
+        Error =
+            LastOffset >= offset && FirstOffset <= LastOffset && LastOffset < _view.LogEndOffset
+                ? ErrorCode.None
+                : ErrorCode.CorruptMessage;
         return Error == ErrorCode.None ? BatchSearch.Found : BatchSearch.Failed;
     }
 
@@ -147,8 +154,11 @@ internal sealed class ShareBatchReader
         for (var i = 0; i < _aborted.Count && header.IsTransactional && !header.IsControl; i++)
         {
             var aborted = _aborted[i];
-            if (aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset
-                && header.BaseOffset <= aborted.LastOffset)
+            if (
+                aborted.ProducerId == header.ProducerId
+                && aborted.FirstOffset <= header.LastOffset
+                && header.BaseOffset <= aborted.LastOffset
+            )
             {
                 return true;
             }

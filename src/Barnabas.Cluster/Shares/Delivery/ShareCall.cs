@@ -11,7 +11,8 @@ namespace Barnabas.Cluster.Shares.Delivery;
 public abstract class ShareCall(ShareShard shard, string groupId, string memberId, int epoch) : LoopTask
 {
     /// <summary>The session epochs that open and close a session.</summary>
-    public const int OpeningEpoch = 0, ClosingEpoch = -1;
+    public const int OpeningEpoch = 0,
+        ClosingEpoch = -1;
 
     private readonly Dictionary<(Uuid TopicId, int Partition), ShareCallPart> _parts = [];
     private ShareSession? _session;
@@ -30,8 +31,10 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     public int MinBytes { get; init; }
 
     /// <summary>The partitions that a ShareFetch adds to its session, and those that it removes.</summary>
-    public (IReadOnlyList<(Uuid TopicId, int Partition)> Added,
-        IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten) Changes { get; init; }
+    public (
+        IReadOnlyList<(Uuid TopicId, int Partition)> Added,
+        IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten
+    ) Changes { get; init; }
 
     /// <summary>The partitions of the response.</summary>
     protected IReadOnlyCollection<ShareCallPart> Parts => _parts.Values;
@@ -49,9 +52,10 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     protected abstract bool IsCancelled { get; }
 
     /// <summary>Returns the part for a partition, and adds it to the response if necessary.</summary>
-    public ShareCallPart GetPart(Uuid topicId, int partition) => _parts.TryGetValue((topicId, partition), out var part)
-        ? part
-        : _parts[(topicId, partition)] = new ShareCallPart(this, topicId, partition);
+    public ShareCallPart GetPart(Uuid topicId, int partition) =>
+        _parts.TryGetValue((topicId, partition), out var part)
+            ? part
+            : _parts[(topicId, partition)] = new ShareCallPart(this, topicId, partition);
 
     /// <inheritdoc/>
     public sealed override void Run()
@@ -128,13 +132,20 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     private ErrorCode EnterSession()
     {
         var session = shard.Find(groupId)?.FindSession(memberId);
-        var error = epoch != OpeningEpoch
-            ? session is null ? ErrorCode.ShareSessionNotFound
-                : epoch != ClosingEpoch && epoch != session.Epoch ? ErrorCode.InvalidShareSessionEpoch : ErrorCode.None
-            : Budget is null ? ErrorCode.InvalidShareSessionEpoch
-            : _parts.Count > 0 ? ErrorCode.InvalidRequest
-            : session is null && !shard.Dependencies.SessionSlots.TryTake() ? ErrorCode.ShareSessionLimitReached
-            : ErrorCode.None;
+        var error =
+            epoch != OpeningEpoch
+                ? session is null
+                    ? ErrorCode.ShareSessionNotFound
+                    : epoch != ClosingEpoch && epoch != session.Epoch
+                        ? ErrorCode.InvalidShareSessionEpoch
+                        : ErrorCode.None
+                : Budget is null
+                    ? ErrorCode.InvalidShareSessionEpoch
+                    : _parts.Count > 0
+                        ? ErrorCode.InvalidRequest
+                        : session is null && !shard.Dependencies.SessionSlots.TryTake()
+                            ? ErrorCode.ShareSessionLimitReached
+                            : ErrorCode.None;
         if (error == ErrorCode.None)
         {
             _session = session ?? shard.GetOrAdd(groupId).AddSession(memberId);
@@ -241,8 +252,11 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         }
 
         var first = session.NextIndex;
-        for (var i = 0; i < session.PartitionCount && _budget.Records > 0 && (minBytes <= 1 || availableBytes >= minBytes)
-            && !IsCancelled; i++)
+        for (
+            var i = 0;
+            i < session.PartitionCount && _budget.Records > 0 && (minBytes <= 1 || availableBytes >= minBytes) && !IsCancelled;
+            i++
+        )
         {
             var index = (first + i) % session.PartitionCount;
             var (entry, error) = (session.GetPartition(index), ErrorCode.None);

@@ -17,7 +17,12 @@ public readonly record struct DeadLetterRange(long FirstOffset, long LastOffset,
 /// <param name="IsAbandoned">Returns, on any thread, whether the share partition is closed. Its next load writes the letters that its
 /// state still requires.</param>
 public sealed record DeadLetters(
-    string GroupId, Replica Source, ShareGroupSettings Settings, IReadOnlyList<DeadLetterRange> Ranges, Func<bool> IsAbandoned);
+    string GroupId,
+    Replica Source,
+    ShareGroupSettings Settings,
+    IReadOnlyList<DeadLetterRange> Ranges,
+    Func<bool> IsAbandoned
+);
 
 /// <summary>What the share partitions and share sessions of a broker depend on. Immutable; any thread may call the delegates.</summary>
 public sealed record ShareDependencies

@@ -22,11 +22,17 @@ internal sealed class SharePartition
     private readonly RecordAcquirer _acquirer;
 
     // The acknowledgements that wait for the next write, and for the write that is under way.
-    private List<ShareCallPart> _queued = [], _writing = [];
+    private List<ShareCallPart> _queued = [],
+        _writing = [];
     private InFlightRecords? _records;
     private DeliveryCounts _counts;
-    private int _stateEpoch, _latestLeaderEpoch;
-    private bool _hasChanges, _isWriting, _isWritingDeadLetters, _mustStoreStart, _hasStoredStart;
+    private int _stateEpoch,
+        _latestLeaderEpoch;
+    private bool _hasChanges,
+        _isWriting,
+        _isWritingDeadLetters,
+        _mustStoreStart,
+        _hasStoredStart;
     private volatile bool _isClosed;
 
     // Whether dead letters have kept this object loaded without a session, so that an administrator may have reset or deleted the group.
@@ -60,14 +66,18 @@ internal sealed class SharePartition
     private ShareDependencies Dependencies => _group.Shard.Dependencies;
 
     /// <summary>Maps a share coordinator's error to the one that Kafka returns to a share consumer.</summary>
-    public static ShareError Translate(ShareStateResult result) => new(
-        result.IsUnavailable ? ErrorCode.CoordinatorNotAvailable : result.Error switch
-        {
-            ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch => ErrorCode.NotLeaderOrFollower,
-            ErrorCode.UnknownTopicOrPartition or ErrorCode.GroupIdNotFound => result.Error,
-            _ => ErrorCode.UnknownServerError,
-        },
-        result.ErrorMessage);
+    public static ShareError Translate(ShareStateResult result) =>
+        new(
+            result.IsUnavailable
+                ? ErrorCode.CoordinatorNotAvailable
+                : result.Error switch
+                {
+                    ErrorCode.FencedLeaderEpoch or ErrorCode.FencedStateEpoch => ErrorCode.NotLeaderOrFollower,
+                    ErrorCode.UnknownTopicOrPartition or ErrorCode.GroupIdNotFound => result.Error,
+                    _ => ErrorCode.UnknownServerError,
+                },
+            result.ErrorMessage
+        );
 
     public void Load() => new SharePartitionLoader(this, _group).Start();
 
@@ -82,8 +92,9 @@ internal sealed class SharePartition
         _records = new InFlightRecords(startOffset, state.Ranges, _group.Settings.DeliveryCountLimit);
 
         // The stored count, from which tools compute the lag, misses records whose write seemed to fail but was stored.
-        _hasChanges = mustStoreStart || (state.Ranges.Count > 0
-            && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount);
+        _hasChanges =
+            mustStoreStart
+            || (state.Ranges.Count > 0 && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount);
         WriteDeadLetters();
         Waiters.Notify();
         Advance();
@@ -386,23 +397,26 @@ internal sealed class SharePartition
         }
 
         // A later load discards the state of records after the stored epoch, and only a read stores an epoch.
-        Dependencies.SendState(ShareStateRequest.Read(Key, write.LeaderEpoch), result => Loop.Post(new ActionTask(() =>
-        {
-            if (result.Error != ErrorCode.None)
-            {
-                OnWritten(result);
-            }
-            else if (_mayBeReset && result.Ranges.Count == 0)
-            {
-                // The ranges of the dead letters are gone. A recreated group starts its state epochs again, so they cannot fence the write.
-                OnWritten(new ShareStateResult(ErrorCode.FencedStateEpoch));
-            }
-            else
-            {
-                (LeaderEpoch, _mayBeReset) = (write.LeaderEpoch, false);
-                Send(write);
-            }
-        })));
+        Dependencies.SendState(ShareStateRequest.Read(Key, write.LeaderEpoch), result => Loop.Post(
+                new ActionTask(() =>
+                {
+                    if (result.Error != ErrorCode.None)
+                    {
+                        OnWritten(result);
+                    }
+                    else if (_mayBeReset && result.Ranges.Count == 0)
+                    {
+                        // The ranges of the dead letters are gone. A recreated group starts its state epochs again, so they cannot fence
+                        // the write.
+                        OnWritten(new ShareStateResult(ErrorCode.FencedStateEpoch));
+                    }
+                    else
+                    {
+                        (LeaderEpoch, _mayBeReset) = (write.LeaderEpoch, false);
+                        Send(write);
+                    }
+                })
+            ));
     }
 
     private void OnWritten(ShareStateResult result)
@@ -429,7 +443,8 @@ internal sealed class SharePartition
         {
             Dependencies.Report(
                 $"cannot store the state of share group '{Key.GroupId}' for {Replica.Partition}: {result.Error.ProtocolName()}. "
-                + $"Check that the partitions of {SharePartitionKey.StateTopic} have leaders and enough in-sync replicas.");
+                    + $"Check that the partitions of {SharePartitionKey.StateTopic} have leaders and enough in-sync replicas."
+            );
             _records.FailWrite();
             _hasChanges = true;
             _writeRetry.Set(WriteRetryMs);
@@ -460,7 +475,8 @@ internal sealed class SharePartition
             var count = letters.Sum(range => range.LastOffset - range.FirstOffset + 1);
             Dependencies.WriteDeadLetters(
                 new DeadLetters(Key.GroupId, Replica, _group.Settings, letters, IsAbandoned: () => _isClosed),
-                written => Loop.Post(new ActionTask(() => OnDeadLettersWritten(written, count - written))));
+                written => Loop.Post(new ActionTask(() => OnDeadLettersWritten(written, count - written)))
+            );
         }
     }
 

@@ -35,9 +35,14 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
         // Only the summary has the stored leader epoch, and a read replaces that epoch. The first read therefore repeats it, so that a load
         // that is interrupted before it has discarded anything leaves the evidence of a loss to the next load.
         Send(ShareStateRequest.ReadSummary(partition.Key), summary =>
-            Read(term, summary, summary.StartOffset >= 0 && summary.LeaderEpoch >= 0 && summary.LeaderEpoch < term.FirstEpoch
-                ? summary.LeaderEpoch
-                : partition.LeaderEpoch));
+            Read(
+                term,
+                summary,
+                summary.StartOffset >= 0 && summary.LeaderEpoch >= 0 && summary.LeaderEpoch < term.FirstEpoch
+                    ? summary.LeaderEpoch
+                    : partition.LeaderEpoch
+            )
+        );
     }
 
     // The state is known to be valid up to checkedOffset, although an election may be earlier.
@@ -50,21 +55,23 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
 
         // Another leader has stored its epoch since the summary, or an initialization has reset the stored epoch but not the fencing.
         void OnFenced() => Send(ShareStateRequest.ReadSummary(partition.Key), current =>
-        {
-            if (current.LeaderEpoch != 0)
             {
-                Read(term, current, partition.LeaderEpoch);
-                return;
-            }
+                if (current.LeaderEpoch != 0)
+                {
+                    Read(term, current, partition.LeaderEpoch);
+                    return;
+                }
 
-            // If a deposed leader writes before this read, the next summary has that leader's epoch.
-            var fence = ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = current.StartOffset };
-            Send(fence, _ => ReadAfterInitialization());
-        });
+                // If a deposed leader writes before this read, the next summary has that leader's epoch.
+                var fence = ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = current.StartOffset };
+                Send(fence, _ => ReadAfterInitialization());
+            });
 
         // A Kafka coordinator keeps the epoch 0 until a higher epoch reads, so the state may even be this leader's own.
-        void ReadAfterInitialization() => Send(ShareStateRequest.ReadSummary(partition.Key), current =>
-            Read(term, current.LeaderEpoch == 0 ? current with { LeaderEpoch = partition.LeaderEpoch } : current, partition.LeaderEpoch));
+        void ReadAfterInitialization() =>
+            Send(ShareStateRequest.ReadSummary(partition.Key), current =>
+                Read(term, current.LeaderEpoch == 0 ? current with { LeaderEpoch = partition.LeaderEpoch } : current, partition.LeaderEpoch)
+            );
 
         void OnRead(ShareStateResult state)
         {
@@ -72,9 +79,8 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             // does not reveal a loss. An offset that an administrator has set, possibly after the summary, has the epoch 0 and no ranges,
             // and may be later.
             var isFromLeader = (storedEpoch > 0 && summary?.StateEpoch == state.StateEpoch) || state.Ranges.Count > 0;
-            var endOffset = isFromLeader && storedEpoch < term.FirstEpoch
-                ? FindSuccessorStart(term, storedEpoch)
-                : partition.Replica.View.LogEndOffset;
+            var endOffset =
+                isFromLeader && storedEpoch < term.FirstEpoch ? FindSuccessorStart(term, storedEpoch) : partition.Replica.View.LogEndOffset;
             _needsPlaceholder = !isFromLeader && partition.LeaderEpoch == 0 && state.StartOffset > 0;
             if (state.Exceeds(endOffset) && isOwnEpoch && endOffset < term.StartOffset)
             {
@@ -107,7 +113,8 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
             {
                 // Only a new summary shows whether an administrator or a deposed leader has changed the state.
                 Send(ShareStateRequest.ReadSummary(partition.Key), current =>
-                    Read(term, current, epoch, current.LeaderEpoch == 0 ? current.StartOffset : -1));
+                    Read(term, current, epoch, current.LeaderEpoch == 0 ? current.StartOffset : -1)
+                );
             }
             else
             {
@@ -144,19 +151,25 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
 
         group.Shard.Dependencies.Report(
             $"share group '{group.Id}' has state for {partition.Replica.Partition} beyond offset {endOffset}, where the log ended. "
-            + "The log has lost records, or the start offset was set too high. The group receives the records from that offset on.");
+                + "The log has lost records, or the start offset was set too high. The group receives the records from that offset on."
+        );
         Truncate(state, endOffset);
     }
 
     // A write can neither lower the start offset nor remove a range, so the state is initialized again.
     private void Truncate(ShareStateResult state, long endOffset)
     {
-        List<StoredRange> ranges = [.. state.Ranges.Where(range => range.FirstOffset < endOffset)
-            .Select(range => range with { LastOffset = Math.Min(range.LastOffset, endOffset - 1) })];
+        List<StoredRange> ranges =
+        [
+            .. state
+                .Ranges.Where(range => range.FirstOffset < endOffset)
+                .Select(range => range with { LastOffset = Math.Min(range.LastOffset, endOffset - 1) }),
+        ];
 
         // The read stores this leader's epoch, which the initialization has reset. Ranges must not be stored without it.
         Initialize(state.StateEpoch, Math.Min(state.StartOffset, endOffset), () =>
-            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = endOffset }, OnRead));
+            Send(ShareStateRequest.Read(partition.Key, partition.LeaderEpoch) with { ValidEndOffset = endOffset }, OnRead)
+        );
 
         // Until that read, a deposed leader may still have written.
         void OnRead(ShareStateResult current)
@@ -195,16 +208,16 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
 
         var request = ShareStateRequest.Initialize(partition.Key, stateEpoch, startOffset) with { IsAbandoned = static () => true };
         Send(request, _ => next(), retry: () => Send(ShareStateRequest.ReadSummary(partition.Key), summary =>
-        {
-            if (summary.LeaderEpoch > partition.LeaderEpoch)
-            {
-                partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
-            }
-            else
-            {
-                Initialize(stateEpoch, startOffset, next);
-            }
-        }));
+                {
+                    if (summary.LeaderEpoch > partition.LeaderEpoch)
+                    {
+                        partition.Close(new ShareError(ErrorCode.NotLeaderOrFollower));
+                    }
+                    else
+                    {
+                        Initialize(stateEpoch, startOffset, next);
+                    }
+                }));
     }
 
     /// <summary>Closes the partition and returns false if the broker may have been fenced.</summary>
@@ -279,24 +292,24 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
 
     private void Send(ShareStateRequest request, Action<ShareStateResult> next, Action? onFenced = null, Action? retry = null) =>
         group.Shard.Dependencies.SendState(request, result => Post(() =>
-        {
-            if (result.IsUnavailable)
             {
-                RetryLater(retry ?? (() => Send(request, next, onFenced)));
-            }
-            else if (result.Error == ErrorCode.FencedLeaderEpoch && onFenced is not null)
-            {
-                onFenced();
-            }
-            else if (result.Error != ErrorCode.None)
-            {
-                partition.Close(SharePartition.Translate(result));
-            }
-            else
-            {
-                next(result);
-            }
-        }));
+                if (result.IsUnavailable)
+                {
+                    RetryLater(retry ?? (() => Send(request, next, onFenced)));
+                }
+                else if (result.Error == ErrorCode.FencedLeaderEpoch && onFenced is not null)
+                {
+                    onFenced();
+                }
+                else if (result.Error != ErrorCode.None)
+                {
+                    partition.Close(SharePartition.Translate(result));
+                }
+                else
+                {
+                    next(result);
+                }
+            }));
 
     private void RetryLater(Action step)
     {

@@ -4,8 +4,16 @@ namespace Barnabas.Cluster.Shares.Delivery;
 
 /// <summary>The numbers of records by outcome since a share partition was loaded. Owned by that partition; a copy is immutable.</summary>
 public record struct DeliveryCounts(
-    long Delivered, long Accepted, long Released, long Rejected, long Renewed, long TimedOut, long OverLimit, long DeadLetters,
-    long DroppedLetters);
+    long Delivered,
+    long Accepted,
+    long Released,
+    long Rejected,
+    long Renewed,
+    long TimedOut,
+    long OverLimit,
+    long DeadLetters,
+    long DroppedLetters
+);
 
 /// <summary>The figures of a loaded share partition. Immutable.</summary>
 /// <param name="GroupId">The share group.</param>

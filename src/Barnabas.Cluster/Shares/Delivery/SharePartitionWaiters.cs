@@ -49,7 +49,7 @@ internal sealed class SharePartitionWaiters(SharePartition partition, Loop loop)
             Park(loop, RecheckMs);
         }
 
-        for (var node = _sessions.First; node is not null && (!partition.VerifyLeadership() || partition.GetAvailableBytes() > 0);)
+        for (var node = _sessions.First; node is not null && (!partition.VerifyLeadership() || partition.GetAvailableBytes() > 0); )
         {
             var (session, next) = (node.Value, node.Next);
             session.WaitingFetch!.Retry();

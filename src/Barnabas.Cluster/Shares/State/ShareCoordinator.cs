@@ -11,7 +11,11 @@ namespace Barnabas.Cluster.Shares.State;
 /// <param name="ColdSnapshotIntervalMs">The age at which a snapshot is written again, so that the log before it can be deleted.</param>
 /// <param name="PruneIntervalMs">The interval between deletions of obsolete records.</param>
 public sealed record ShareCoordinatorConfig(
-    int UpdatesPerSnapshot = 500, int WriteTimeoutMs = 5_000, int ColdSnapshotIntervalMs = 300_000, int PruneIntervalMs = 300_000);
+    int UpdatesPerSnapshot = 500,
+    int WriteTimeoutMs = 5_000,
+    int ColdSnapshotIntervalMs = 300_000,
+    int PruneIntervalMs = 300_000
+);
 
 /// <summary>
 /// The stored state of the share partitions in one partition of <c>__share_group_state</c>. Owned by that partition's shard.
@@ -43,13 +47,22 @@ public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, F
         else if (!_entries.TryGetValue(record.Key, out var entry))
         {
             // The first record is an update if its snapshot has been trimmed. A later snapshot or tombstone then replaces it.
-            _entries.Add(record.Key, new Entry { State = value, SnapshotOffset = offset, HighestLeaderEpoch = value.LeaderEpoch });
+            _entries.Add(
+                record.Key,
+                new Entry
+                {
+                    State = value,
+                    SnapshotOffset = offset,
+                    HighestLeaderEpoch = value.LeaderEpoch,
+                }
+            );
         }
         else
         {
             entry.HighestLeaderEpoch = Math.Max(entry.HighestLeaderEpoch, value.LeaderEpoch);
-            (entry.State, entry.SnapshotOffset, entry.UpdateCount) =
-                record.IsUpdate ? (entry.State.Apply(value), entry.SnapshotOffset, entry.UpdateCount + 1) : (value, offset, 0);
+            (entry.State, entry.SnapshotOffset, entry.UpdateCount) = record.IsUpdate
+                ? (entry.State.Apply(value), entry.SnapshotOffset, entry.UpdateCount + 1)
+                : (value, offset, 0);
         }
 
         Trimmer?.OnRecord();
@@ -59,9 +72,7 @@ public sealed class ShareCoordinator(ShareCoordinatorConfig config, Loop loop, F
     public void Reset() => _entries.Clear();
 
     /// <inheritdoc/>
-    public void OnLoaded(long nowMs)
-    {
-    }
+    public void OnLoaded(long nowMs) { }
 
     /// <inheritdoc/>
     public void OnUnloaded(ErrorCode error) => Trimmer?.Stop();

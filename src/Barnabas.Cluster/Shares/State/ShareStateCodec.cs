@@ -22,8 +22,12 @@ public sealed class ShareStateCodec : RecordCodec<ShareStateRecord>
         // The keys of snapshots and updates differ only in their type.
         _key.Reset();
         _key.WriteInt16(record.IsUpdate ? ShareUpdateKey.RecordType : ShareSnapshotKey.RecordType);
-        new ShareSnapshotKey { GroupId = record.Key.GroupId, TopicId = record.Key.TopicId, Partition = record.Key.Partition }.Write(
-            _key, 0);
+        new ShareSnapshotKey
+        {
+            GroupId = record.Key.GroupId,
+            TopicId = record.Key.TopicId,
+            Partition = record.Key.Partition,
+        }.Write(_key, 0);
         if (record.Value is not { } state)
         {
             batch.Append(nowMs, _key.Written, OptionalBytes.Null);
@@ -68,46 +72,80 @@ public sealed class ShareStateCodec : RecordCodec<ShareStateRecord>
         return new ShareStateRecord(key, state, isUpdate);
     }
 
-    private static ShareSnapshotValue ToSnapshot(ShareState state) => new()
-    {
-        SnapshotEpoch = state.SnapshotEpoch,
-        StateEpoch = state.StateEpoch,
-        LeaderEpoch = state.LeaderEpoch,
-        StartOffset = state.StartOffset,
-        DeliveryCompleteCount = state.DeliveryCompleteCount,
-        CreateTimestamp = state.CreatedMs,
-        WriteTimestamp = state.WrittenMs,
-        StateBatches = [.. state.Ranges.Select(range => new ShareSnapshotValue.StateBatch
+    private static ShareSnapshotValue ToSnapshot(ShareState state) =>
+        new()
         {
-            FirstOffset = range.FirstOffset, LastOffset = range.LastOffset,
-            DeliveryState = (sbyte)range.State, DeliveryCount = range.DeliveryCount,
-        })],
-    };
+            SnapshotEpoch = state.SnapshotEpoch,
+            StateEpoch = state.StateEpoch,
+            LeaderEpoch = state.LeaderEpoch,
+            StartOffset = state.StartOffset,
+            DeliveryCompleteCount = state.DeliveryCompleteCount,
+            CreateTimestamp = state.CreatedMs,
+            WriteTimestamp = state.WrittenMs,
+            StateBatches =
+            [
+                .. state.Ranges.Select(range => new ShareSnapshotValue.StateBatch
+                {
+                    FirstOffset = range.FirstOffset,
+                    LastOffset = range.LastOffset,
+                    DeliveryState = (sbyte)range.State,
+                    DeliveryCount = range.DeliveryCount,
+                }),
+            ],
+        };
 
-    private static ShareUpdateValue ToUpdate(ShareState state) => new()
-    {
-        SnapshotEpoch = state.SnapshotEpoch,
-        LeaderEpoch = state.LeaderEpoch,
-        StartOffset = state.StartOffset,
-        DeliveryCompleteCount = state.DeliveryCompleteCount,
-        StateBatches = [.. state.Ranges.Select(range => new ShareUpdateValue.StateBatch
+    private static ShareUpdateValue ToUpdate(ShareState state) =>
+        new()
         {
-            FirstOffset = range.FirstOffset, LastOffset = range.LastOffset,
-            DeliveryState = (sbyte)range.State, DeliveryCount = range.DeliveryCount,
-        })],
-    };
+            SnapshotEpoch = state.SnapshotEpoch,
+            LeaderEpoch = state.LeaderEpoch,
+            StartOffset = state.StartOffset,
+            DeliveryCompleteCount = state.DeliveryCompleteCount,
+            StateBatches =
+            [
+                .. state.Ranges.Select(range => new ShareUpdateValue.StateBatch
+                {
+                    FirstOffset = range.FirstOffset,
+                    LastOffset = range.LastOffset,
+                    DeliveryState = (sbyte)range.State,
+                    DeliveryCount = range.DeliveryCount,
+                }),
+            ],
+        };
 
-    private static ShareState FromSnapshot(ShareSnapshotValue value) => new(
-        value.StateEpoch, value.LeaderEpoch, value.StartOffset, value.DeliveryCompleteCount, value.StateBatches.ConvertAll(
-            batch => new StoredRange(batch.FirstOffset, batch.LastOffset, (DeliveryState)batch.DeliveryState, batch.DeliveryCount)))
-    {
-        SnapshotEpoch = value.SnapshotEpoch, CreatedMs = value.CreateTimestamp, WrittenMs = value.WriteTimestamp,
-    };
+    private static ShareState FromSnapshot(ShareSnapshotValue value) =>
+        new(
+            value.StateEpoch,
+            value.LeaderEpoch,
+            value.StartOffset,
+            value.DeliveryCompleteCount,
+            value.StateBatches.ConvertAll(batch => new StoredRange(
+                batch.FirstOffset,
+                batch.LastOffset,
+                (DeliveryState)batch.DeliveryState,
+                batch.DeliveryCount
+            ))
+        )
+        {
+            SnapshotEpoch = value.SnapshotEpoch,
+            CreatedMs = value.CreateTimestamp,
+            WrittenMs = value.WriteTimestamp,
+        };
 
-    private static ShareState FromUpdate(ShareUpdateValue value) => new(
-        StateEpoch: 0, value.LeaderEpoch, value.StartOffset, value.DeliveryCompleteCount, value.StateBatches.ConvertAll(
-            batch => new StoredRange(batch.FirstOffset, batch.LastOffset, (DeliveryState)batch.DeliveryState, batch.DeliveryCount)))
-    {
-        SnapshotEpoch = value.SnapshotEpoch,
-    };
+    private static ShareState FromUpdate(ShareUpdateValue value) =>
+        new(
+            StateEpoch: 0,
+            value.LeaderEpoch,
+            value.StartOffset,
+            value.DeliveryCompleteCount,
+            value.StateBatches.ConvertAll(batch => new StoredRange(
+                batch.FirstOffset,
+                batch.LastOffset,
+                (DeliveryState)batch.DeliveryState,
+                batch.DeliveryCount
+            ))
+        )
+        {
+            SnapshotEpoch = value.SnapshotEpoch,
+        };
 }

@@ -47,14 +47,15 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
 
     private static ShareStateResult Invalid(string message) => new(ErrorCode.InvalidRequest, message);
 
-    private static ShareStateResult Describe(ShareState state) => new(ErrorCode.None)
-    {
-        StateEpoch = state.StateEpoch,
-        LeaderEpoch = state.LeaderEpoch,
-        StartOffset = state.StartOffset,
-        DeliveryCompleteCount = state.DeliveryCompleteCount,
-        Ranges = state.Ranges,
-    };
+    private static ShareStateResult Describe(ShareState state) =>
+        new(ErrorCode.None)
+        {
+            StateEpoch = state.StateEpoch,
+            LeaderEpoch = state.LeaderEpoch,
+            StartOffset = state.StartOffset,
+            DeliveryCompleteCount = state.DeliveryCompleteCount,
+            Ranges = state.Ranges,
+        };
 
     private ShareStateResult? Validate(ShareCoordinator.Entry? entry)
     {
@@ -71,16 +72,26 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     }
 
     private ShareStateResult Apply(
-        ShareCoordinator coordinator, ShareCoordinator.Entry? entry, Decision<ShareStateRecord> decision, long nowMs)
+        ShareCoordinator coordinator,
+        ShareCoordinator.Entry? entry,
+        Decision<ShareStateRecord> decision,
+        long nowMs
+    )
     {
         var state = entry?.State;
         switch (request.Api)
         {
             case ApiKey.InitializeShareGroupState:
-                var initial =
-                    new ShareState(request.StateEpoch, LeaderEpoch: 0, request.StartOffset, request.StartOffset == -1 ? -1 : 0, []);
+                var initial = new ShareState(
+                    request.StateEpoch,
+                    LeaderEpoch: 0,
+                    request.StartOffset,
+                    request.StartOffset == -1 ? -1 : 0,
+                    []
+                );
                 decision.Add(
-                    new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs }));
+                    new(request.Key, initial with { SnapshotEpoch = state?.SnapshotEpoch + 1 ?? 0, CreatedMs = nowMs, WrittenMs = nowMs })
+                );
                 return ShareStateResult.Success;
             case ApiKey.WriteShareGroupState:
                 // After an initialization, the epoch 0 would make a deposed leader's state look like an administrator's offset.
@@ -117,8 +128,13 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
     private ShareStateRecord CreateRecord(ShareCoordinator coordinator, ShareCoordinator.Entry entry, ShareState update, long nowMs) =>
         entry.UpdateCount < coordinator.Config.UpdatesPerSnapshot
             ? new ShareStateRecord(request.Key, update, IsUpdate: true)
-            : new ShareStateRecord(request.Key, entry.State.Apply(update) with
-            {
-                SnapshotEpoch = update.SnapshotEpoch + 1, CreatedMs = nowMs, WrittenMs = nowMs,
-            });
+            : new ShareStateRecord(
+                request.Key,
+                entry.State.Apply(update) with
+                {
+                    SnapshotEpoch = update.SnapshotEpoch + 1,
+                    CreatedMs = nowMs,
+                    WrittenMs = nowMs,
+                }
+            );
 }

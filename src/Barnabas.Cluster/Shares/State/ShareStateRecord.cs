@@ -8,7 +8,12 @@ public sealed record ShareStateRecord(SharePartitionKey Key, ShareState? Value, 
 
 /// <summary>The stored state of a share partition. The fields are those of <see cref="ShareStateRequest"/>. Immutable.</summary>
 public sealed record ShareState(
-    int StateEpoch, int LeaderEpoch, long StartOffset, int DeliveryCompleteCount, IReadOnlyList<StoredRange> Ranges)
+    int StateEpoch,
+    int LeaderEpoch,
+    long StartOffset,
+    int DeliveryCompleteCount,
+    IReadOnlyList<StoredRange> Ranges
+)
 {
     /// <summary>The number of snapshots before the latest one.</summary>
     public int SnapshotEpoch { get; init; }

@@ -48,8 +48,12 @@ public static class StoredRanges
     public static void Append(List<StoredRange> ranges, StoredRange range)
     {
         Check.That(range.FirstOffset <= range.LastOffset && (ranges.Count == 0 || ranges[^1].LastOffset < range.FirstOffset));
-        if (ranges is [.., var last] && last.LastOffset + 1 == range.FirstOffset && last.State == range.State
-            && last.DeliveryCount == range.DeliveryCount)
+        if (
+            ranges is [.., var last]
+            && last.LastOffset + 1 == range.FirstOffset
+            && last.State == range.State
+            && last.DeliveryCount == range.DeliveryCount
+        )
         {
             ranges[^1] = last with { LastOffset = range.LastOffset };
         }

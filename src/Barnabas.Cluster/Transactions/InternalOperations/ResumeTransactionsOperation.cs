@@ -13,12 +13,13 @@ internal sealed class ResumeTransactionsOperation(TransactionCoordinator coordin
     private List<(Transaction Transaction, TransactionValue Decided)> _found = [];
 
     /// <inheritdoc/>
-    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs) => _found =
-    [
-        .. stateMachine.All.Where(transaction => transaction.Value.State.IsPreparing())
-            .OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
-            .Select(transaction => (transaction, transaction.Value)),
-    ];
+    public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs) =>
+        _found = [
+            .. stateMachine
+                .All.Where(transaction => transaction.Value.State.IsPreparing())
+                .OrderBy(transaction => transaction.Id, StringComparer.Ordinal)
+                .Select(transaction => (transaction, transaction.Value)),
+        ];
 
     /// <inheritdoc/>
     protected override void OnCompleted(ErrorCode error)

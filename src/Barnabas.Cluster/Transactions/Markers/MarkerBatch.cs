@@ -11,10 +11,15 @@ public static class MarkerBatch
     {
         var bytes = new ByteWriter(128);
         using var batch = new RecordBatchBuilder(bytes);
-        batch.Begin(new BatchOptions
-        {
-            ProducerId = producerId, ProducerEpoch = producerEpoch, IsTransactional = true, IsControl = true,
-        });
+        batch.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = producerEpoch,
+                IsTransactional = true,
+                IsControl = true,
+            }
+        );
         ControlRecords.AppendMarker(batch, nowMs, isCommit, coordinatorEpoch);
         batch.End();
         return bytes;

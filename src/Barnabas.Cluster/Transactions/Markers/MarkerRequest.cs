@@ -11,7 +11,13 @@ namespace Barnabas.Cluster.Transactions.Markers;
 /// <param name="CoordinatorEpoch">The coordinator epoch.</param>
 /// <param name="Partitions">The partitions that need a marker.</param>
 public sealed record MarkerRequest(
-    long ProducerId, short Epoch, bool IsCommit, short TransactionVersion, int CoordinatorEpoch, IReadOnlyList<TopicPartition> Partitions);
+    long ProducerId,
+    short Epoch,
+    bool IsCommit,
+    short TransactionVersion,
+    int CoordinatorEpoch,
+    IReadOnlyList<TopicPartition> Partitions
+);
 
 /// <summary>The result of writing markers. Immutable.</summary>
 /// <param name="Failed">The partitions that still lack a marker, with their errors. A deleted partition needs no marker.</param>

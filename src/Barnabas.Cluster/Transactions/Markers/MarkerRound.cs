@@ -17,7 +17,8 @@ internal sealed class MarkerRound : TimerEntry
     private readonly string _id;
     private readonly TransactionValue _prepared;
     private IReadOnlyList<TopicPartition> _remaining;
-    private bool _isCancelled, _isReported;
+    private bool _isCancelled,
+        _isReported;
 
     public MarkerRound(TransactionCoordinator coordinator, string id, TransactionValue prepared)
     {
@@ -37,8 +38,13 @@ internal sealed class MarkerRound : TimerEntry
         }
 
         var request = new MarkerRequest(
-            _prepared.ProducerId, _prepared.Epoch, _prepared.State == TransactionState.PrepareCommit, _prepared.ClientVersion,
-            _coordinator.Dependencies.CoordinatorEpoch(), _remaining);
+            _prepared.ProducerId,
+            _prepared.Epoch,
+            _prepared.State == TransactionState.PrepareCommit,
+            _prepared.ClientVersion,
+            _coordinator.Dependencies.CoordinatorEpoch(),
+            _remaining
+        );
         _coordinator.Dependencies.WriteMarkers(request, result => _coordinator.Loop.Post(new ActionTask(() => OnResult(result))));
     }
 
@@ -95,7 +101,8 @@ internal sealed class MarkerRound : TimerEntry
             _isReported = true;
             _coordinator.Dependencies.Report(
                 $"{partition} rejected the marker of transaction {_id} (producer {_prepared.ProducerId}, epoch {_prepared.Epoch}): "
-                + error.ProtocolName());
+                    + error.ProtocolName()
+            );
         }
     }
 }

@@ -77,7 +77,8 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
     }
 
     private static IEnumerable<TransactionLogValue.PartitionsSchema> GroupByTopic(TransactionValue value) =>
-        value.Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
+        value
+            .Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
             .Select(topic => new TransactionLogValue.PartitionsSchema { Topic = topic.Key, PartitionIds = [.. topic] });
 
     private static TransactionValue FromMessage(TransactionLogValue message)
@@ -95,8 +96,12 @@ public sealed class TransactionRecordCodec : RecordCodec<TransactionRecord>
             Epoch = message.ProducerEpoch,
             TimeoutMs = message.TransactionTimeoutMs,
             State = (TransactionState)message.TransactionStatus,
-            Partitions = PartitionList.From((message.TransactionPartitions ?? [])
-                .SelectMany(topic => topic.PartitionIds, (topic, partition) => new TopicPartition(topic.Topic, partition))),
+            Partitions = PartitionList.From(
+                (message.TransactionPartitions ?? []).SelectMany(
+                    topic => topic.PartitionIds,
+                    (topic, partition) => new TopicPartition(topic.Topic, partition)
+                )
+            ),
             LastUpdateMs = message.TransactionLastUpdateTimestampMs,
             StartMs = message.TransactionStartTimestampMs,
             ClientVersion = message.ClientTransactionVersion,

@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Log;
+
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>A request to add partitions to a transaction, or to verify that they are in it. Immutable.</summary>

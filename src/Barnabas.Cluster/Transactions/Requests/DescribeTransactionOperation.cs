@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Transactions.Requests;
 
 using StateData = DescribeTransactionsResponse.TransactionStateData;
@@ -10,8 +11,7 @@ using StateData = DescribeTransactionsResponse.TransactionStateData;
 public sealed class DescribeTransactionOperation(string transactionalId, Action<StateData> reply) : TransactionRequest<StateData>(reply)
 {
     /// <inheritdoc/>
-    public override ErrorCode Precheck(TransactionConfig config) =>
-        transactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
+    public override ErrorCode Precheck(TransactionConfig config) => transactionalId.Length == 0 ? ErrorCode.InvalidRequest : ErrorCode.None;
 
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
@@ -32,7 +32,8 @@ public sealed class DescribeTransactionOperation(string transactionalId, Action<
             ProducerEpoch = value.Epoch,
             Topics =
             [
-                .. value.Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
+                .. value
+                    .Partitions.All.GroupBy(partition => partition.Topic, partition => partition.Partition, StringComparer.Ordinal)
                     .Select(topic => new DescribeTransactionsResponse.TopicData { Topic = topic.Key, Partitions = [.. topic] }),
             ],
         };

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>
@@ -12,7 +13,8 @@ namespace Barnabas.Cluster.Transactions.Requests;
 /// <param name="bumpsEpoch">Whether the client bumps its epoch with every transaction. The response carries the new epoch.</param>
 /// <param name="reply">Receives the response.</param>
 public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpoch, Action<EndTxnResponse> reply)
-    : TransactionRequest<EndTxnResponse>(reply), INeedsProducerId
+    : TransactionRequest<EndTxnResponse>(reply),
+        INeedsProducerId
 {
     private TransactionCoordinator? _decided;
 
@@ -83,9 +85,12 @@ public sealed class EndTransactionOperation(EndTxnRequest request, bool bumpsEpo
     }
 
     // Returns the producer ID and epoch that take effect once the markers are written.
-    private EndTxnResponse CreateResponse(TransactionValue value) => !bumpsEpoch ? new EndTxnResponse() : new EndTxnResponse
-    {
-        ProducerId = value.NextProducerId >= 0 ? value.NextProducerId : value.ProducerId,
-        ProducerEpoch = value.NextProducerId >= 0 ? (short)0 : value.Epoch,
-    };
+    private EndTxnResponse CreateResponse(TransactionValue value) =>
+        !bumpsEpoch
+            ? new EndTxnResponse()
+            : new EndTxnResponse
+            {
+                ProducerId = value.NextProducerId >= 0 ? value.NextProducerId : value.ProducerId,
+                ProducerEpoch = value.NextProducerId >= 0 ? (short)0 : value.Epoch,
+            };
 }

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions.Records;
 using Barnabas.Messages;
+
 namespace Barnabas.Cluster.Transactions.Requests;
 
 /// <summary>
@@ -9,7 +10,8 @@ namespace Barnabas.Cluster.Transactions.Requests;
 /// transaction is aborted first, and the producer retries. Created on any thread, then owned by the coordinator's loop.
 /// </summary>
 public sealed class InitProducerIdOperation(InitProducerIdRequest request, Action<InitProducerIdResponse> reply)
-    : TransactionRequest<InitProducerIdResponse>(reply), INeedsProducerId
+    : TransactionRequest<InitProducerIdResponse>(reply),
+        INeedsProducerId
 {
     private TransactionCoordinator? _abortingCoordinator;
 
@@ -42,7 +44,12 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
 
     /// <inheritdoc/>
     protected override InitProducerIdResponse CreateErrorResponse(ErrorCode error) =>
-        new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
+        new()
+        {
+            ErrorCode = error,
+            ProducerId = -1,
+            ProducerEpoch = -1,
+        };
 
     /// <inheritdoc/>
     protected override void OnCommitted()
@@ -65,8 +72,9 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
         }
         else if (value.State == TransactionState.Ongoing)
         {
-            decision.Add(stateMachine.CreateRecord(
-                TransactionalId, Transitions.Fenced(value, stateMachine.Dependencies.TransactionVersion(), nowMs)));
+            decision.Add(
+                stateMachine.CreateRecord(TransactionalId, Transitions.Fenced(value, stateMachine.Dependencies.TransactionVersion(), nowMs))
+            );
             _abortingCoordinator = stateMachine;
             Reject(ErrorCode.ConcurrentTransactions);
         }
@@ -89,7 +97,8 @@ public sealed class InitProducerIdOperation(InitProducerIdRequest request, Actio
     }
 
     // Whether the request has the current producer ID, or the previous ID whose epochs were exhausted.
-    private bool IsSameProducer(TransactionValue value) => request.ProducerId == value.ProducerId
+    private bool IsSameProducer(TransactionValue value) =>
+        request.ProducerId == value.ProducerId
         || (request.ProducerId == value.PreviousProducerId && request.ProducerEpoch >= TransactionValue.MaxIssuedEpoch);
 
     // Returns the new and previous epochs, or null if the producer was fenced.

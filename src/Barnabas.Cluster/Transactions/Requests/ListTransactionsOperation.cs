@@ -12,8 +12,10 @@ namespace Barnabas.Cluster.Transactions.Requests;
 /// <param name="matches">Filters the transactional IDs, or null to match all.</param>
 /// <param name="reply">Receives the response, ordered by transactional ID.</param>
 public sealed class ListTransactionsOperation(
-    ListTransactionsRequest request, Predicate<string>? matches, Action<ListTransactionsResponse> reply)
-    : TransactionRequest<ListTransactionsResponse>(reply)
+    ListTransactionsRequest request,
+    Predicate<string>? matches,
+    Action<ListTransactionsResponse> reply
+) : TransactionRequest<ListTransactionsResponse>(reply)
 {
     /// <inheritdoc/>
     public override void Decide(TransactionCoordinator stateMachine, Decision<TransactionRecord> decision, long nowMs)
@@ -22,15 +24,20 @@ public sealed class ListTransactionsOperation(
         var response = new ListTransactionsResponse();
         if (states.Count > 0 || request.StateFilters.Count == 0)
         {
-            foreach (var transaction in stateMachine.All.Where(transaction => MatchesFilters(transaction, states, nowMs))
-                .OrderBy(e => e.Id, StringComparer.Ordinal))
+            foreach (
+                var transaction in stateMachine
+                    .All.Where(transaction => MatchesFilters(transaction, states, nowMs))
+                    .OrderBy(e => e.Id, StringComparer.Ordinal)
+            )
             {
-                response.TransactionStates.Add(new ListTransactionsResponse.TransactionStateData
-                {
-                    TransactionalId = transaction.Id,
-                    ProducerId = transaction.Value.ProducerId,
-                    TransactionState = transaction.Value.State.ToString(),
-                });
+                response.TransactionStates.Add(
+                    new ListTransactionsResponse.TransactionStateData
+                    {
+                        TransactionalId = transaction.Id,
+                        ProducerId = transaction.Value.ProducerId,
+                        TransactionState = transaction.Value.State.ToString(),
+                    }
+                );
             }
         }
 

@@ -13,10 +13,31 @@ internal static class SettingsFile
     /// <summary>Every key, except the aliases and <c>kafka.*</c>.</summary>
     public static IReadOnlyList<string> Keys { get; } =
     [
-        "name", "source", "source.password", "source.tls", "source.tls.ca", "source.allow.public.key.retrieval", "source.server.id",
-        "source.slot", "source.publication", "tables", "tables.exclude", "columns.exclude", "format", "snapshot", "decimal.handling.mode",
-        "time.zone", "oversize", "http.listen", "canal.mq.topic", "canal.mq.dynamicTopic", "canal.mq.partition", "canal.mq.partitionsNum",
-        "canal.mq.partitionHash", "canal.mq.dynamicTopicPartitionNum", "canal.mq.database.hash",
+        "name",
+        "source",
+        "source.password",
+        "source.tls",
+        "source.tls.ca",
+        "source.allow.public.key.retrieval",
+        "source.server.id",
+        "source.slot",
+        "source.publication",
+        "tables",
+        "tables.exclude",
+        "columns.exclude",
+        "format",
+        "snapshot",
+        "decimal.handling.mode",
+        "time.zone",
+        "oversize",
+        "http.listen",
+        "canal.mq.topic",
+        "canal.mq.dynamicTopic",
+        "canal.mq.partition",
+        "canal.mq.partitionsNum",
+        "canal.mq.partitionHash",
+        "canal.mq.dynamicTopicPartitionNum",
+        "canal.mq.database.hash",
     ];
 
     /// <summary>Loads and validates a file.</summary>
@@ -37,10 +58,17 @@ internal static class SettingsFile
             Format = format ?? CaptureFormat.Debezium,
             IsFormatAmbiguous = format is null && lines.Exists(line => line.Key.StartsWith("canal.", StringComparison.Ordinal)),
             Snapshot = values.Choose(
-                "snapshot", ("initial", SnapshotMode.Initial), ("once", SnapshotMode.Once), ("never", SnapshotMode.Never)) ?? default,
+                "snapshot",
+                ("initial", SnapshotMode.Initial),
+                ("once", SnapshotMode.Once),
+                ("never", SnapshotMode.Never)
+            ) ?? default,
             DecimalHandling = values.Choose(
-                "decimal.handling.mode", ("string", DecimalHandling.String), ("precise", DecimalHandling.Precise),
-                ("double", DecimalHandling.Double)) ?? DecimalHandling.String,
+                "decimal.handling.mode",
+                ("string", DecimalHandling.String),
+                ("precise", DecimalHandling.Precise),
+                ("double", DecimalHandling.Double)
+            ) ?? DecimalHandling.String,
             TimeZone = values.Find("time.zone") is { } zone ? values.Convert("time.zone", () => ParseZone(zone)) : TimeZoneInfo.Utc,
             OversizeKeyOnly = values.Choose("oversize", ("stop", false), ("key-only", true)) ?? false,
             Canal = ReadRouting(values),
@@ -87,11 +115,15 @@ internal static class SettingsFile
             else
             {
                 // The last line of a key applies. For an exclusion, that would publish what the earlier line hides.
-                if (key is "tables" or "tables.exclude" or "columns.exclude" && entries.ContainsKey(key)
-                    && NamePattern.SplitList(earlier.Value).Except(NamePattern.SplitList(entry.Value)).Any())
+                if (
+                    key is "tables" or "tables.exclude" or "columns.exclude"
+                    && entries.ContainsKey(key)
+                    && NamePattern.SplitList(earlier.Value).Except(NamePattern.SplitList(entry.Value)).Any()
+                )
                 {
                     (key == "tables" ? warnings : errors).Add(
-                        $"{place}: {entry.Key} replaces line {earlier.Line}; write all patterns in one line, with commas");
+                        $"{place}: {entry.Key} replaces line {earlier.Line}; write all patterns in one line, with commas"
+                    );
                 }
 
                 entries[key] = entry;
@@ -132,22 +164,28 @@ internal static class SettingsFile
     private static SourceSettings ReadSource(SettingValues values)
     {
         var tls = values.Choose(
-            "source.tls", ("verify-full", SourceTls.VerifyFull), ("verify-ca", SourceTls.VerifyCa), ("require", SourceTls.Require),
-            ("off", SourceTls.Off));
+            "source.tls",
+            ("verify-full", SourceTls.VerifyFull),
+            ("verify-ca", SourceTls.VerifyCa),
+            ("require", SourceTls.Require),
+            ("off", SourceTls.Off)
+        );
         var caFile = values.Find("source.tls.ca") is { } file ? Path.Combine(values.Directory, file) : null;
         if (caFile is not null && (tls is SourceTls.Off or SourceTls.Require || !File.Exists(caFile)))
         {
-            throw values.Invalid("source.tls.ca", File.Exists(caFile)
-                ? "a CA has no effect unless source.tls is verify-full or verify-ca"
-                : $"{caFile} does not exist");
+            throw values.Invalid(
+                "source.tls.ca",
+                File.Exists(caFile) ? "a CA has no effect unless source.tls is verify-full or verify-ca" : $"{caFile} does not exist"
+            );
         }
 
         // A CA shows that the user expects TLS, even to a loopback address.
         var url = values.Require("source", "mysql://capture@localhost:3306");
         var source = values.Convert("source", () => SourceUrl.Parse(url, tls ?? (caFile is null ? null : SourceTls.VerifyFull)));
-        string[] foreign = source.Kind == SourceKind.PostgreSql
-            ? ["source.server.id", "source.allow.public.key.retrieval"]
-            : ["source.slot", "source.publication"];
+        string[] foreign =
+            source.Kind == SourceKind.PostgreSql
+                ? ["source.server.id", "source.allow.public.key.retrieval"]
+                : ["source.slot", "source.publication"];
         if (Array.Find(foreign, key => values.Find(key) is not null) is { } unused)
         {
             throw values.Invalid(unused, "the setting does not apply to this kind of database; remove it");
@@ -175,8 +213,12 @@ internal static class SettingsFile
             var form = key == "columns.exclude" ? "DATABASE.TABLE.COLUMN" : "DATABASE.TABLE";
 
             // Such a name matches nothing. An exclusion would silently publish what it is meant to hide.
-            if (NamePattern.SplitList(values.Find(key)).FirstOrDefault(
-                text => new NamePattern(key, text).IsLiteral && text.Count('.') < form.Count('.')) is { } name)
+            if (
+                NamePattern
+                    .SplitList(values.Find(key))
+                    .FirstOrDefault(text => new NamePattern(key, text).IsLiteral && text.Count('.') < form.Count('.')) is
+                { } name
+            )
             {
                 throw values.Invalid(key, $"'{name}' is not a whole name; write {form}, or a regular expression");
             }
@@ -208,13 +250,19 @@ internal static class SettingsFile
             return TimeZoneInfo.Utc;
         }
 
-        if (offset[0] is '+' or '-' && TimeSpan.TryParseExact(offset[1..], [@"h\:mm", "%h"], CultureInfo.InvariantCulture, out var span)
-            && span <= TimeSpan.FromHours(14))
+        if (
+            offset[0] is '+' or '-'
+            && TimeSpan.TryParseExact(offset[1..], [@"h\:mm", "%h"], CultureInfo.InvariantCulture, out var span)
+            && span <= TimeSpan.FromHours(14)
+        )
         {
             return TimeZoneInfo.CreateCustomTimeZone(text, offset[0] == '-' ? -span : span, text, text);
         }
 
-        return TimeZoneInfo.TryFindSystemTimeZoneById(text, out var zone) ? zone : throw new FormatException(
-            $"'{text}' is unknown; write UTC, an offset such as +08:00, or a name such as Asia/Shanghai, which needs the tzdata package");
+        return TimeZoneInfo.TryFindSystemTimeZoneById(text, out var zone)
+            ? zone
+            : throw new FormatException(
+                $"'{text}' is unknown; write UTC, an offset such as +08:00, or a name such as Asia/Shanghai, which needs the tzdata package"
+            );
     }
 }

@@ -13,13 +13,16 @@ internal static class SourceUrl
     public static SourceSettings Parse(string url, SourceTls? tls)
     {
         var parts = url.Split("://", 2);
-        var kind = parts.Length < 2 ? null : parts[0].ToLowerInvariant() switch
-        {
-            "mysql" => SourceKind.MySql,
-            "mariadb" => SourceKind.MariaDb,
-            "postgresql" or "postgres" => SourceKind.PostgreSql,
-            _ => (SourceKind?)null,
-        };
+        var kind =
+            parts.Length < 2
+                ? null
+                : parts[0].ToLowerInvariant() switch
+                {
+                    "mysql" => SourceKind.MySql,
+                    "mariadb" => SourceKind.MariaDb,
+                    "postgresql" or "postgres" => SourceKind.PostgreSql,
+                    _ => (SourceKind?)null,
+                };
         if (kind is null)
         {
             throw new FormatException($"the URL has no supported scheme; {Example}");
@@ -33,8 +36,11 @@ internal static class SourceUrl
             throw new FormatException($"the URL has no user; {Example}");
         }
 
-        if (parts[1].IndexOfAny(['?', '#'], at) >= 0 || credentials[0].Contains('?')
-            || parts[1].Contains("password=", StringComparison.OrdinalIgnoreCase))
+        if (
+            parts[1].IndexOfAny(['?', '#'], at) >= 0
+            || credentials[0].Contains('?')
+            || parts[1].Contains("password=", StringComparison.OrdinalIgnoreCase)
+        )
         {
             throw new FormatException("the URL has parameters; use source.password, source.tls and source.tls.ca instead");
         }
@@ -43,9 +49,11 @@ internal static class SourceUrl
         var database = location is [_, { Length: > 0 } path] ? Uri.UnescapeDataString(path) : null;
         if ((kind == SourceKind.PostgreSql) != (database is not null))
         {
-            throw new FormatException(database is null
-                ? "the URL has no database; write postgresql://USER@HOST:PORT/DATABASE"
-                : "the URL names a database, but a binlog covers the whole server; remove the database, and select it with tables");
+            throw new FormatException(
+                database is null
+                    ? "the URL has no database; write postgresql://USER@HOST:PORT/DATABASE"
+                    : "the URL names a database, but a binlog covers the whole server; remove the database, and select it with tables"
+            );
         }
 
         return new SourceSettings
@@ -78,7 +86,8 @@ internal static class SourceUrl
             throw new FormatException("a host of the URL is invalid; write a name, an IPv4 address, or an IPv6 address in brackets");
         }
 
-        var isLoopback = host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        var isLoopback =
+            host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
             || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
         return new SourceHost(host, port, tls ?? (isLoopback ? SourceTls.Off : SourceTls.VerifyFull));
     }

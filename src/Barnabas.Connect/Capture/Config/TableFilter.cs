@@ -42,12 +42,15 @@ internal sealed class TableFilter(string tables, string? excludedTables = null, 
 
     public bool ExcludesTable(TableName table) => Matches(ExcludedTables, table.ToString());
 
-    public bool ExcludesColumn(TableName table, string column) => Matches(ExcludedColumns, $"{table}.{column}")
+    public bool ExcludesColumn(TableName table, string column) =>
+        Matches(ExcludedColumns, $"{table}.{column}")
         || _formerNames?.Excludes(table, column, name => Matches(ExcludedColumns, name)) == true;
 
     /// <summary>Returns the entry that excludes a column by its current or a former name, or null.</summary>
-    public NamePattern? FindEntry(TableName table, string column) => ExcludedColumns.FirstOrDefault(
-        pattern => pattern.IsMatch($"{table}.{column}") || GetFormerNames(table, column).Any(pattern.IsMatch));
+    public NamePattern? FindEntry(TableName table, string column) =>
+        ExcludedColumns.FirstOrDefault(pattern =>
+            pattern.IsMatch($"{table}.{column}") || GetFormerNames(table, column).Any(pattern.IsMatch)
+        );
 
     public IEnumerable<string> GetFormerNames(TableName table, string column) => _formerNames?.GetNames(table, column) ?? [];
 

@@ -16,7 +16,9 @@ internal static partial class WorkingTables
     // pt-online-schema-change adds underscores until a name is free. Other tools add a timestamp.
     [GeneratedRegex(
         @"\A(_+(?<name>.+)_(new|old)|_(?<name>.+?)(_[0-9]{14})?_(gho|ghc|ghk|del|chkpnt)"
-        + @"|(lhmn|lhma(_[0-9]+){7}|__osc_[a-z]+)_(?<name>.+))\z", RegexOptions.Singleline)]
+            + @"|(lhmn|lhma(_[0-9]+){7}|__osc_[a-z]+)_(?<name>.+))\z",
+        RegexOptions.Singleline
+    )]
     private static partial Regex OriginalName();
 
     // gh-ost, pt-online-schema-change and Spirit; Vitess; LHM; OnlineSchemaChange; pg-osc.

@@ -24,14 +24,15 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
     private readonly ByteWriter _oldKey = new();
     private readonly ConditionalWeakTable<Table, TablePlan> _plans = [];
 
-    public TopicRoute? Route(Change change) => change switch
-    {
-        { Kind: ChangeKind.Ddl } => _router.GetDdlTopic(change.Table.Name),
+    public TopicRoute? Route(Change change) =>
+        change switch
+        {
+            { Kind: ChangeKind.Ddl } => _router.GetDdlTopic(change.Table.Name),
 
-        // These consumers execute the DDL among the rows, and would fail to truncate a table that they have just renamed.
-        { IsImpliedByDdl: true } when settings is { Format: CaptureFormat.Canal, Canal: not null } => null,
-        _ => _router.GetTopic(change.Table.Name),
-    };
+            // These consumers execute the DDL among the rows, and would fail to truncate a table that they have just renamed.
+            { IsImpliedByDdl: true } when settings is { Format: CaptureFormat.Canal, Canal: not null } => null,
+            _ => _router.GetTopic(change.Table.Name),
+        };
 
     public void Encode(Change change, TopicLayout topic, bool keyOnly, IRecordWriter output)
     {
@@ -56,7 +57,15 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
                 var old = new RecordTarget(output, oldPartition, oldKey) { HeaderName = "__debezium.newkey"u8, HeaderValue = key };
                 plan.Format.WriteRow(change, ChangeKind.Delete, fields, old);
                 plan.Format.WriteRow(
-                    change, ChangeKind.Insert, fields, target with { HeaderName = "__debezium.oldkey"u8, HeaderValue = oldKey });
+                    change,
+                    ChangeKind.Insert,
+                    fields,
+                    target with
+                    {
+                        HeaderName = "__debezium.oldkey"u8,
+                        HeaderValue = oldKey,
+                    }
+                );
                 return;
             }
         }
@@ -64,9 +73,10 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
         plan.Format.WriteRow(change, change.Kind, fields, target);
     }
 
-    public string? DescribeKey(Change change) => change.Table.Key.Length == 0
-        ? null
-        : Encoding.UTF8.GetString(WriteKey(_key, GetPlan(change.Table).Fields, (change.After ?? change.Before)!));
+    public string? DescribeKey(Change change) =>
+        change.Table.Key.Length == 0
+            ? null
+            : Encoding.UTF8.GetString(WriteKey(_key, GetPlan(change.Table).Fields, (change.After ?? change.Before)!));
 
     private static bool ChangesKey(Change change)
     {
@@ -149,9 +159,10 @@ internal sealed class ChangeEncoder(CaptureSettings settings) : IChangeEncoder
         return plan;
     }
 
-    private ITableFormat CreateFormat(Table table) => settings.Format == CaptureFormat.Canal
-        ? new CanalFormat(table, _text, _value)
-        : new DebeziumFormat(settings, table.Name, _values, _value);
+    private ITableFormat CreateFormat(Table table) =>
+        settings.Format == CaptureFormat.Canal
+            ? new CanalFormat(table, _text, _value)
+            : new DebeziumFormat(settings, table.Name, _values, _value);
 
     private sealed record TablePlan(TableFields Fields, ITableFormat Format, Partitioner Partitioner);
 }

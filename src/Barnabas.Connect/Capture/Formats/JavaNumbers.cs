@@ -19,7 +19,11 @@ internal static class JavaNumbers
 
         if (!T.IsFinite(value) || T.IsZero(value))
         {
-            text.WriteSpan(T.IsNaN(value) ? "NaN"u8 : T.IsZero(value) ? "0.0"u8 : "Infinity"u8);
+            text.WriteSpan(
+                T.IsNaN(value) ? "NaN"u8
+                : T.IsZero(value) ? "0.0"u8
+                : "Infinity"u8
+            );
             return;
         }
 

@@ -12,8 +12,11 @@ internal static class JsonText
 {
     private const int MaxNumberBytes = 40;
 
-    private static readonly SearchValues<byte> Escaped =
-        SearchValues.Create([.. Enumerable.Range(0, ' ').Select(control => (byte)control), (byte)'"', (byte)'\\']);
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+        .. Enumerable.Range(0, ' ').Select(control => (byte)control),
+        (byte)'"',
+        (byte)'\\',
+    ]);
 
     /// <summary>Returns a JSON string, for a fragment that is computed once.</summary>
     public static string Quote(string text)
@@ -76,7 +79,8 @@ internal static class JsonText
     /// <summary>Replaces each character beyond U+FFFF in a finished document with the escapes of its surrogate pair.</summary>
     public static void EscapeSurrogates(this ByteWriter json)
     {
-        const int RawBytes = 4, EscapedBytes = 12;
+        const int RawBytes = 4,
+            EscapedBytes = 12;
         Span<char> pair = stackalloc char[2];
         for (var at = 0; json.Written[at..].IndexOfAnyInRange((byte)0xF0, (byte)0xF4) is >= 0 and var next; at += EscapedBytes)
         {

@@ -53,24 +53,29 @@ internal sealed class BinlogFiles(MySqlSession session)
             }
         }
 
-        return GetNumber(files[0]) <= GetNumber(stored) + 1 ? null
+        return GetNumber(files[0]) <= GetNumber(stored) + 1
+            ? null
             : $"{host} has purged the binlog files between {stored} and {files[0]}, which had no transaction with a GTID. If gtid_mode was "
-            + $"off in the meantime, {ServerHistory.ResetRemedy}.";
+                + $"off in the meantime, {ServerHistory.ResetRemedy}.";
     }
 
     private static long GetNumber(string file) =>
         long.TryParse(file.AsSpan(file.LastIndexOf('.') + 1), CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    private static ConnectException CreateGapError(SourceHost host, string file, SourcePosition position) => new(
-        $"{host} logged transactions without GTIDs in {file}, after position '{position}', because gtid_mode was not ON; "
-        + ServerHistory.ResetRemedy);
+    private static ConnectException CreateGapError(SourceHost host, string file, SourcePosition position) =>
+        new(
+            $"{host} logged transactions without GTIDs in {file}, after position '{position}', because gtid_mode was not ON; "
+                + ServerHistory.ResetRemedy
+        );
 
     /// <summary>The stored file name means nothing on another server, so this searches backwards for the position's last GTID.</summary>
     private string? VerifyAfterFailover(GtidPosition position, string first, SourceHost host)
     {
         // The description of a GTID event has the GTID in quotes.
-        if (ReadFirstEvents(first).Find(row => row[2]!.StartsWith("Gtid", StringComparison.Ordinal))?[5]?.Split('\'') is [_, var gtid, ..]
-            && position.ContainsTransaction(gtid))
+        if (
+            ReadFirstEvents(first).Find(row => row[2]!.StartsWith("Gtid", StringComparison.Ordinal))?[5]?.Split('\'') is [_, var gtid, ..]
+            && position.ContainsTransaction(gtid)
+        )
         {
             return null;
         }
@@ -84,9 +89,10 @@ internal sealed class BinlogFiles(MySqlSession session)
             }
         }
 
-        return GetNumber(files[0]) <= 1 ? null
+        return GetNumber(files[0]) <= 1
+            ? null
             : $"{host} has purged the binlog files before {files[0]}, which may have had transactions without GTIDs after position "
-            + $"'{position}'. If gtid_mode was off in the meantime, {ServerHistory.ResetRemedy}.";
+                + $"'{position}'. If gtid_mode was off in the meantime, {ServerHistory.ResetRemedy}.";
     }
 
     /// <summary>Returns whether the last transaction of a file lacks a GTID, or null for a file without transactions.</summary>

@@ -30,15 +30,19 @@ internal sealed class HistoryProbe(ServerConnector connector, MySqlSession contr
             ? new GtidPosition(transactions, found ?? last)
             : throw new ConnectException(
                 $"{connector.Host} has another transaction with GTID {last.Gtid} than the capture has read before position '{position}', "
-                + $"so the server was restored or its binlog was reset; use another host, or {ServerHistory.ResetRemedy}");
+                    + $"so the server was restored or its binlog was reset; use another host, or {ServerHistory.ResetRemedy}"
+            );
     }
 
     // A restored server uses its own GTIDs again, so they come first.
     private LastTransaction? Find(GtidSet transactions)
     {
         var uuid = control.IsMariaDb ? (Guid?)null : Guid.Parse(control.QueryValue("SELECT @@global.server_uuid")!);
-        return transactions.GetLast().OrderByDescending(gtid => control.IsMariaDb ? gtid.ServerId == ServerId : gtid.Source == uuid)
-            .Take(MaxCandidates).Select(gtid => Read(transactions.WithoutLast(gtid), gtid, transactions))
+        return transactions
+            .GetLast()
+            .OrderByDescending(gtid => control.IsMariaDb ? gtid.ServerId == ServerId : gtid.Source == uuid)
+            .Take(MaxCandidates)
+            .Select(gtid => Read(transactions.WithoutLast(gtid), gtid, transactions))
             .FirstOrDefault(last => last is not null);
     }
 

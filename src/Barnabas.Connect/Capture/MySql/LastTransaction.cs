@@ -14,15 +14,18 @@ internal sealed record LastTransaction(GtidSet Before, Gtid Gtid, uint ServerId,
     public static LastTransaction Parse(string text, bool isMariaDb) =>
         text.Split(' ') is [var before, var gtid, var server, var timestamp, var hash]
             ? new LastTransaction(
-                GtidSet.Parse(before, isMariaDb), GtidSet.Parse(gtid, isMariaDb).GetLast().First(),
+                GtidSet.Parse(before, isMariaDb),
+                GtidSet.Parse(gtid, isMariaDb).GetLast().First(),
                 uint.Parse(server, CultureInfo.InvariantCulture),
-                new TransactionDigest(uint.Parse(timestamp, CultureInfo.InvariantCulture), ulong.Parse(hash, CultureInfo.InvariantCulture)))
+                new TransactionDigest(uint.Parse(timestamp, CultureInfo.InvariantCulture), ulong.Parse(hash, CultureInfo.InvariantCulture))
+            )
             : throw new FormatException($"'{text}' does not describe a transaction");
 
     /// <summary>Returns true if another reading of the same GTID has found a different transaction.</summary>
-    public bool Contradicts(LastTransaction other) => ServerId == other.ServerId
-        ? Digest.Timestamp != other.Digest.Timestamp || Digest.Hash != other.Digest.Hash
-        : Digest.Timestamp != other.Digest.Timestamp && Digest.Timestamp != 0 && other.Digest.Timestamp != 0;
+    public bool Contradicts(LastTransaction other) =>
+        ServerId == other.ServerId
+            ? Digest.Timestamp != other.Digest.Timestamp || Digest.Hash != other.Digest.Hash
+            : Digest.Timestamp != other.Digest.Timestamp && Digest.Timestamp != 0 && other.Digest.Timestamp != 0;
 
     public override string ToString() => $"{Before} {Gtid} {ServerId} {Digest.Timestamp} {Digest.Hash}";
 }

@@ -22,8 +22,13 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
     /// The server ID with which the capture reads the binlog. The server disconnects an earlier reader with the same ID, so all
     /// instances of a capture share the ID, and different captures must not. The derived IDs are far above those that people choose.
     /// </summary>
-    public uint ReplicaId { get; } = settings.Source.ServerId ?? (1u << 30) | (XxHash32.HashToUInt32(
-        Encoding.UTF8.GetBytes($"{settings.Name} {settings.Kafka.GetValueOrDefault("bootstrap.servers")}")) >> 2);
+    public uint ReplicaId { get; } =
+        settings.Source.ServerId
+        ?? (1u << 30)
+            | (
+                XxHash32.HashToUInt32(Encoding.UTF8.GetBytes($"{settings.Name} {settings.Kafka.GetValueOrDefault("bootstrap.servers")}"))
+                >> 2
+            );
 
     // GTIDs identify the history itself, so the identity only has to exclude another kind of database.
     private string Identity => _isMariaDb ? "MariaDB" : "MySQL";
@@ -49,8 +54,17 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
             {
                 var connector = new ServerConnector(settings.Source, host);
                 var found = await connector.RunAsync(() => Use(connector, Check, cancellationToken));
-                findings.AddRange(found.Select(finding => hosts.Count == 1 ? finding
-                    : finding with { IsError = finding.IsError && !isFallback, Problem = $"{host}: {finding.Problem}" }));
+                findings.AddRange(
+                    found.Select(finding =>
+                        hosts.Count == 1
+                            ? finding
+                            : finding with
+                            {
+                                IsError = finding.IsError && !isFallback,
+                                Problem = $"{host}: {finding.Problem}",
+                            }
+                    )
+                );
             }
             catch (Exception failure) when (failure is SourceUnavailableException or ConnectException)
             {
@@ -64,18 +78,22 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
 
     public Task<IReadOnlyList<Table>> DescribeTablesAsync(CancellationToken cancellationToken) =>
         TryHostsAsync<IReadOnlyList<Table>>(connector =>
-        Use(connector, session => DescribeTables(session).Select(table => table.ToTable(settings.Tables)).ToList(), cancellationToken));
+            Use(connector, session => DescribeTables(session).Select(table => table.ToTable(settings.Tables)).ToList(), cancellationToken)
+        );
 
     public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
         TryHostsAsync<IReadOnlyList<CatalogObject>>(connector =>
-        Use(connector, session => Catalog.ListObjectsWithColumns(session, settings.Tables), cancellationToken));
+            Use(connector, session => Catalog.ListObjectsWithColumns(session, settings.Tables), cancellationToken)
+        );
 
     public SourcePosition ParsePosition(string text, string? fingerprint = null)
     {
         try
         {
             return new GtidPosition(
-                GtidSet.Parse(text, _isMariaDb), fingerprint is null ? null : LastTransaction.Parse(fingerprint, _isMariaDb));
+                GtidSet.Parse(text, _isMariaDb),
+                fingerprint is null ? null : LastTransaction.Parse(fingerprint, _isMariaDb)
+            );
         }
         catch (FormatException error)
         {
@@ -87,45 +105,62 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
     public Task<SourceCheckpoint> InitializeAsync(CancellationToken cancellationToken) => ResetAsync(null, null, cancellationToken);
 
     public Task<SourceCheckpoint> ResetAsync(
-        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
-        TryHostsAsync(connector => Use(
-        connector,
-        session =>
-        {
-            var start = (GtidPosition?)position ?? new GtidPosition(ServerHistory.ReadEnd(session));
-            var entries = DescribeTables(session).ToDictionary(
-                table => StoredDetails.GetKey(table.Name), table => new StoredDetails(table.Name, table.Columns).Serialize());
-            if (position is null && !_isMariaDb)
-            {
-                entries[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
-            }
+        SourcePosition? position,
+        IReadOnlyDictionary<string, byte[]>? state,
+        CancellationToken cancellationToken
+    ) =>
+        TryHostsAsync(connector =>
+            Use(
+                connector,
+                session =>
+                {
+                    var start = (GtidPosition?)position ?? new GtidPosition(ServerHistory.ReadEnd(session));
+                    var entries = DescribeTables(session)
+                        .ToDictionary(
+                            table => StoredDetails.GetKey(table.Name),
+                            table => new StoredDetails(table.Name, table.Columns).Serialize()
+                        );
+                    if (position is null && !_isMariaDb)
+                    {
+                        entries[BinlogFiles.StateKey] = new BinlogFiles(session).EncodeLast();
+                    }
 
-            var previous = state ?? new Dictionary<string, byte[]>();
-            var columns = new KnownColumns(settings.Tables, previous, new WarningLog())
-                .Reset(Catalog.ListObjectsWithColumns(session, settings.Tables), StoredDetails.ReadAll(previous));
-            var names = previous.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal));
-            foreach (var (key, value) in names.Concat(columns))
-            {
-                entries[key] = value;
-            }
+                    var previous = state ?? new Dictionary<string, byte[]>();
+                    var columns = new KnownColumns(settings.Tables, previous, new WarningLog()).Reset(
+                        Catalog.ListObjectsWithColumns(session, settings.Tables),
+                        StoredDetails.ReadAll(previous)
+                    );
+                    var names = previous.Where(entry => entry.Key.StartsWith(FormerNames.KeyPrefix, StringComparison.Ordinal));
+                    foreach (var (key, value) in names.Concat(columns))
+                    {
+                        entries[key] = value;
+                    }
 
-            var checkpoint = new SourceCheckpoint(Identity, new HistoryProbe(connector, session, cancellationToken).Verify(start), entries);
-            if (position is not null)
-            {
-                // Only a request for the binlog shows whether MariaDB still has the position.
-                Connect(connector, checkpoint, ReplicaId, cancellationToken).Dispose();
-            }
+                    var checkpoint = new SourceCheckpoint(
+                        Identity,
+                        new HistoryProbe(connector, session, cancellationToken).Verify(start),
+                        entries
+                    );
+                    if (position is not null)
+                    {
+                        // Only a request for the binlog shows whether MariaDB still has the position.
+                        Connect(connector, checkpoint, ReplicaId, cancellationToken).Dispose();
+                    }
 
-            return checkpoint;
-        },
-        cancellationToken));
+                    return checkpoint;
+                },
+                cancellationToken
+            )
+        );
 
     public Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, CancellationToken cancellationToken) =>
         ConnectAsync(checkpoint, ReplicaId, cancellationToken);
 
     public Task<IReadOnlyList<string>> DeleteAsync(
-        bool execute, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken) =>
-        Task.FromResult<IReadOnlyList<string>>([]);
+        bool execute,
+        IReadOnlyDictionary<string, byte[]>? state,
+        CancellationToken cancellationToken
+    ) => Task.FromResult<IReadOnlyList<string>>([]);
 
     private static T Use<T>(ServerConnector connector, Func<MySqlSession, T> work, CancellationToken cancellationToken)
     {
@@ -144,12 +179,17 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
 
     private Task<ISourceSession> ConnectAsync(SourceCheckpoint checkpoint, uint replicaId, CancellationToken cancellationToken) =>
         checkpoint.Identity == Identity
-        ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, replicaId, cancellationToken))
-        : throw new ConnectException($"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}");
+            ? TryHostsAsync<ISourceSession>(connector => Connect(connector, checkpoint, replicaId, cancellationToken))
+            : throw new ConnectException(
+                $"the stored position does not belong to {Identity}; correct source, or {ServerHistory.ResetRemedy}"
+            );
 
     private MySqlSourceSession Connect(
-        ServerConnector connector, SourceCheckpoint checkpoint, uint replicaId, CancellationToken cancellationToken) =>
-        new(connector, settings, checkpoint, replicaId, HeartbeatInterval, cancellationToken);
+        ServerConnector connector,
+        SourceCheckpoint checkpoint,
+        uint replicaId,
+        CancellationToken cancellationToken
+    ) => new(connector, settings, checkpoint, replicaId, HeartbeatInterval, cancellationToken);
 
     private List<Finding> Check(MySqlSession session)
     {

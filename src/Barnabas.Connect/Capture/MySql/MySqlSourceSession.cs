@@ -29,8 +29,13 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
 
     /// <summary>Connects, and requests the binlog after the checkpoint. Blocks. The replica ID 0 only verifies the checkpoint.</summary>
     public MySqlSourceSession(
-        ServerConnector connector, CaptureSettings settings, SourceCheckpoint checkpoint, uint replicaId, TimeSpan heartbeatInterval,
-        CancellationToken cancellationToken)
+        ServerConnector connector,
+        CaptureSettings settings,
+        SourceCheckpoint checkpoint,
+        uint replicaId,
+        TimeSpan heartbeatInterval,
+        CancellationToken cancellationToken
+    )
     {
         (_connector, _checkpoint, _replicaId) = (connector, checkpoint, replicaId);
         using var registration = cancellationToken.Register(_closing.Cancel);
@@ -49,12 +54,16 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             _changed = new ChangedTables(settings with { Tables = columns.Filter }, _warnings);
             _context = new StreamContext(connector, _control, columns.Filter, _closing.Token)
             {
-                ServerId = probe.ServerId, Columns = columns, ChangedTables = _changed, Router = new Router(settings),
+                ServerId = probe.ServerId,
+                Columns = columns,
+                ChangedTables = _changed,
+                Router = new Router(settings),
                 HasFingerprint = checkpoint.Position.Fingerprint is not null,
             };
-            _stream = replicaId == 0
-                ? BinlogStream.StartFinite(connector.Open(_closing.Token), Position.ToSet())
-                : BinlogStream.Start(connector.Open(_closing.Token), Position.ToSet(), replicaId, heartbeatInterval);
+            _stream =
+                replicaId == 0
+                    ? BinlogStream.StartFinite(connector.Open(_closing.Token), Position.ToSet())
+                    : BinlogStream.Start(connector.Open(_closing.Token), Position.ToSet(), replicaId, heartbeatInterval);
 
             // The first event only names the file. A server that cannot continue sends an error in its place.
             ReadEvent();
@@ -79,43 +88,55 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
 
     public Task StreamAsync(IChangeSink sink, CancellationToken cancellationToken) =>
         Task.Factory.StartNew(
-            () => Stream(sink, cancellationToken), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => Stream(sink, cancellationToken),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
 
     // The servers discard their binlog by age, regardless of their readers.
-    public void Confirm(SourcePosition position)
-    {
-    }
+    public void Confirm(SourcePosition position) { }
 
     public Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken) => Task.FromResult<long?>(null);
 
     public Task<IReadOnlyList<TableName>> ListTablesAsync(CancellationToken cancellationToken) =>
         RunAsync<IReadOnlyList<TableName>>(
-        () =>
-        {
-            var tables = Catalog.ListTables(_control, _context.Filter);
-            _changed.Check(_control, tables);
-            return tables;
-        },
-        cancellationToken);
+            () =>
+            {
+                var tables = Catalog.ListTables(_control, _context.Filter);
+                _changed.Check(_control, tables);
+                return tables;
+            },
+            cancellationToken
+        );
 
     public Task<IReadOnlyList<CatalogObject>> ListObjectsAsync(CancellationToken cancellationToken) =>
         RunAsync<IReadOnlyList<CatalogObject>>(() => Catalog.ListObjectsWithColumns(_control, _context.Filter), cancellationToken);
 
     public Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
-        IReadOnlyList<TableName> tables, CancellationToken cancellationToken) => RunAsync<IReadOnlyDictionary<TableName, Finding>>(
-        () => SnapshotChecks.FindUnreadable(_control, _context.Filter, tables), cancellationToken);
+        IReadOnlyList<TableName> tables,
+        CancellationToken cancellationToken
+    ) =>
+        RunAsync<IReadOnlyDictionary<TableName, Finding>>(
+            () => SnapshotChecks.FindUnreadable(_control, _context.Filter, tables),
+            cancellationToken
+        );
 
     public Task<IReadOnlyList<Table>> DescribeAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
         RunAsync<IReadOnlyList<Table>>(
-        () => [.. tables.Select(table => Catalog.Describe(_control, table)?.ToTable(_context.Filter)).OfType<Table>()], cancellationToken);
+            () => [.. tables.Select(table => Catalog.Describe(_control, table)?.ToTable(_context.Filter)).OfType<Table>()],
+            cancellationToken
+        );
 
     public Task<ISnapshotView?> OpenSnapshotAsync(IReadOnlyList<TableName> tables, CancellationToken cancellationToken) =>
         RunAsync<ISnapshotView?>(
-        () => ServerHistory.HasPurged(_control, Position.ToSet())
-            // The view would contain transactions that the stream never delivers. The next session reports the gap.
-            ? throw new IOException($"{Server} has purged transactions after position '{Position}'")
-            : SnapshotView.TryOpen(_connector, _context.Columns, tables, _closing.Token),
-        cancellationToken);
+            () =>
+                ServerHistory.HasPurged(_control, Position.ToSet())
+                    // The view would contain transactions that the stream never delivers. The next session reports the gap.
+                    ? throw new IOException($"{Server} has purged transactions after position '{Position}'")
+                    : SnapshotView.TryOpen(_connector, _context.Columns, tables, _closing.Token),
+            cancellationToken
+        );
 
     public void Dispose()
     {
@@ -129,11 +150,12 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         return ValueTask.CompletedTask;
     }
 
-    private Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken) => _connector.RunAsync(() =>
-    {
-        using var registration = cancellationToken.Register(_closing.Cancel);
-        return work();
-    });
+    private Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken) =>
+        _connector.RunAsync(() =>
+        {
+            using var registration = cancellationToken.Register(_closing.Cancel);
+            return work();
+        });
 
     private void Stream(IChangeSink sink, CancellationToken cancellationToken)
     {
@@ -144,7 +166,7 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             _warnings.Attach(sink);
             _context.Columns.Store(sink.SetState);
             sink.HeartbeatAsync(reader.Position).Wait();
-            for (var file = ""; ;)
+            for (var file = ""; ; )
             {
                 if (_files is not null && file != _stream.File)
                 {
@@ -158,7 +180,9 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         {
             throw new ConnectException(
                 $"cannot read {_stream.File} of {Server} after position '{Position}': {error.Message}; correct the cause, and if the "
-                + $"capture stops here again, {ServerHistory.ResetRemedy}", error);
+                    + $"capture stops here again, {ServerHistory.ResetRemedy}",
+                error
+            );
         }
     }
 
@@ -174,11 +198,15 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
             bool Says(string text) => error.Message.Contains(text, StringComparison.OrdinalIgnoreCase);
             throw Says("same server_uuid")
                 ? new SourceUnavailableException(
-                    $"another reader of {Server} uses the server ID {_replicaId}; if this repeats, set a unique source.server.id", error)
-                : Says("purged") || Says("too old") ? ServerHistory.CreatePurgedError(_connector.Host, Position.ToSet(), error)
-                : new ConnectException(
-                    $"{Server} cannot send its binlog after position '{Position}': {error.Message}; use another host, or "
-                    + ServerHistory.ResetRemedy, error);
+                    $"another reader of {Server} uses the server ID {_replicaId}; if this repeats, set a unique source.server.id",
+                    error
+                )
+            : Says("purged") || Says("too old") ? ServerHistory.CreatePurgedError(_connector.Host, Position.ToSet(), error)
+            : new ConnectException(
+                $"{Server} cannot send its binlog after position '{Position}': {error.Message}; use another host, or "
+                    + ServerHistory.ResetRemedy,
+                error
+            );
         }
         catch (Exception error) when (error is IOException or MySqlServerException)
         {

@@ -18,8 +18,13 @@ internal sealed class ServerConnector(SourceSettings settings, SourceHost host)
     {
         var options = new MySqlSessionOptions
         {
-            Host = Host.Host, Port = Host.Port, Tls = Host.Tls, User = settings.User, Password = settings.Password,
-            CaFile = settings.CaFile, AllowPublicKeyRetrieval = settings.AllowPublicKeyRetrieval,
+            Host = Host.Host,
+            Port = Host.Port,
+            Tls = Host.Tls,
+            User = settings.User,
+            Password = settings.Password,
+            CaFile = settings.CaFile,
+            AllowPublicKeyRetrieval = settings.AllowPublicKeyRetrieval,
         };
         var session = MySqlSession.Open(options, cancellationToken);
         try
@@ -35,9 +40,10 @@ internal sealed class ServerConnector(SourceSettings settings, SourceHost host)
                 : "max_execution_time=0";
             session.Execute(
                 "SET SESSION sql_mode='ALLOW_INVALID_DATES', time_zone='+00:00', autocommit=1, completion_type=0, sql_big_selects=1, "
-                + $"sql_select_limit={ulong.MaxValue}, sql_quote_show_create=1, character_set_results=binary, lock_wait_timeout=30, "
-                + $"character_set_client=utf8mb4, collation_connection=utf8mb4_general_ci, wait_timeout={IdleTimeoutSeconds}, "
-                + $"net_write_timeout={IdleTimeoutSeconds}, {limits}");
+                    + $"sql_select_limit={ulong.MaxValue}, sql_quote_show_create=1, character_set_results=binary, lock_wait_timeout=30, "
+                    + $"character_set_client=utf8mb4, collation_connection=utf8mb4_general_ci, wait_timeout={IdleTimeoutSeconds}, "
+                    + $"net_write_timeout={IdleTimeoutSeconds}, {limits}"
+            );
             return session;
         }
         catch
@@ -51,42 +57,50 @@ internal sealed class ServerConnector(SourceSettings settings, SourceHost host)
     public static bool IsServerFailure(Exception error) =>
         error is IOException or MySqlServerException or MySqlSetupException or BinlogException;
 
-    public Exception Convert(Exception error) => error switch
-    {
-        IOException => new SourceUnavailableException(error.Message, error),
-        MySqlServerException { IsTransient: true } => new SourceUnavailableException($"{Host}: {error.Message}", error),
-        MySqlServerException { Code: ErrorCodes.AccessDenied } =>
-            new ConnectException($"{Host}: {error.Message}; check the user in source and source.password", error),
-        MySqlServerException => new ConnectException($"{Host}: {error.Message}; run 'barnabas capture check' for the remedy", error),
-        _ => new ConnectException(error.Message, error),
-    };
+    public Exception Convert(Exception error) =>
+        error switch
+        {
+            IOException => new SourceUnavailableException(error.Message, error),
+            MySqlServerException { IsTransient: true } => new SourceUnavailableException($"{Host}: {error.Message}", error),
+            MySqlServerException { Code: ErrorCodes.AccessDenied } => new ConnectException(
+                $"{Host}: {error.Message}; check the user in source and source.password",
+                error
+            ),
+            MySqlServerException => new ConnectException($"{Host}: {error.Message}; run 'barnabas capture check' for the remedy", error),
+            _ => new ConnectException(error.Message, error),
+        };
 
     /// <summary>Runs blocking calls of sessions on a dedicated thread, and converts their failures.</summary>
-    public Task<T> RunAsync<T>(Func<T> work) => Task.Factory.StartNew(
-        () =>
+    public Task<T> RunAsync<T>(Func<T> work) =>
+        Task.Factory.StartNew(
+            () =>
+            {
+                try
+                {
+                    return work();
+                }
+                catch (Exception error) when (IsServerFailure(error))
+                {
+                    throw Convert(error);
+                }
+            },
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
+
+    /// <summary>Runs blocking calls of an existing session. Cancellation closes the session.</summary>
+    public Task<T> RunAsync<T>(MySqlSession session, Func<T> work, CancellationToken cancellationToken) =>
+        RunAsync(() =>
         {
+            using var registration = cancellationToken.Register(session.Dispose);
             try
             {
                 return work();
             }
-            catch (Exception error) when (IsServerFailure(error))
+            catch (IOException) when (cancellationToken.IsCancellationRequested)
             {
-                throw Convert(error);
+                throw new OperationCanceledException(cancellationToken);
             }
-        },
-        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
-    /// <summary>Runs blocking calls of an existing session. Cancellation closes the session.</summary>
-    public Task<T> RunAsync<T>(MySqlSession session, Func<T> work, CancellationToken cancellationToken) => RunAsync(() =>
-    {
-        using var registration = cancellationToken.Register(session.Dispose);
-        try
-        {
-            return work();
-        }
-        catch (IOException) when (cancellationToken.IsCancellationRequested)
-        {
-            throw new OperationCanceledException(cancellationToken);
-        }
-    });
+        });
 }

@@ -11,8 +11,11 @@ internal static class ServerHistory
     public const string ResetRemedy = "run 'barnabas capture reset FILE --to snapshot --execute' to read the tables again";
 
     /// <summary>Returns every transaction that the server has logged, including those that it has purged.</summary>
-    public static GtidSet ReadEnd(MySqlSession session) => GtidSet.Parse(
-        session.QueryValue(session.IsMariaDb ? "SELECT @@global.gtid_binlog_pos" : "SELECT @@global.gtid_executed")!, session.IsMariaDb);
+    public static GtidSet ReadEnd(MySqlSession session) =>
+        GtidSet.Parse(
+            session.QueryValue(session.IsMariaDb ? "SELECT @@global.gtid_binlog_pos" : "SELECT @@global.gtid_executed")!,
+            session.IsMariaDb
+        );
 
     /// <summary>Returns true if MySQL has discarded transactions after the position. MariaDB reports that only in its stream.</summary>
     public static bool HasPurged(MySqlSession session, GtidSet position) =>
@@ -27,7 +30,8 @@ internal static class ServerHistory
         {
             throw new ConnectException(
                 $"{host} lacks transactions that the capture has already read: the capture is at '{position}', and the server is at "
-                + $"'{ReadEnd(session)}'; use another host, or wait if this one is a lagging replica; after a restore, {ResetRemedy}");
+                    + $"'{ReadEnd(session)}'; use another host, or wait if this one is a lagging replica; after a restore, {ResetRemedy}"
+            );
         }
 
         if (HasPurged(session, position))
@@ -47,8 +51,8 @@ internal static class ServerHistory
 
         // A replica that was restored from a backup has logged nothing in an idle domain, but can continue where the backup ended.
         var applied = Split(session.QueryValue("SELECT IF(@@global.log_slave_updates, @@global.gtid_slave_pos, '')")!).ToList();
-        return Split($"{position}").All(
-            last => applied.Contains(last) || logged.Exists(other => other.Origin == last.Origin && other.Number >= last.Number));
+        return Split($"{position}")
+            .All(last => applied.Contains(last) || logged.Exists(other => other.Origin == last.Origin && other.Number >= last.Number));
 
         static IEnumerable<(string Origin, ulong Number)> Split(string gtids) =>
             from gtid in gtids.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)

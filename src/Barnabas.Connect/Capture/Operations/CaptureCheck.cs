@@ -105,10 +105,13 @@ internal sealed class CaptureCheck(CaptureSettings settings)
         {
             if ((Topics[name] = await control.FindTopicAsync(name, cancellationToken)) is { } topic && topic.Partitions < needed)
             {
-                Findings.Add(new Finding(
-                    IsError: true,
-                    $"the routing needs {needed} partitions, but the topic {name} has {topic.Partitions}; add partitions to the topic, "
-                    + "or lower the count in the canal.mq.* settings"));
+                Findings.Add(
+                    new Finding(
+                        IsError: true,
+                        $"the routing needs {needed} partitions, but the topic {name} has {topic.Partitions}; add partitions to the topic, "
+                            + "or lower the count in the canal.mq.* settings"
+                    )
+                );
             }
         }
 

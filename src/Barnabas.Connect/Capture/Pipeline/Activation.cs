@@ -64,9 +64,11 @@ internal sealed class Activation
     }
 
     /// <summary>Warns in place of a snapshot that <c>snapshot</c> forbids.</summary>
-    public void WarnOfOmittedSnapshot(TableName table, string cause) => Log.Warning(
-        $"{cause}, and snapshot is {Settings.Snapshot.ToString().ToLowerInvariant()}. To read the table, run: "
-        + $"barnabas capture snapshot {Settings.Name} {table}");
+    public void WarnOfOmittedSnapshot(TableName table, string cause) =>
+        Log.Warning(
+            $"{cause}, and snapshot is {Settings.Snapshot.ToString().ToLowerInvariant()}. To read the table, run: "
+                + $"barnabas capture snapshot {Settings.Name} {table}"
+        );
 
     /// <summary>Logs the problems of the filter that are new, after tables have changed, and returns all of its errors.</summary>
     public List<Finding> RepeatFilterCheck(IReadOnlyList<CatalogObject> objects)
@@ -147,7 +149,8 @@ internal sealed class Activation
         var source = state.HasCheckpoint ? Source.WithState(state.ReadSourceState()) : Source;
         List<Finding> findings =
         [
-            .. await source.CheckAsync(cancellationToken), .. check.CheckFilter(await source.ListObjectsAsync(cancellationToken)),
+            .. await source.CheckAsync(cancellationToken),
+            .. check.CheckFilter(await source.ListObjectsAsync(cancellationToken)),
             .. check.CheckFormat(),
         ];
 

@@ -25,14 +25,10 @@ internal sealed class CaptureControl : IAsyncDisposable
     private readonly TopicCatalog _topics;
 
     public CaptureControl(string name, Action<ClientOptions> configure)
-        : this(new KafkaClients(ConnectorKind.Capture, name, configure))
-    {
-    }
+        : this(new KafkaClients(ConnectorKind.Capture, name, configure)) { }
 
     public CaptureControl(CaptureSettings settings)
-        : this(new KafkaClients(ConnectorKind.Capture, settings.Name, settings.Kafka))
-    {
-    }
+        : this(new KafkaClients(ConnectorKind.Capture, settings.Name, settings.Kafka)) { }
 
     private CaptureControl(KafkaClients clients)
     {
@@ -48,10 +44,12 @@ internal sealed class CaptureControl : IAsyncDisposable
     /// <summary>Returns null if the capture does not exist.</summary>
     public async Task<CaptureReport?> DescribeAsync(CancellationToken cancellationToken) =>
         await ReadStableAsync(cancellationToken) is { } state
-        ? new CaptureReport(
-            state.ReadStatus() ?? new CaptureStatus(), await Election.CountInstancesAsync(_admin, _clients, cancellationToken),
-            [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)])
-        : null;
+            ? new CaptureReport(
+                state.ReadStatus() ?? new CaptureStatus(),
+                await Election.CountInstancesAsync(_admin, _clients, cancellationToken),
+                [.. GetCapturedTables(state).Select(table => table.Name.ToString()).Order(StringComparer.Ordinal)]
+            )
+            : null;
 
     /// <summary>Returns the committed state, which is empty if the capture does not exist.</summary>
     public async Task<StoredState> ReadStateAsync(CancellationToken cancellationToken) =>
@@ -59,7 +57,11 @@ internal sealed class CaptureControl : IAsyncDisposable
 
     /// <summary>Returns the data topics that have lost records, as the next start would report them.</summary>
     public async Task<List<Finding>> CheckTailsAsync(
-        StoredState state, CaptureSettings settings, IChangeEncoder encoder, CancellationToken cancellationToken)
+        StoredState state,
+        CaptureSettings settings,
+        IChangeEncoder encoder,
+        CancellationToken cancellationToken
+    )
     {
         List<Finding> findings = [];
         var log = new ConnectLog(_ => { }, warning => findings.Add(new Finding(false, warning.TrimEnd('.'))));
@@ -79,7 +81,10 @@ internal sealed class CaptureControl : IAsyncDisposable
         var known = GetCapturedTables(state);
         var requested = tables.SelectMany(name => Find(known, name)).Distinct().ToList();
         await StateTopic.RequestAsync(
-            _clients, requested.Select(table => StateRecords.Write(StoredTable.Repeat(table.Name))), cancellationToken);
+            _clients,
+            requested.Select(table => StateRecords.Write(StoredTable.Repeat(table.Name))),
+            cancellationToken
+        );
     }
 
     /// <summary>Moves a stopped capture to <c>snapshot</c>, <c>now</c> or a position, and returns the new position.</summary>
@@ -114,11 +119,15 @@ internal sealed class CaptureControl : IAsyncDisposable
 
         var stored = new StoredCheckpoint(start.Identity, start.Position.ToString(), previous?.Sequence ?? 0)
         {
-            SkipsSnapshot = !repeats && (previous?.SkipsSnapshot ?? true), Fingerprint = start.Position.Fingerprint,
+            SkipsSnapshot = !repeats && (previous?.SkipsSnapshot ?? true),
+            Fingerprint = start.Position.Fingerprint,
         };
         var status = new CaptureStatus
         {
-            Phase = CapturePhase.Stopped, UpdatedMs = WallClock.NowMs, Position = stored.Position, Sequence = stored.Sequence,
+            Phase = CapturePhase.Stopped,
+            UpdatedMs = WallClock.NowMs,
+            Position = stored.Position,
+            Sequence = stored.Sequence,
             Snapshot = tables.GetProgress(),
         };
         tables.WriteChanges(writer);
@@ -168,7 +177,9 @@ internal sealed class CaptureControl : IAsyncDisposable
         catch (BarnabasException joined) when (joined.Error == ErrorCode.NonEmptyGroup)
         {
             throw new ConnectException(
-                $"The state of {_clients.Name} is deleted, but an instance has started meanwhile. Stop that instance.", joined);
+                $"The state of {_clients.Name} is deleted, but an instance has started meanwhile. Stop that instance.",
+                joined
+            );
         }
 
         return [.. objects, .. state];
@@ -191,18 +202,24 @@ internal sealed class CaptureControl : IAsyncDisposable
 
         var nearest = NearestName.Find(name, known.Select(table => table.Name.ToString()))
             ?? known.Find(table => table.Table == name)?.Name.ToString();
-        throw new ConnectException($"The capture {_clients.Name} has no table {name}. "
-            + (nearest is null ? "Name a captured table as DATABASE.TABLE or SCHEMA.TABLE." : $"Did you mean {nearest}?"));
+        throw new ConnectException(
+            $"The capture {_clients.Name} has no table {name}. "
+                + (nearest is null ? "Name a captured table as DATABASE.TABLE or SCHEMA.TABLE." : $"Did you mean {nearest}?")
+        );
     }
 
     private async Task<StoredState?> ReadStableAsync(CancellationToken cancellationToken) =>
         await StateTopic.ReadStableAsync(_admin, _clients, cancellationToken) is { } entries ? new StoredState(entries) : null;
 
     /// <summary>Takes the place of the active instance, so that an instance that starts during a change stands by.</summary>
-    private Task ExcludeInstancesAsync(Election election, CancellationToken cancellationToken) => election.WaitAsync(
-        () => throw new ConnectException(
-            $"The capture {_clients.Name} is running: an instance has just started. Stop every instance first."),
-        cancellationToken);
+    private Task ExcludeInstancesAsync(Election election, CancellationToken cancellationToken) =>
+        election.WaitAsync(
+            () =>
+                throw new ConnectException(
+                    $"The capture {_clients.Name} is running: an instance has just started. Stop every instance first."
+                ),
+            cancellationToken
+        );
 
     private async Task ThrowIfRunningAsync(CancellationToken cancellationToken)
     {
@@ -210,7 +227,8 @@ internal sealed class CaptureControl : IAsyncDisposable
         {
             throw new ConnectException(
                 $"The capture {_clients.Name} is running ({Plural.Format(instances, "instance")}). Stop every instance "
-                + "first. An instance that was killed counts as running for 10 seconds.");
+                    + "first. An instance that was killed counts as running for 10 seconds."
+            );
         }
     }
 }

@@ -15,9 +15,14 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
 
     public PipelineLimits Limits { get; init; } = new();
 
-    public CaptureStatus Status => _status.Current is var status && status.Phase is CapturePhase.Streaming or CapturePhase.Snapshot
-        && _runner is { IsStalled: true }
-            ? status with { Phase = CapturePhase.Retrying, LastError = "Kafka does not respond", LastErrorMs = WallClock.NowMs }
+    public CaptureStatus Status =>
+        _status.Current is var status && status.Phase is CapturePhase.Streaming or CapturePhase.Snapshot && _runner is { IsStalled: true }
+            ? status with
+            {
+                Phase = CapturePhase.Retrying,
+                LastError = "Kafka does not respond",
+                LastErrorMs = WallClock.NowMs,
+            }
             : status;
 
     /// <inheritdoc cref="InstanceRunner.RunAsync"/>
@@ -49,7 +54,16 @@ internal sealed class CapturePipeline(CaptureSettings settings, ISource source, 
     Task IConnector.RunActiveAsync(Admin admin, TransactionWriter writer, StateReader state, CancellationToken cancellationToken) =>
         new Activation
         {
-            Settings = settings, Source = source, Encoder = encoder, Limits = Limits, Log = log, Status = _status, Admin = admin,
-            Clients = _clients, Topics = new TopicCatalog(admin, _clients), Writer = writer, State = state,
+            Settings = settings,
+            Source = source,
+            Encoder = encoder,
+            Limits = Limits,
+            Log = log,
+            Status = _status,
+            Admin = admin,
+            Clients = _clients,
+            Topics = new TopicCatalog(admin, _clients),
+            Writer = writer,
+            State = state,
         }.RunAsync(cancellationToken);
 }

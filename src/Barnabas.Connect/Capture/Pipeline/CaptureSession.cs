@@ -34,8 +34,13 @@ internal sealed class CaptureSession : IChangeSink
 
     /// <summary>Prepares a session. It cancels <paramref name="ending"/> when it fails, and ends when that is cancelled.</summary>
     public CaptureSession(
-        Activation activation, ISourceSession source, StoredState state, StoredCheckpoint stored, SourcePosition position,
-        CancellationTokenSource ending)
+        Activation activation,
+        ISourceSession source,
+        StoredState state,
+        StoredCheckpoint stored,
+        SourcePosition position,
+        CancellationTokenSource ending
+    )
     {
         (_activation, _source, _stored, _ending) = (activation, source, stored, ending);
 
@@ -81,8 +86,11 @@ internal sealed class CaptureSession : IChangeSink
         }
 
         await Task.WhenAll(
-            RunPartAsync(() => _source.StreamAsync(this, cancellationToken)), RunPartAsync(() => _discovery.RunAsync(cancellationToken)),
-            RunPartAsync(() => TendAsync(cancellationToken)), RunPartAsync(() => _snapshots.RunAsync(cancellationToken)));
+            RunPartAsync(() => _source.StreamAsync(this, cancellationToken)),
+            RunPartAsync(() => _discovery.RunAsync(cancellationToken)),
+            RunPartAsync(() => TendAsync(cancellationToken)),
+            RunPartAsync(() => _snapshots.RunAsync(cancellationToken))
+        );
         _snapshots.Dispose();
         var isConsistent = !_activation.Writer.IsBroken && !_committer.HasUnfinishedChanges && !_snapshots.IsReading;
         if (isConsistent && (_committer.HasWork || _committer.HasAdvanced))
@@ -94,9 +102,10 @@ internal sealed class CaptureSession : IChangeSink
     }
 
     /// <summary>Returns where the session is, for the message of a failure.</summary>
-    public string DescribePosition() => _split.TransactionId is { } id
-        ? $"The capture stopped in transaction {id}, after position {_committer.Position}."
-        : $"The capture stopped at position {_committer.Position}.";
+    public string DescribePosition() =>
+        _split.TransactionId is { } id
+            ? $"The capture stopped in transaction {id}, after position {_committer.Position}."
+            : $"The capture stopped at position {_committer.Position}.";
 
     public async ValueTask BeginAsync(string transactionId)
     {
@@ -236,11 +245,15 @@ internal sealed class CaptureSession : IChangeSink
         foreach (var (table, cause) in _stagedSnapshots)
         {
             // Canal's consumers have just executed the swap with an empty copy. Only a snapshot returns the rows that the capture omitted.
-            if (cause == SnapshotCause.WorkingTableDelivered
-                && _activation.Settings is { Format: CaptureFormat.Canal, Snapshot: SnapshotMode.Never })
+            if (
+                cause == SnapshotCause.WorkingTableDelivered
+                && _activation.Settings is { Format: CaptureFormat.Canal, Snapshot: SnapshotMode.Never }
+            )
             {
-                Warn($"The capture reads {table} although snapshot is never, because an online schema change leaves consumers that "
-                    + "execute DDL an empty table. If no consumer executes DDL, add the working tables to tables.exclude.");
+                Warn(
+                    $"The capture reads {table} although snapshot is never, because an online schema change leaves consumers that "
+                        + "execute DDL an empty table. If no consumer executes DDL, add the working tables to tables.exclude."
+                );
                 _tables.Refill(table);
                 _snapshots.Restart(table);
             }

@@ -36,9 +36,14 @@ internal sealed record SnapshotProgress(int TablesDone, int TablesPending, strin
 /// <param name="UnavailableValues">The TOAST values that were replaced by a placeholder.</param>
 internal record struct CaptureTotals(long Changes, long SnapshotRows, long Bytes, long Oversized, long UnavailableValues)
 {
-    public readonly CaptureTotals Add(CaptureTotals other) => new(
-        Changes + other.Changes, SnapshotRows + other.SnapshotRows, Bytes + other.Bytes, Oversized + other.Oversized,
-        UnavailableValues + other.UnavailableValues);
+    public readonly CaptureTotals Add(CaptureTotals other) =>
+        new(
+            Changes + other.Changes,
+            SnapshotRows + other.SnapshotRows,
+            Bytes + other.Bytes,
+            Oversized + other.Oversized,
+            UnavailableValues + other.UnavailableValues
+        );
 }
 
 /// <summary>The status of a capture. The active instance stores it in the state topic with each commit. Immutable.</summary>

@@ -6,8 +6,14 @@ namespace Barnabas.Connect.Capture.Pipeline;
 
 /// <summary>Decides when to commit, and commits the records with the state that describes them. Owned by a session's gate.</summary>
 internal sealed class Committer(
-    Activation activation, ISourceSession source, StoredCheckpoint stored, SourcePosition position, Publisher publisher,
-    SnapshotLedger tables, SplitTracker split)
+    Activation activation,
+    ISourceSession source,
+    StoredCheckpoint stored,
+    SourcePosition position,
+    Publisher publisher,
+    SnapshotLedger tables,
+    SplitTracker split
+)
 {
     private readonly PipelineLimits _limits = activation.Limits;
     private SourcePosition _committed = position;
@@ -42,9 +48,13 @@ internal sealed class Committer(
         publisher.Bytes >= _limits.SplitAfterBytes || (_isOpen && Environment.TickCount64 - _openedMs >= _limits.SplitAfterMs);
 
     /// <summary>True if a commit is due between two database transactions.</summary>
-    public bool IsDue => (Environment.TickCount64 - _committedMs) is var ageMs && (HasWork
-        ? ageMs >= _limits.CommitIntervalMs
-        : ageMs >= _limits.StatusIntervalMs || (ageMs >= _limits.IdleIntervalMs && (HasAdvanced || WaitingTimestampUs != 0)));
+    public bool IsDue =>
+        (Environment.TickCount64 - _committedMs) is var ageMs
+        && (
+            HasWork
+                ? ageMs >= _limits.CommitIntervalMs
+                : ageMs >= _limits.StatusIntervalMs || (ageMs >= _limits.IdleIntervalMs && (HasAdvanced || WaitingTimestampUs != 0))
+        );
 
     /// <summary>Notes that the open transaction has content.</summary>
     public void MarkOpen()
@@ -69,19 +79,32 @@ internal sealed class Committer(
         var progress = tables.GetProgress();
         var timestampUs = WaitingTimestampUs != 0 ? WaitingTimestampUs : ChangeTimestampUs;
         var lagMs = timestampUs == 0 ? 0 : Math.Max(0, WallClock.NowMs - (timestampUs / 1000));
-        CaptureStatus Advance(CaptureStatus status) => status with
-        {
-            Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming, UpdatedMs = WallClock.NowMs,
-            Server = source.Server, Position = text, Sequence = publisher.Sequence, LagMs = lagMs, Snapshot = progress,
-            Totals = status.Totals.Add(added), Commits = status.Commits + 1,
-        };
+        CaptureStatus Advance(CaptureStatus status) =>
+            status with
+            {
+                Phase = progress.TablesPending > 0 ? CapturePhase.Snapshot : CapturePhase.Streaming,
+                UpdatedMs = WallClock.NowMs,
+                Server = source.Server,
+                Position = text,
+                Sequence = publisher.Sequence,
+                LagMs = lagMs,
+                Snapshot = progress,
+                Totals = status.Totals.Add(added),
+                Commits = status.Commits + 1,
+            };
 
         var writer = activation.Writer;
         tables.WriteChanges(writer);
-        writer.SetState(StateRecords.CheckpointKey, StateRecords.Write(new StoredCheckpoint(stored.Identity, text, publisher.Sequence)
-        {
-            Split = split.GetCounts(), Fingerprint = Position.Fingerprint,
-        }));
+        writer.SetState(
+            StateRecords.CheckpointKey,
+            StateRecords.Write(
+                new StoredCheckpoint(stored.Identity, text, publisher.Sequence)
+                {
+                    Split = split.GetCounts(),
+                    Fingerprint = Position.Fingerprint,
+                }
+            )
+        );
         var current = Advance(activation.Status.Current);
         _storedErrors = current.ToleratedErrors;
         writer.SetState(StateTopic.StatusKey, StateRecords.Write(current));

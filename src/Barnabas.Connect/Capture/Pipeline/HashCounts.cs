@@ -53,12 +53,13 @@ internal sealed class HashCounts(int runLength = 1 << 19) : IDisposable
     private long Search(long low, ulong hash)
     {
         Span<byte> bytes = stackalloc byte[EntryBytes];
-        for (var high = low + runLength - 1; low <= high;)
+        for (var high = low + runLength - 1; low <= high; )
         {
             var middle = (low + high) / 2;
-            var entry = RandomAccess.Read(_file!.SafeFileHandle, bytes, middle * EntryBytes) == EntryBytes
-                ? MemoryMarshal.Read<Entry>(bytes)
-                : throw new EndOfStreamException();
+            var entry =
+                RandomAccess.Read(_file!.SafeFileHandle, bytes, middle * EntryBytes) == EntryBytes
+                    ? MemoryMarshal.Read<Entry>(bytes)
+                    : throw new EndOfStreamException();
             if (entry.Hash == hash)
             {
                 return entry.Count;

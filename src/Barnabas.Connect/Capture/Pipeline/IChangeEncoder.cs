@@ -49,6 +49,10 @@ internal interface IRecordWriter
 
     /// <summary>Copies a record. An empty key or value is null, and an empty header name means no header.</summary>
     void Write(
-        int partition, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
-        ReadOnlySpan<byte> headerName = default, ReadOnlySpan<byte> headerValue = default);
+        int partition,
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> value,
+        ReadOnlySpan<byte> headerName = default,
+        ReadOnlySpan<byte> headerValue = default
+    );
 }

@@ -53,8 +53,12 @@ internal sealed class KeylessRows(Change first) : IDisposable
         {
             _hasFailed |= !IsComplete(change.Table, change.After);
         }
-        else if (_early.Count >= MaxEarlyRows || !IsComplete(change.Table, change.Before)
-            || (change.After is not null && !IsComplete(change.Table, change.After)) || !TryRemove(change, out early))
+        else if (
+            _early.Count >= MaxEarlyRows
+            || !IsComplete(change.Table, change.Before)
+            || (change.After is not null && !IsComplete(change.Table, change.After))
+            || !TryRemove(change, out early)
+        )
         {
             return false;
         }
@@ -108,8 +112,11 @@ internal sealed class KeylessRows(Change first) : IDisposable
         }
     }
 
-    private bool IsComplete(Table table, Row? row) => row is not null && table.Columns.Length == _table.Columns.Length
-        && Enumerable.Range(0, table.Columns.Length)
+    private bool IsComplete(Table table, Row? row) =>
+        row is not null
+        && table.Columns.Length == _table.Columns.Length
+        && Enumerable
+            .Range(0, table.Columns.Length)
             .All(slot => _table.Columns[slot].IsExcluded || row.GetKind(slot) is not (ValueKind.Absent or ValueKind.Unavailable));
 
     private ulong GetHash(Row row)

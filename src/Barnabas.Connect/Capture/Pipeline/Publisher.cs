@@ -109,7 +109,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
         {
             activation.Log.Warning(
                 $"The capture writes no TRUNCATE for {change.Table.Name}, because Canal's consumers could apply it after the later rows of "
-                + $"other partitions of {topic.Layout.Name}. These consumers keep any rows that the table no longer has.");
+                    + $"other partitions of {topic.Layout.Name}. These consumers keep any rows that the table no longer has."
+            );
             return;
         }
 
@@ -122,7 +123,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
         {
             throw new ConnectException(
                 $"A record of {change.Table.Name} has no key, but the topic {topic.Layout.Name} is compacted. "
-                + "Set cleanup.policy=delete on the topic.");
+                    + "Set cleanup.policy=delete on the topic."
+            );
         }
 
         _records.SendTo(activation.Writer, topic.Layout.Name, Tails);
@@ -149,15 +151,19 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
     {
         var isRow = change.Kind is not (ChangeKind.Truncate or ChangeKind.Ddl);
         var key = isRow ? _encoder.DescribeKey(change) : null;
-        var subject = !isRow ? "A statement" : key is null ? "A row"
+        var subject =
+            !isRow ? "A statement"
+            : key is null ? "A row"
             : $"The row {(key.Length > MaxKeyCharacters ? key[..MaxKeyCharacters] + "..." : key)}";
         var setting = limit == _producerLimit.Bytes ? _producerLimit.Key : $"max.message.bytes of the topic {topic.Layout.Name}";
-        var problem = $"{subject} of {change.Table.Name} needs {_records.LargestBytes + BatchHeaderBytes} bytes, "
+        var problem =
+            $"{subject} of {change.Table.Name} needs {_records.LargestBytes + BatchHeaderBytes} bytes, "
             + $"but {setting} is {(limit == _producerLimit.Bytes ? limit : topic.MaxMessageBytes)}.";
         if (!isRow || !activation.Settings.OversizeKeyOnly)
         {
             throw new ConnectException(
-                $"{problem} Raise that limit{(isRow ? ", list the large column in columns.exclude, or set oversize=key-only" : "")}.");
+                $"{problem} Raise that limit{(isRow ? ", list the large column in columns.exclude, or set oversize=key-only" : "")}."
+            );
         }
 
         Encode(change, topic, keyOnly: true);

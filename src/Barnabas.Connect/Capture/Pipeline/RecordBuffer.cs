@@ -41,15 +41,20 @@ internal sealed class RecordBuffer : IRecordWriter
     }
 
     public void Write(
-        int partition, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value,
-        ReadOnlySpan<byte> headerName = default, ReadOnlySpan<byte> headerValue = default)
+        int partition,
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> value,
+        ReadOnlySpan<byte> headerName = default,
+        ReadOnlySpan<byte> headerValue = default
+    )
     {
         var start = Bytes;
         _bytes.WriteSpan(key);
         _bytes.WriteSpan(value);
         Span<byte> digits = stackalloc byte[20];
         NextSequence++.TryFormat(digits, out var length, default, CultureInfo.InvariantCulture);
-        var headers = AddHeader("barnabas.seq"u8, digits[..length])
+        var headers =
+            AddHeader("barnabas.seq"u8, digits[..length])
             + (headerName.IsEmpty ? 0 : AddHeader(headerName, headerValue))
             + (_isOversized ? AddHeader("barnabas.oversize"u8, "key-only"u8) : 0);
         _entries.Add(new Entry(partition, key.Length, value.Length, headers, Bytes - start));
@@ -63,14 +68,18 @@ internal sealed class RecordBuffer : IRecordWriter
         var sequence = NextSequence - _entries.Count;
         foreach (var entry in _entries)
         {
-            var sent = writer.Send(topic, entry.Partition, new SerializedRecord
-            {
-                Key = entry.KeyBytes == 0 ? OptionalBytes.Null : rest[..entry.KeyBytes],
-                Value = entry.ValueBytes == 0 ? OptionalBytes.Null : rest.Slice(entry.KeyBytes, entry.ValueBytes),
-                Headers = rest[(entry.KeyBytes + entry.ValueBytes)..entry.Bytes],
-                HeaderCount = entry.Headers,
-                TimestampMs = NowUs / 1000,
-            });
+            var sent = writer.Send(
+                topic,
+                entry.Partition,
+                new SerializedRecord
+                {
+                    Key = entry.KeyBytes == 0 ? OptionalBytes.Null : rest[..entry.KeyBytes],
+                    Value = entry.ValueBytes == 0 ? OptionalBytes.Null : rest.Slice(entry.KeyBytes, entry.ValueBytes),
+                    Headers = rest[(entry.KeyBytes + entry.ValueBytes)..entry.Bytes],
+                    HeaderCount = entry.Headers,
+                    TimestampMs = NowUs / 1000,
+                }
+            );
             tails.OnSent(topic, entry.Partition, sent, sequence++);
             rest = rest[entry.Bytes..];
         }

@@ -10,8 +10,8 @@ internal sealed class SettingsCheck(CaptureSettings settings, StoredState state)
     private readonly StoredSettings? _previous = state.ReadSettings();
 
     /// <summary>Returns the entry that a start stores once it has passed the checks.</summary>
-    public static StoredSettings CreateEntry(CaptureSettings settings) => new(
-        [.. settings.Tables.ExcludedTables.Concat(settings.Tables.ExcludedColumns).Select(pattern => pattern.Text)], settings.Format);
+    public static StoredSettings CreateEntry(CaptureSettings settings) =>
+        new([.. settings.Tables.ExcludedTables.Concat(settings.Tables.ExcludedColumns).Select(pattern => pattern.Text)], settings.Format);
 
     /// <summary>Returns the entry after a reset. The skipped log may have renamed a column, so the exclusions count as new.</summary>
     public static StoredSettings CreateResetEntry(StoredState state) =>
@@ -29,7 +29,9 @@ internal sealed class SettingsCheck(CaptureSettings settings, StoredState state)
             yield return state.HasRun && _previous?.Format != CaptureFormat.Canal
                 ? new Finding(false, "the file has keys of Canal, but the capture writes Debezium's envelope; add format=debezium")
                 : new Finding(
-                    true, "the file has keys of Canal but no format; add format=canal for Canal's flat messages, or format=debezium");
+                    true,
+                    "the file has keys of Canal but no format; add format=canal for Canal's flat messages, or format=debezium"
+                );
         }
     }
 }

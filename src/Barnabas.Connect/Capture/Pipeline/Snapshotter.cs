@@ -11,8 +11,15 @@ namespace Barnabas.Connect.Capture.Pipeline;
 /// added table. Owned by a session's gate, which <see cref="RunAsync"/> holds only for each turn.
 /// </summary>
 internal sealed class Snapshotter(
-    Activation activation, ISourceSession source, SemaphoreSlim gate, SemaphoreSlim sourceTurn, SnapshotLedger tables, Publisher publisher,
-    Committer committer, SplitTracker split) : IDisposable
+    Activation activation,
+    ISourceSession source,
+    SemaphoreSlim gate,
+    SemaphoreSlim sourceTurn,
+    SnapshotLedger tables,
+    Publisher publisher,
+    Committer committer,
+    SplitTracker split
+) : IDisposable
 {
     private const int TablesPerView = 32;
     private const int TurnMs = 20;
@@ -81,8 +88,10 @@ internal sealed class Snapshotter(
     public async Task WaitForAdmissionAsync(Change change, CancellationToken cancellationToken)
     {
         Change? early = null;
-        while (!(_keyless?.Name == change.Table.Name && _keyless.TryApply(change, out early))
-            && _guard.GetWaitMs(change, split.TransactionId!) is > 0 and var waitMs)
+        while (
+            !(_keyless?.Name == change.Table.Name && _keyless.TryApply(change, out early))
+            && _guard.GetWaitMs(change, split.TransactionId!) is > 0 and var waitMs
+        )
         {
             // The finished changes and the growing lag must reach Kafka, although the stream is within a transaction.
             committer.WaitingTimestampUs = change.TimestampUs;
@@ -135,7 +144,8 @@ internal sealed class Snapshotter(
             if (!isUsable && !_hasWarned)
             {
                 activation.Log.Warning(
-                    $"The snapshot of {names[0]} waits for a long transaction or a lock. The capture streams meanwhile.");
+                    $"The snapshot of {names[0]} waits for a long transaction or a lock. The capture streams meanwhile."
+                );
             }
 
             _hasWarned = !isUsable;
@@ -350,8 +360,11 @@ internal sealed class Snapshotter(
         gate.Release();
 
         // These reads race with the stream. A stale value only changes the length of the pause.
-        while (!_isStreamWaiting && Environment.TickCount64 < endsMs
-            && (gate.CurrentCount == 0 || split.TransactionId is not null || position != committer.Position))
+        while (
+            !_isStreamWaiting
+            && Environment.TickCount64 < endsMs
+            && (gate.CurrentCount == 0 || split.TransactionId is not null || position != committer.Position)
+        )
         {
             position = committer.Position;
             await Task.Delay(2, cancellationToken);

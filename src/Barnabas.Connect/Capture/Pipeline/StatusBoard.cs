@@ -8,7 +8,8 @@ internal sealed class StatusBoard
     private const int MaxToleratedErrors = 20;
 
     private readonly Lock _lock = new();
-    private string[] _tableErrors = [], _snapshotErrors = [];
+    private string[] _tableErrors = [],
+        _snapshotErrors = [];
     private volatile CaptureStatus _current = new() { Instance = InstanceRunner.InstanceName, UpdatedMs = WallClock.NowMs };
 
     public CaptureStatus Current => _current;
@@ -22,26 +23,33 @@ internal sealed class StatusBoard
     }
 
     /// <summary>Replaces the tolerated errors of the tables and the filter.</summary>
-    public void SetTableErrors(IEnumerable<string> errors) => Update(status =>
-    {
-        _tableErrors = [.. errors];
-        return WithToleratedErrors(status);
-    });
+    public void SetTableErrors(IEnumerable<string> errors) =>
+        Update(status =>
+        {
+            _tableErrors = [.. errors];
+            return WithToleratedErrors(status);
+        });
 
     /// <summary>Replaces the tolerated errors of the snapshots.</summary>
-    public void SetSnapshotErrors(IEnumerable<string> errors) => Update(status =>
-    {
-        _snapshotErrors = [.. errors];
-        return WithToleratedErrors(status);
-    });
+    public void SetSnapshotErrors(IEnumerable<string> errors) =>
+        Update(status =>
+        {
+            _snapshotErrors = [.. errors];
+            return WithToleratedErrors(status);
+        });
 
     public void SetPhase(CapturePhase phase) => Update(status => status with { Phase = phase });
 
-    public void SetError(CapturePhase phase, string message) => Update(status => status with
-    {
-        Phase = phase, LastError = message, LastErrorMs = WallClock.NowMs,
-        Retries = status.Retries + (phase == CapturePhase.Retrying ? 1 : 0),
-    });
+    public void SetError(CapturePhase phase, string message) =>
+        Update(status =>
+            status with
+            {
+                Phase = phase,
+                LastError = message,
+                LastErrorMs = WallClock.NowMs,
+                Retries = status.Retries + (phase == CapturePhase.Retrying ? 1 : 0),
+            }
+        );
 
     // Each commit stores the status, so the list is limited. An unchanged list keeps its instance, and causes no commit.
     private CaptureStatus WithToleratedErrors(CaptureStatus status)
@@ -54,6 +62,9 @@ internal sealed class StatusBoard
 
         return errors.SequenceEqual(status.ToleratedErrors ?? [])
             ? status
-            : status with { ToleratedErrors = errors.Length > 0 ? errors : null };
+            : status with
+            {
+                ToleratedErrors = errors.Length > 0 ? errors : null,
+            };
     }
 }

@@ -57,8 +57,9 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
     {
         if (Interlocked.Exchange(ref _listing, null) is { } listing)
         {
-            tables.AddListed(
-                listing.Tables, skipsSnapshot, table => activation.WarnOfOmittedSnapshot(table, $"The table {table} has returned"));
+            tables.AddListed(listing.Tables, skipsSnapshot, table =>
+                activation.WarnOfOmittedSnapshot(table, $"The table {table} has returned")
+            );
 
             // A listing that began before a statement may lack the table that the statement created.
             if (listing.Statements == Volatile.Read(ref _statements))

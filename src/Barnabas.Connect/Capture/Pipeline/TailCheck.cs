@@ -34,8 +34,10 @@ internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog lo
         var captured = state.ReadTables().Where(table => table.Stage != TableStage.Gone).Select(table => table.Name).ToList();
         var tablesByTopic = captured.ToLookup(table => GetTopic(table, ChangeKind.Insert));
         var topics = captured.Select(table => GetTopic(table, ChangeKind.Ddl)).Concat(tablesByTopic.Select(topic => topic.Key)).ToHashSet();
-        return (await FindLostAsync(tails.FindAll(tail => topics.Contains(tail.Topic)), cancellationToken))
-            .ConvertAll(tail => new LostTail(tail, [.. tablesByTopic[tail.Topic]]));
+        return (await FindLostAsync(tails.FindAll(tail => topics.Contains(tail.Topic)), cancellationToken)).ConvertAll(tail => new LostTail(
+            tail,
+            [.. tablesByTopic[tail.Topic]]
+        ));
     }
 
     /// <summary>Returns the tails whose records are missing or aborted. Retention and compaction do not count as a loss.</summary>
@@ -61,7 +63,8 @@ internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog lo
         {
             log.Warning(
                 "The capture cannot verify that its last records are committed, which a failover of Kafka can undo. Grant its principal "
-                + "Read on the data topics.");
+                    + "Read on the data topics."
+            );
         }
 
         return lost;
@@ -84,8 +87,10 @@ internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog lo
         List<StoredTail> lost = [];
         foreach (var tail in missing.Where(tail => tail.Offset >= starts[GetPartition(tail)]))
         {
-            if (stored.GetValueOrDefault(tail) is not null
-                || await TopicLookup.FindAsync(admin, tail.Topic, cancellationToken) is not { IsCompacted: true })
+            if (
+                stored.GetValueOrDefault(tail) is not null
+                || await TopicLookup.FindAsync(admin, tail.Topic, cancellationToken) is not { IsCompacted: true }
+            )
             {
                 lost.Add(tail);
             }
@@ -99,14 +104,18 @@ internal sealed class TailCheck(Admin admin, KafkaClients clients, ConnectLog lo
     /// retention has removed, or that the open transaction of another producer hides.
     /// </summary>
     private async Task<IReadOnlyDictionary<StoredTail, long?>> ReadAsync(
-        List<StoredTail> tails, ConsumerIsolationLevel isolation, CancellationToken cancellationToken)
+        List<StoredTail> tails,
+        ConsumerIsolationLevel isolation,
+        CancellationToken cancellationToken
+    )
     {
         var options = clients.ConfigureConsumer();
         options.IsolationLevel = isolation;
         await using var consumer = new Consumer<byte[]?, byte[]?>(options);
         var starts = await admin.Topics.GetBeginningOffsetsAsync(tails.ConvertAll(GetPartition), cancellationToken);
         var ends = await Task.WhenAll(tails.Select(tail => consumer.GetEndOffsetAsync(GetPartition(tail), cancellationToken)));
-        var wanted = tails.Where((tail, i) => tail.Offset >= starts[GetPartition(tail)] && tail.Offset < ends[i])
+        var wanted = tails
+            .Where((tail, i) => tail.Offset >= starts[GetPartition(tail)] && tail.Offset < ends[i])
             .ToDictionary(GetPartition);
         var sequences = new ConcurrentDictionary<StoredTail, long?>(wanted.Values.Select(tail => KeyValuePair.Create(tail, (long?)null)));
         consumer.Assign([.. wanted.Keys]);

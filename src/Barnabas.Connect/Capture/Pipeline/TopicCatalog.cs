@@ -28,7 +28,8 @@ internal sealed class TopicCatalog(Admin admin, KafkaClients clients)
         return topic.Layout.Partitions < route.Partitions
             ? throw new ConnectException(
                 $"The topic {route.Name} has {Plural.Format(topic.Layout.Partitions, "partition")}, but the routing needs "
-                + $"{route.Partitions}. Add partitions to the topic, or lower the count in the canal.mq.* settings.")
+                    + $"{route.Partitions}. Add partitions to the topic, or lower the count in the canal.mq.* settings."
+            )
             : topic;
     }
 

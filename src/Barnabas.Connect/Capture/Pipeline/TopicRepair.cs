@@ -10,8 +10,11 @@ internal sealed class TopicRepair(Activation activation)
     /// <exception cref="ConnectException">Records are missing, and <c>snapshot</c> forbids reading their table again.</exception>
     public async Task<bool> RunAsync(StoredState state, CancellationToken cancellationToken)
     {
-        var losses = await new TailCheck(activation.Admin, activation.Clients, activation.Log)
-            .FindLossesAsync(state, activation.Encoder, cancellationToken);
+        var losses = await new TailCheck(activation.Admin, activation.Clients, activation.Log).FindLossesAsync(
+            state,
+            activation.Encoder,
+            cancellationToken
+        );
         if (losses.Count == 0)
         {
             return false;
@@ -36,14 +39,19 @@ internal sealed class TopicRepair(Activation activation)
         foreach (var (tail, tables) in losses.DistinctBy(loss => loss.Tail.Topic))
         {
             var isRepaired = tables.TrueForAll(table => ledger.TryRepeat(table));
-            var outcome = !isRepaired
-                ? "Run 'barnabas capture reset FILE --to snapshot --execute' to read the tables again. To continue without the records, "
-                    + $"use --to '{state.ReadCheckpoint()!.Position}'"
+            var outcome =
+                !isRepaired
+                    ? "Run 'barnabas capture reset FILE --to snapshot --execute' to read the tables again. To continue without the "
+                        + $"records, use --to '{state.ReadCheckpoint()!.Position}'"
                 : tables.Count == 0 ? "The topic may lack DDL statements"
                 : $"The capture takes a new snapshot of {string.Join(", ", tables)}";
-            findings.Add(new Finding(
-                !isRepaired, $"Partition {tail.Partition} of the topic {tail.Topic} lacks the record that the capture committed at offset "
-                + $"{tail.Offset}. A failover of Kafka has lost records, or the topic was deleted. {outcome}"));
+            findings.Add(
+                new Finding(
+                    !isRepaired,
+                    $"Partition {tail.Partition} of the topic {tail.Topic} lacks the record that the capture committed at offset "
+                        + $"{tail.Offset}. A failover of Kafka has lost records, or the topic was deleted. {outcome}"
+                )
+            );
         }
 
         return findings;

@@ -10,11 +10,15 @@ internal sealed class UnreadableTables(Activation activation, SnapshotLedger tab
     private readonly Dictionary<TableName, (string Error, long RetryMs)> _waiting = [];
 
     /// <summary>Returns the pending tables to try now. Those that have not failed come first.</summary>
-    public IEnumerable<TableName> SelectDue() => tables.Pending.Where(table => !_waiting.ContainsKey(table)).Concat(
-        from entry in _waiting
-        where entry.Value.RetryMs <= Environment.TickCount64 && tables[entry.Key].Stage == TableStage.Pending
-        orderby entry.Value.RetryMs
-        select entry.Key);
+    public IEnumerable<TableName> SelectDue() =>
+        tables
+            .Pending.Where(table => !_waiting.ContainsKey(table))
+            .Concat(
+                from entry in _waiting
+                where entry.Value.RetryMs <= Environment.TickCount64 && tables[entry.Key].Stage == TableStage.Pending
+                orderby entry.Value.RetryMs
+                select entry.Key
+            );
 
     /// <summary>Applies the result of a check of some tables.</summary>
     public void Update(IEnumerable<TableName> tried, IReadOnlyDictionary<TableName, Finding> problems)

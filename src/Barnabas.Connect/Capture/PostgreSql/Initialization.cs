@@ -16,7 +16,11 @@ namespace Barnabas.Connect.Capture.PostgreSql;
 /// <param name="names">The capture's objects.</param>
 /// <param name="state">The stored state, or null before the first start.</param>
 internal sealed class Initialization(
-    QueryConnection connection, CaptureSettings settings, ObjectNames names, IReadOnlyDictionary<string, byte[]>? state)
+    QueryConnection connection,
+    CaptureSettings settings,
+    ObjectNames names,
+    IReadOnlyDictionary<string, byte[]>? state
+)
 {
     /// <summary>The entry of the state with the name of the slot that the capture created. Otherwise it has a dash.</summary>
     private const string SlotKey = "slot";
@@ -35,8 +39,11 @@ internal sealed class Initialization(
         if (state?.GetValueOrDefault(SlotKey) is { } created)
         {
             // Another server may have another program's slot with a name that the user chose.
-            return Ascii.Equals(created, names.Slot) && (names.IsSlotDerived
-                || (await IdentifyAsync(cancellationToken)).SystemId == Encoding.ASCII.GetString(state.GetValueOrDefault(ServerKey, [])));
+            return Ascii.Equals(created, names.Slot)
+                && (
+                    names.IsSlotDerived
+                    || (await IdentifyAsync(cancellationToken)).SystemId == Encoding.ASCII.GetString(state.GetValueOrDefault(ServerKey, []))
+                );
         }
 
         // A release without the entry created a slot, but source.slot may have changed since then.
@@ -88,14 +95,21 @@ internal sealed class Initialization(
         ownsSlot |= position is null;
         if (position is null)
         {
-            await using QueryConnection patient =
-                await QueryConnection.OpenAsync(connection.Endpoint, SlotCreationTimeout, cancellationToken);
+            await using QueryConnection patient = await QueryConnection.OpenAsync(
+                connection.Endpoint,
+                SlotCreationTimeout,
+                cancellationToken
+            );
             position = await new ReplicationSlot(patient, names).CreateAsync(cancellationToken);
         }
 
         Dictionary<string, byte[]> entries = new(
-            tables.Select(KnownTables.CreateEntry).Concat(KnownPartitions.CreateEntries(tables)).Concat(_scope.CreateEntries())
-                .Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? []))
+            tables
+                .Select(KnownTables.CreateEntry)
+                .Concat(KnownPartitions.CreateEntries(tables))
+                .Concat(_scope.CreateEntries())
+                .Concat(state?.Where(entry => KnownNames.IsEntry(entry.Key)) ?? [])
+        )
         {
             [ServerHistory.TimelineKey] = ServerHistory.EncodeTimeline(server),
             [SlotKey] = Encoding.ASCII.GetBytes(ownsSlot ? names.Slot : "-"),
@@ -113,8 +127,12 @@ internal sealed class Initialization(
 
     /// <summary>Returns the position from which the existing slot continues, or null if a new slot is needed.</summary>
     private async Task<LsnPosition?> ReuseOrDropSlotAsync(
-        Publication publication, ReplicationSystemIdentification server, bool keepsPending, bool ownsSlot,
-        CancellationToken cancellationToken)
+        Publication publication,
+        ReplicationSystemIdentification server,
+        bool keepsPending,
+        bool ownsSlot,
+        CancellationToken cancellationToken
+    )
     {
         await _slot.WaitForReleaseAsync(cancellationToken);
         if (await _slot.ReadAsync(cancellationToken) is not { } slot)

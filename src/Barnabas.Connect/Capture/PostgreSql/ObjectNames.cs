@@ -22,7 +22,8 @@ internal sealed class ObjectNames
         if (Slot.Length is 0 or > MaxLength || !Slot.All(IsSlotCharacter) || char.IsAsciiDigit(Slot[0]))
         {
             throw new ConnectException(
-                $"source.slot is '{Slot}'. Use at most {MaxLength} lowercase letters, digits and underscores, and start with a letter.");
+                $"source.slot is '{Slot}'. Use at most {MaxLength} lowercase letters, digits and underscores, and start with a letter."
+            );
         }
     }
 

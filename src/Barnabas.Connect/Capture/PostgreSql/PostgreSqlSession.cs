@@ -27,12 +27,19 @@ internal sealed class PostgreSqlSession : ISourceSession
     private TimeSpan _snapshotWait = Endpoint.LockTimeout;
 
     private PostgreSqlSession(
-        QueryConnection connection, WalConnection wal, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint)
+        QueryConnection connection,
+        WalConnection wal,
+        CaptureSettings settings,
+        ObjectNames names,
+        SourceCheckpoint checkpoint
+    )
     {
         (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
         var start = (LsnPosition)checkpoint.Position;
-        _start = start.Last?.Publication == names.Publication ? start
-            : new LsnPosition(start.Value, new LastCommit(start.Value, 0, names.Publication));
+        _start =
+            start.Last?.Publication == names.Publication
+                ? start
+                : new LsnPosition(start.Value, new LastCommit(start.Value, 0, names.Publication));
         _scope = CatalogScope.Create(settings, names, checkpoint.State, _warnings);
         _known = new KnownTables(checkpoint.State, settings.TakesSnapshots);
         _partitions = new KnownPartitions(connection, checkpoint.State, settings.Name);
@@ -44,8 +51,12 @@ internal sealed class PostgreSqlSession : ISourceSession
 
     /// <summary>Verifies that the server can continue from a checkpoint. The session then owns the connection.</summary>
     public static async Task<PostgreSqlSession> OpenAsync(
-        QueryConnection connection, CaptureSettings settings, ObjectNames names, SourceCheckpoint checkpoint,
-        CancellationToken cancellationToken)
+        QueryConnection connection,
+        CaptureSettings settings,
+        ObjectNames names,
+        SourceCheckpoint checkpoint,
+        CancellationToken cancellationToken
+    )
     {
         var slot = new ReplicationSlot(connection, names);
         await slot.EvictPredecessorAsync(cancellationToken);
@@ -60,7 +71,8 @@ internal sealed class PostgreSqlSession : ISourceSession
             };
             LsnPosition confirmed = await slot.VerifyAsync(session._start, cancellationToken);
             await session.RunDecodingAsync(
-                ServerHistory.VerifyLastCommitAsync(connection.Endpoint, names, confirmed, session._start, cancellationToken));
+                ServerHistory.VerifyLastCommitAsync(connection.Endpoint, names, confirmed, session._start, cancellationToken)
+            );
             wal.Subscribe(names, session._start);
             return session;
         }
@@ -81,7 +93,8 @@ internal sealed class PostgreSqlSession : ISourceSession
 
         var relations = new RelationCache(_connection, _scope, _known);
         await RunDecodingAsync(
-            new ChangeStream(_wal, relations, _known, _partitions, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken));
+            new ChangeStream(_wal, relations, _known, _partitions, _scope.Names, sink, _warnings, _start).RunAsync(cancellationToken)
+        );
     }
 
     public void Confirm(SourcePosition position) => _wal.Confirm((LsnPosition)position);
@@ -100,11 +113,14 @@ internal sealed class PostgreSqlSession : ISourceSession
         await new TableCatalog(_connection, _scope).ListObjectsAsync(cancellationToken);
 
     public async Task<IReadOnlyDictionary<TableName, Finding>> FindUnreadableAsync(
-        IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+        IReadOnlyList<TableName> tables,
+        CancellationToken cancellationToken
+    )
     {
         var publication = new Publication(_connection, _settings, _scope);
         return (await new TableCatalog(_connection, _scope).ListAsync(tables.Contains, cancellationToken))
-            .Select(table => (table.Name, Problem: publication.CheckSnapshot(table))).Where(table => table.Problem is not null)
+            .Select(table => (table.Name, Problem: publication.CheckSnapshot(table)))
+            .Where(table => table.Problem is not null)
             .ToDictionary(table => table.Name, table => table.Problem!);
     }
 
@@ -125,8 +141,8 @@ internal sealed class PostgreSqlSession : ISourceSession
             _snapshotWait = TimeSpan.FromTicks(Math.Min(2 * _snapshotWait.Ticks, MaxSnapshotWait.Ticks));
             _warnings.Warn("The snapshot waits for open write transactions to end. See pg_stat_activity and pg_prepared_xacts.");
         }
-        catch (SourceUnavailableException failure) when (CallGuard.HasState(
-            failure, PostgresErrorCodes.ConfigurationLimitExceeded, PostgresErrorCodes.TooManyConnections))
+        catch (SourceUnavailableException failure)
+            when (CallGuard.HasState(failure, PostgresErrorCodes.ConfigurationLimitExceeded, PostgresErrorCodes.TooManyConnections))
         {
             _warnings.Warn($"The snapshot waits for a free replication slot or connection. {failure.Message}");
         }
@@ -137,8 +153,7 @@ internal sealed class PostgreSqlSession : ISourceSession
     public async Task<long?> GetRetainedBytesAsync(CancellationToken cancellationToken) =>
         (await new ReplicationSlot(_connection, _names).ReadAsync(cancellationToken))?.RetainedBytes;
 
-    public async ValueTask DisposeAsync() =>
-        await Task.WhenAll(_wal.DisposeAsync().AsTask(), _connection.DisposeAsync().AsTask());
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_wal.DisposeAsync().AsTask(), _connection.DisposeAsync().AsTask());
 
     private async Task RunDecodingAsync(Task decoding)
     {
@@ -148,8 +163,11 @@ internal sealed class PostgreSqlSession : ISourceSession
         }
         catch (ConnectException failure) when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedObject))
         {
-            throw new ConnectException($"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
-                + $"{_start}, or the publication is newer than that position. {Remedies.Reset}", failure);
+            throw new ConnectException(
+                $"Replication slot {_names.Slot} or publication {_names.Publication} was dropped after position "
+                    + $"{_start}, or the publication is newer than that position. {Remedies.Reset}",
+                failure
+            );
         }
     }
 }

@@ -27,8 +27,8 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
 
     private string Comment => $"Maintained by barnabas capture {settings.Name}";
 
-    private string Options => $"{Operations}, publish_via_partition_root = true"
-        + (connection.Version.Major >= 18 ? ", publish_generated_columns = stored" : "");
+    private string Options =>
+        $"{Operations}, publish_via_partition_root = true" + (connection.Version.Major >= 18 ? ", publish_generated_columns = stored" : "");
 
     private string CreateSql =>
         $"CREATE PUBLICATION {Quote(Name)} WITH ({Options})"
@@ -45,8 +45,11 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         {
             findings.InsertRange(0, CheckDefinition(definition, tables));
         }
-        else if (!IsManaged || findings.Count > 0
-            || await connection.QueryValueAsync("SELECT has_database_privilege(current_database(), 'CREATE')", cancellationToken) != "t")
+        else if (
+            !IsManaged
+            || findings.Count > 0
+            || await connection.QueryValueAsync("SELECT has_database_privilege(current_database(), 'CREATE')", cancellationToken) != "t"
+        )
         {
             findings.Insert(0, new Finding(true, $"publication {Name} does not exist", CreateSql));
         }
@@ -129,9 +132,15 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
 
     private bool CanCover(CatalogTable table) => table.Membership is not null || (IsManaged && table.IsOwned && table.CanUseSchema);
 
-    private Finding DescribeUnpublished(CatalogTable table) => new(
-        true, $"table {table.Name} is not in publication {Name}{(IsManaged ? ", and only the table's owner can add it" : "")}",
-        GetAddSql(table)) { IsTolerable = true };
+    private Finding DescribeUnpublished(CatalogTable table) =>
+        new(
+            true,
+            $"table {table.Name} is not in publication {Name}{(IsManaged ? ", and only the table's owner can add it" : "")}",
+            GetAddSql(table)
+        )
+        {
+            IsTolerable = true,
+        };
 
     private string GetAddSql(CatalogTable table) => $"ALTER PUBLICATION {Quote(Name)} ADD TABLE {table.Sql}";
 
@@ -156,8 +165,11 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
 
         if (!definition.IsViaRoot && tables.Find(table => table.IsPartitioned) is { } partitioned)
         {
-            yield return new(true, $"publication {Name} publishes the partitions of table {partitioned.Name} as separate tables",
-                $"{alter} (publish_via_partition_root = true)");
+            yield return new(
+                true,
+                $"publication {Name} publishes the partitions of table {partitioned.Name} as separate tables",
+                $"{alter} (publish_via_partition_root = true)"
+            );
         }
     }
 
@@ -168,7 +180,9 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
             SELECT c.oid, n.nspname, c.relname FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid
             JOIN pg_class c ON c.oid = r.prrelid JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE p.pubname = {Literal(Name)} AND has_schema_privilege(n.oid, 'USAGE')
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
 
         // A table that has lost its replica identity leaves the publication, so that the application can update it again.
         List<CatalogTable> wanted = tables.FindAll(IsPublishable);
@@ -176,12 +190,10 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         (TableName Table, string Sql)[] changes =
         [
             .. from row in members
-               where !oids.Contains(row[0])
-               let table = new TableName(row[1], row[2])
-               select (table, $"ALTER PUBLICATION {Quote(Name)} DROP TABLE ONLY {Quote(table)}"),
-            .. from table in wanted
-               where table.Membership is null && CanCover(table)
-               select (table.Name, GetAddSql(table)),
+            where !oids.Contains(row[0])
+            let table = new TableName(row[1], row[2])
+            select (table, $"ALTER PUBLICATION {Quote(Name)} DROP TABLE ONLY {Quote(table)}"),
+            .. from table in wanted where table.Membership is null && CanCover(table) select (table.Name, GetAddSql(table)),
         ];
         foreach ((TableName table, string sql) in changes)
         {
@@ -189,9 +201,16 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
             {
                 await connection.QueryAsync(sql, cancellationToken);
             }
-            catch (Exception failure) when (CallGuard.HasState(
-                failure, PostgresErrorCodes.LockNotAvailable, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName,
-                PostgresErrorCodes.UndefinedObject, PostgresErrorCodes.DuplicateObject))
+            catch (Exception failure)
+                when (CallGuard.HasState(
+                        failure,
+                        PostgresErrorCodes.LockNotAvailable,
+                        PostgresErrorCodes.UndefinedTable,
+                        PostgresErrorCodes.InvalidSchemaName,
+                        PostgresErrorCodes.UndefinedObject,
+                        PostgresErrorCodes.DuplicateObject
+                    )
+                )
             {
                 warn($"Publication {Name} cannot be changed while another session alters table {table}. The capture retries.");
             }
@@ -200,12 +219,18 @@ internal sealed class Publication(QueryConnection connection, CaptureSettings se
         return changes.Length > 0;
     }
 
-    private async Task<Definition?> ReadAsync(CancellationToken cancellationToken) => await connection.QueryAsync(
-        $"""
-        SELECT obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE'),
-            pubinsert AND pubupdate AND pubdelete AND pubtruncate, pubviaroot
-        FROM pg_publication WHERE pubname = {Literal(Name)}
-        """, cancellationToken) is [var row] ? new Definition(row[0], row[1] == "t", row[2] == "t", row[3] == "t") : null;
+    private async Task<Definition?> ReadAsync(CancellationToken cancellationToken) =>
+        await connection.QueryAsync(
+            $"""
+            SELECT obj_description(oid, 'pg_publication'), pg_has_role(pubowner, 'USAGE'),
+                pubinsert AND pubupdate AND pubdelete AND pubtruncate, pubviaroot
+            FROM pg_publication WHERE pubname = {Literal(Name)}
+            """,
+            cancellationToken
+        )
+            is [var row]
+            ? new Definition(row[0], row[1] == "t", row[2] == "t", row[3] == "t")
+            : null;
 
     private sealed record Definition(string Comment, bool IsOwned, bool HasAllOperations, bool IsViaRoot);
 }

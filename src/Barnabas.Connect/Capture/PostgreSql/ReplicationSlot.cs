@@ -15,30 +15,44 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
     private readonly string _name = Literal(names.Slot);
 
     /// <summary>Returns the slot's state, or null if it does not exist.</summary>
-    public async Task<State?> ReadAsync(CancellationToken cancellationToken) => await connection.QueryAsync(
-        $"""
-        SELECT plugin = 'pgoutput' AND database = current_database(), active_pid,
-            wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, confirmed_flush_lsn,
-            pg_current_wal_lsn() - restart_lsn
-        FROM pg_replication_slots s WHERE slot_name = {_name}
-        """, cancellationToken) is [var row]
-        ? new State(
-            row[0] == "t", row[1] == "" ? null : row[1], row[2] == "t", row[3] == "" ? null : LsnPosition.Parse(row[3]),
-            row[4] == "" ? null : Math.Max(long.Parse(row[4], CultureInfo.InvariantCulture), 0))
-        : null;
+    public async Task<State?> ReadAsync(CancellationToken cancellationToken) =>
+        await connection.QueryAsync(
+            $"""
+            SELECT plugin = 'pgoutput' AND database = current_database(), active_pid,
+                wal_status = 'lost' OR to_jsonb(s) ->> 'invalidation_reason' IS NOT NULL, confirmed_flush_lsn,
+                pg_current_wal_lsn() - restart_lsn
+            FROM pg_replication_slots s WHERE slot_name = {_name}
+            """,
+            cancellationToken
+        )
+            is [var row]
+            ? new State(
+                row[0] == "t",
+                row[1] == "" ? null : row[1],
+                row[2] == "t",
+                row[3] == "" ? null : LsnPosition.Parse(row[3]),
+                row[4] == "" ? null : Math.Max(long.Parse(row[4], CultureInfo.InvariantCulture), 0)
+            )
+            : null;
 
     /// <summary>Returns the error for a slot of this name that has another purpose.</summary>
     public Finding DescribeForeign() =>
         new(true, $"replication slot {names.Slot} belongs to another database or plug-in; set source.slot to another name");
 
     /// <summary>Returns the error for a slot that the capture did not create, and from which it cannot continue.</summary>
-    public Finding DescribeUnusable(State slot) => slot.IsInvalidated
-        ? new Finding(
-            true, $"replication slot {names.Slot} is invalidated, and the capture drops only a slot that it created",
-            $"SELECT pg_drop_replication_slot({_name})")
-        : new Finding(
-            true, $"replication slot {names.Slot} exists, but publication {names.Publication} does not, so the slot's pending changes "
-            + "cannot be read; set source.publication to the publication of the slot's previous reader, or set source.slot to a new name");
+    public Finding DescribeUnusable(State slot) =>
+        slot.IsInvalidated
+            ? new Finding(
+                true,
+                $"replication slot {names.Slot} is invalidated, and the capture drops only a slot that it created",
+                $"SELECT pg_drop_replication_slot({_name})"
+            )
+            : new Finding(
+                true,
+                $"replication slot {names.Slot} exists, but publication {names.Publication} does not, so the slot's pending changes "
+                    + "cannot be read; set source.publication to the publication of the slot's previous reader, "
+                    + "or set source.slot to a new name"
+            );
 
     /// <summary>Creates the slot, which waits for the open transactions, and returns the position from which it delivers changes.</summary>
     public async Task<LsnPosition> CreateAsync(CancellationToken cancellationToken)
@@ -47,14 +61,20 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         string failover = connection.Version.Major >= 17 ? ", failover => true" : "";
         try
         {
-            return LsnPosition.Parse(await connection.QueryValueAsync(
-                $"SELECT lsn FROM pg_create_logical_replication_slot({_name}, 'pgoutput'{failover})", cancellationToken));
+            return LsnPosition.Parse(
+                await connection.QueryValueAsync(
+                    $"SELECT lsn FROM pg_create_logical_replication_slot({_name}, 'pgoutput'{failover})",
+                    cancellationToken
+                )
+            );
         }
         catch (SourceUnavailableException failure) when (CallGuard.HasState(failure, Npgsql.PostgresErrorCodes.LockNotAvailable))
         {
             throw new SourceUnavailableException(
                 $"Replication slot {names.Slot} cannot be created until the open write transactions end. "
-                + "See pg_stat_activity and pg_prepared_xacts.", failure);
+                    + "See pg_stat_activity and pg_prepared_xacts.",
+                failure
+            );
         }
     }
 
@@ -97,8 +117,10 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         };
         if (problem is not null)
         {
-            throw new ConnectException($"The changes after position {position} are not available: replication slot {names.Slot} at "
-                + $"{connection.Endpoint} {problem}. {Remedies.Reset}");
+            throw new ConnectException(
+                $"The changes after position {position} are not available: replication slot {names.Slot} at "
+                    + $"{connection.Endpoint} {problem}. {Remedies.Reset}"
+            );
         }
 
         return slot!.Confirmed!;
@@ -109,11 +131,17 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
         for (long start = Stopwatch.GetTimestamp(); ; await Task.Delay(ReleaseInterval, cancellationToken))
         {
             // The signal is repeated, because a process with a full socket blocks again while it reports the first one.
-            bool hasPredecessor = evict && (await connection.QueryAsync(
-                $"""
-                SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = {Literal(names.Application)}
-                    AND usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
-                """, cancellationToken)).Count > 0;
+            bool hasPredecessor =
+                evict
+                && (
+                    await connection.QueryAsync(
+                        $"""
+                        SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = {Literal(names.Application)}
+                            AND usename = session_user AND datname = current_database() AND pid <> pg_backend_pid()
+                        """,
+                        cancellationToken
+                    )
+                ).Count > 0;
             string? holder = (await ReadAsync(cancellationToken))?.ActiveProcess;
             bool isLate = Stopwatch.GetElapsedTime(start) > ReleaseTimeout;
             if (holder is null && (!hasPredecessor || isLate))
@@ -125,7 +153,8 @@ internal sealed class ReplicationSlot(QueryConnection connection, ObjectNames na
             {
                 throw new SourceUnavailableException(
                     $"Replication slot {names.Slot} is in use by process {holder} at {connection.Endpoint}. Stop the program that reads "
-                    + "it. If that is another capture with the same name, rename this capture.");
+                        + "it. If that is another capture with the same name, rename this capture."
+                );
             }
         }
     }

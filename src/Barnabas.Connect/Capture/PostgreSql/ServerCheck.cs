@@ -26,7 +26,8 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         List<Finding> findings =
         [
             .. await CheckServerAsync(cancellationToken),
-            .. tables.SelectMany(table => TableRules.CheckDefinition(table, connection.Version))
+            .. tables
+                .SelectMany(table => TableRules.CheckDefinition(table, connection.Version))
                 .Concat(tables.SelectMany(table => TableRules.CheckAccess(table, settings, scope.Filter)))
                 .Select(finding => finding with { IsTolerable = true }),
             .. await new Publication(connection, settings, scope).CheckAsync(tables, cancellationToken),
@@ -38,21 +39,33 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
     }
 
     /// <summary>Older minor versions can silently omit a table that was published during a concurrent transaction.</summary>
-    private static int GetMinMinorVersion(int major) => major switch { 14 => 18, 15 => 13, 16 => 9, 17 => 5, _ => 0 };
+    private static int GetMinMinorVersion(int major) =>
+        major switch
+        {
+            14 => 18,
+            15 => 13,
+            16 => 9,
+            17 => 5,
+            _ => 0,
+        };
 
     private async Task<List<Finding>> CheckServerAsync(CancellationToken cancellationToken)
     {
-        string[] row = (await connection.QueryAsync(
-            $"""
-            SELECT current_setting('wal_level'), current_setting('max_slot_wal_keep_size'), current_setting('server_encoding'),
-                rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_replication' AND pg_has_role(oid, 'USAGE')),
-                current_setting('max_replication_slots'),
-                (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> {Literal(names.Slot)} AND NOT temporary),
-                current_setting('max_wal_senders'),
-                (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)}),
-                current_setting('synchronous_standby_names')
-            FROM pg_roles WHERE rolname = session_user
-            """, cancellationToken))[0];
+        string[] row = (
+            await connection.QueryAsync(
+                $"""
+                SELECT current_setting('wal_level'), current_setting('max_slot_wal_keep_size'), current_setting('server_encoding'),
+                    rolsuper OR rolreplication OR EXISTS (SELECT FROM pg_roles WHERE rolname = 'rds_replication' AND pg_has_role(oid, 'USAGE')),
+                    current_setting('max_replication_slots'),
+                    (SELECT count(*) FROM pg_replication_slots WHERE slot_name <> {Literal(names.Slot)} AND NOT temporary),
+                    current_setting('max_wal_senders'),
+                    (SELECT count(*) FROM pg_stat_replication WHERE application_name <> {Literal(names.Application)}),
+                    current_setting('synchronous_standby_names')
+                FROM pg_roles WHERE rolname = session_user
+                """,
+                cancellationToken
+            )
+        )[0];
         List<Finding> findings = [];
         if (row[0] != "logical")
         {
@@ -84,8 +97,14 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
 
         if (row[1] == "-1")
         {
-            findings.Add(new(false, "max_slot_wal_keep_size is unlimited, so a stopped capture can fill the server's disk; choose a limit, "
-                + "and then reload the configuration", "ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'"));
+            findings.Add(
+                new(
+                    false,
+                    "max_slot_wal_keep_size is unlimited, so a stopped capture can fill the server's disk; choose a limit, "
+                        + "and then reload the configuration",
+                    "ALTER SYSTEM SET max_slot_wal_keep_size = '10GB'"
+                )
+            );
         }
 
         if (row[2] == "SQL_ASCII")
@@ -95,15 +114,25 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
 
         if (row[8].Contains('*'))
         {
-            findings.Add(new(false, "synchronous_standby_names contains *, so commits may wait for the capture instead of a standby; "
-                + "list the standbys by name"));
+            findings.Add(
+                new(
+                    false,
+                    "synchronous_standby_names contains *, so commits may wait for the capture instead of a standby; "
+                        + "list the standbys by name"
+                )
+            );
         }
 
         (int major, int minor) = (connection.Version.Major, connection.Version.Minor);
         if (minor < GetMinMinorVersion(major))
         {
-            findings.Add(new(false, $"PostgreSQL {major}.{minor} can omit changes of a table that is added to a running capture; "
-                + $"upgrade to {major}.{GetMinMinorVersion(major)} or later"));
+            findings.Add(
+                new(
+                    false,
+                    $"PostgreSQL {major}.{minor} can omit changes of a table that is added to a running capture; "
+                        + $"upgrade to {major}.{GetMinMinorVersion(major)} or later"
+                )
+            );
         }
 
         return findings;
@@ -116,7 +145,10 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
         if (int.Parse(limit, CultureInfo.InvariantCulture) < needed)
         {
             yield return new(
-                true, $"{setting} is {limit} but must be at least {needed}, {NeedsRestart}", $"ALTER SYSTEM SET {setting} = {needed + 8}")
+                true,
+                $"{setting} is {limit} but must be at least {needed}, {NeedsRestart}",
+                $"ALTER SYSTEM SET {setting} = {needed + 8}"
+            )
             {
                 IsTolerable = true,
             };
@@ -131,10 +163,11 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
             SELECT n.nspname, c.relname
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_class t ON t.oid = c.reltoastrelid
             WHERE c.relreplident <> 'f' AND t.relpages + pg_stat_get_tuples_inserted(t.oid) > 0
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         HashSet<TableName> toasted = [.. rows.Select(row => new TableName(row[0], row[1]))];
-        return
-            from table in tables
+        return from table in tables
             where table.Identity != ReplicaIdentity.Full && !table.HasVirtualColumn
             let all = table.Partitions.Select(partition => partition.Name).Prepend(table.Name).ToList()
             where all.Exists(toasted.Contains)

@@ -23,7 +23,11 @@ internal static class ServerHistory
     /// <summary>Verifies the server, and returns its timeline for <see cref="TimelineKey"/> if that has changed.</summary>
     /// <exception cref="ConnectException">The server has another history.</exception>
     public static async Task<byte[]?> VerifyAsync(
-        WalConnection wal, Endpoint endpoint, SourceCheckpoint checkpoint, CancellationToken cancellationToken)
+        WalConnection wal,
+        Endpoint endpoint,
+        SourceCheckpoint checkpoint,
+        CancellationToken cancellationToken
+    )
     {
         ReplicationSystemIdentification server = await wal.IdentifyAsync(cancellationToken);
         var position = (LsnPosition)checkpoint.Position;
@@ -38,7 +42,8 @@ internal static class ServerHistory
         {
             throw new ConnectException(
                 $"Position {position} belongs to system and database {checkpoint.Identity}, but PostgreSQL at {endpoint} is "
-                + $"{GetIdentity(server)}. Correct the source setting, unless the database has moved. {Remedies.Reset}");
+                    + $"{GetIdentity(server)}. Correct the source setting, unless the database has moved. {Remedies.Reset}"
+            );
         }
 
         uint timeline = uint.Parse(checkpoint.State[TimelineKey], CultureInfo.InvariantCulture);
@@ -48,12 +53,15 @@ internal static class ServerHistory
             return null;
         }
 
-        LsnPosition? fork = server.Timeline < timeline ? null
-            : await wal.FindSwitchPointAsync(server.Timeline, timeline, cancellationToken);
-        return fork is not null && fork.Contains(position) ? EncodeTimeline(server) : throw new ConnectException(
-            $"The capture has published timeline {timeline} up to position {position}, but PostgreSQL at {endpoint} is on timeline "
-            + $"{server.Timeline}, which {(fork is null ? "does not continue it" : $"left it at {fork}")}. A failover or a restore may "
-            + $"have lost published transactions. {Remedies.Reset}");
+        LsnPosition? fork =
+            server.Timeline < timeline ? null : await wal.FindSwitchPointAsync(server.Timeline, timeline, cancellationToken);
+        return fork is not null && fork.Contains(position)
+            ? EncodeTimeline(server)
+            : throw new ConnectException(
+                $"The capture has published timeline {timeline} up to position {position}, but PostgreSQL at {endpoint} is on timeline "
+                    + $"{server.Timeline}, which {(fork is null ? "does not continue it" : $"left it at {fork}")}. A failover or a restore "
+                    + $"may have lost published transactions. {Remedies.Reset}"
+            );
     }
 
     /// <summary>
@@ -62,7 +70,12 @@ internal static class ServerHistory
     /// </summary>
     /// <exception cref="ConnectException">The transactions differ.</exception>
     public static async Task VerifyLastCommitAsync(
-        Endpoint endpoint, ObjectNames names, LsnPosition confirmed, LsnPosition position, CancellationToken cancellationToken)
+        Endpoint endpoint,
+        ObjectNames names,
+        LsnPosition confirmed,
+        LsnPosition position,
+        CancellationToken cancellationToken
+    )
     {
         if (position.Last is not { } last || Math.Max(confirmed.Value, last.Lsn) >= position.Value)
         {
@@ -79,13 +92,16 @@ internal static class ServerHistory
             WHERE get_byte(data, 0) = ascii('B') AND substring(data FROM 2 FOR 8) >= int8send({last.Lsn})
                 AND substring(data FROM 2 FOR 8) < int8send({position.Value})
             LIMIT 2
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         string[] expected = last.Timestamp != 0 && last.Lsn >= confirmed.Value ? [$"{last.Lsn:x16}{last.Timestamp:x16}"] : [];
         if (!found.Select(row => row[0]).SequenceEqual(expected))
         {
             throw new ConnectException(
                 $"PostgreSQL at {endpoint} has other transactions before position {position} than the capture has published. The server "
-                + $"may have been restored from a backup. {Remedies.Reset}");
+                    + $"may have been restored from a backup. {Remedies.Reset}"
+            );
         }
     }
 
@@ -94,8 +110,10 @@ internal static class ServerHistory
     {
         if ((ulong)server.XLogPos < position.Value)
         {
-            throw new ConnectException($"The WAL of PostgreSQL at {endpoint} ends at {server.XLogPos}, before position {position}. "
-                + $"The server may have been restored from a backup. {Remedies.Reset}");
+            throw new ConnectException(
+                $"The WAL of PostgreSQL at {endpoint} ends at {server.XLogPos}, before position {position}. "
+                    + $"The server may have been restored from a backup. {Remedies.Reset}"
+            );
         }
     }
 }

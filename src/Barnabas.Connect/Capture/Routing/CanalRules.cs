@@ -24,9 +24,10 @@ internal sealed class CanalRules(CanalRouting settings)
     private readonly HashRule[] _hashes = [.. NamePattern.SplitList(settings.PartitionHash).Select(ParseHash)];
 
     /// <summary>Returns the topic that <c>canal.mq.dynamicTopic</c> selects, before any character is replaced, or null.</summary>
-    public string? FindTopic(TableName table) => table.Schema.Length == 0 || table.Name.Length == 0
-        ? null
-        : FindTopic(table.ToString(), isTable: true) ?? FindTopic(table.Schema, isTable: false);
+    public string? FindTopic(TableName table) =>
+        table.Schema.Length == 0 || table.Name.Length == 0
+            ? null
+            : FindTopic(table.ToString(), isTable: true) ?? FindTopic(table.Schema, isTable: false);
 
     public int GetPartitionCount(string topic) =>
         Array.Find(_counts, rule => rule.Pattern.IsMatch(topic))?.Count ?? settings.PartitionsNum ?? 1;
@@ -34,16 +35,18 @@ internal sealed class CanalRules(CanalRouting settings)
     public HashRule? FindHash(TableName table) => Array.Find(_hashes, rule => rule.Pattern.IsMatch(table.ToString()));
 
     // A colon after a special character belongs to an expression, such as (?:a|b).
-    private static TopicRule ParseTopic(string entry) => entry.Split(':', 2, StringSplitOptions.TrimEntries) switch
-    {
-        ["", _] or [_, ""] => throw Invalid(TopicKey, entry, "PATTERN or TOPIC:PATTERN"),
-        [var topic, var pattern] when !NamePattern.IsExpression(topic) => new TopicRule(new NamePattern(TopicKey, pattern), topic),
-        _ => new TopicRule(new NamePattern(TopicKey, entry), null),
-    };
+    private static TopicRule ParseTopic(string entry) =>
+        entry.Split(':', 2, StringSplitOptions.TrimEntries) switch
+        {
+            ["", _] or [_, ""] => throw Invalid(TopicKey, entry, "PATTERN or TOPIC:PATTERN"),
+            [var topic, var pattern] when !NamePattern.IsExpression(topic) => new TopicRule(new NamePattern(TopicKey, pattern), topic),
+            _ => new TopicRule(new NamePattern(TopicKey, entry), null),
+        };
 
     private static CountRule ParseCount(string entry) =>
         SplitAtLastColon(entry) is ({ Length: > 0 } pattern, var text)
-        && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is >= 1 and <= MaxPartitions
+        && int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+        && count is >= 1 and <= MaxPartitions
             ? new CountRule(new NamePattern(CountKey, pattern), count)
             : throw Invalid(CountKey, entry, $"PATTERN:COUNT, with a count from 1 to {MaxPartitions}");
 

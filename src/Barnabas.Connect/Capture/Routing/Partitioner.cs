@@ -51,7 +51,8 @@ internal abstract class Partitioner
                 {
                     throw new ConnectException(
                         $"A change of {table.Name} lacks the column {table.Columns[slot].Name}, which canal.mq.partitionHash needs. "
-                        + "Hash $pk$ instead, or set REPLICA IDENTITY FULL on the table and run barnabas capture reset --to snapshot.");
+                            + "Hash $pk$ instead, or set REPLICA IDENTITY FULL on the table and run barnabas capture reset --to snapshot."
+                    );
                 }
 
                 hash ^= JavaHash.Compute(text.Get(table.Columns[slot], row, slot));

@@ -26,15 +26,25 @@ internal static class RouteCheck
             try
             {
                 var partitioner = router.CreatePartitioner(table);
-                routes.Add(new TableRoute(table.Name, router.GetTopic(table.Name), partitioner is Partitioner.Fixed single
-                    ? $"all in partition {single.Partition}"
-                    : $"by {JoinNames(table, partitioner.Columns)}"));
+                routes.Add(
+                    new TableRoute(
+                        table.Name,
+                        router.GetTopic(table.Name),
+                        partitioner is Partitioner.Fixed single
+                            ? $"all in partition {single.Partition}"
+                            : $"by {JoinNames(table, partitioner.Columns)}"
+                    )
+                );
                 if (JoinNames(table, partitioner.Columns.Except(table.Key)) is { Length: > 0 } names)
                 {
-                    findings.Add(new Finding(
-                        IsError: false,
-                        $"{table.Name} is partitioned by {names} outside its primary key, so an update can move a row to another partition"
-                        + (settings.Source.Kind == SourceKind.PostgreSql ? ", and a delete needs REPLICA IDENTITY FULL" : "")));
+                    findings.Add(
+                        new Finding(
+                            IsError: false,
+                            $"{table.Name} is partitioned by {names} outside its primary key, "
+                                + "so an update can move a row to another partition"
+                                + (settings.Source.Kind == SourceKind.PostgreSql ? ", and a delete needs REPLICA IDENTITY FULL" : "")
+                        )
+                    );
                 }
             }
             catch (ConnectException invalid)
@@ -44,11 +54,16 @@ internal static class RouteCheck
         }
 
         // Canal's routing shares topics on purpose. The default routing shares one only after it has replaced characters.
-        findings.AddRange(routes.GroupBy(route => route.Topic.Name).Where(topic => settings.Canal is null && topic.Count() > 1).Select(
-            topic => new Finding(
-                IsError: false,
-                $"{string.Join(" and ", topic.Select(route => route.Table))} share the topic {topic.Key}, where their keys can collide; "
-                + "name their topics with canal.mq.dynamicTopic")));
+        findings.AddRange(
+            routes
+                .GroupBy(route => route.Topic.Name)
+                .Where(topic => settings.Canal is null && topic.Count() > 1)
+                .Select(topic => new Finding(
+                    IsError: false,
+                    $"{string.Join(" and ", topic.Select(route => route.Table))} share the topic {topic.Key}, where their keys can "
+                        + "collide; name their topics with canal.mq.dynamicTopic"
+                ))
+        );
         return (routes, findings);
     }
 

@@ -65,14 +65,21 @@ internal sealed class Router(CaptureSettings settings)
             : [GetTablePartition(table)];
 
     /// <summary>Returns true if DDL is among the rows, but a table's rows can be outside the partition of its copy's DDL.</summary>
-    public bool CanRowsOvertakeDdl(TableName table, TableName copy) => _rules is not null && HasExecutableDdl
-        && ((_rules.FindHash(table) is { Columns: not null } ? GetPartitionCount(table) > 1 : GetTablePartition(table) != DdlPartition)
-            || GetTopic(table) != GetTopic(copy));
+    public bool CanRowsOvertakeDdl(TableName table, TableName copy) =>
+        _rules is not null
+        && HasExecutableDdl
+        && (
+            (_rules.FindHash(table) is { Columns: not null } ? GetPartitionCount(table) > 1 : GetTablePartition(table) != DdlPartition)
+            || GetTopic(table) != GetTopic(copy)
+        );
 
-    private static string ToTopicName(string name, TableName table) => name.Length > MaxTopicLength || name is "." or ".."
-        ? throw new ConnectException(
-            $"The topic name '{name}' of {table} is invalid. Choose a name of at most {MaxTopicLength} characters other than '.' and '..'.")
-        : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' ? letter : '_'));
+    private static string ToTopicName(string name, TableName table) =>
+        name.Length > MaxTopicLength || name is "." or ".."
+            ? throw new ConnectException(
+                $"The topic name '{name}' of {table} is invalid. "
+                    + $"Choose a name of at most {MaxTopicLength} characters other than '.' and '..'."
+            )
+            : string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '-' ? letter : '_'));
 
     private static int FindHashColumn(Table table, string name)
     {
@@ -81,12 +88,15 @@ internal sealed class Router(CaptureSettings settings)
         {
             throw new ConnectException(
                 $"canal.mq.partitionHash names the column {name}, which {table.Name} does not have. "
-                + $"Write $pk$, or one of these names in the same case: {string.Join(", ", table.Columns.Select(column => column.Name))}.");
+                    + "Write $pk$, or one of these names in the same case: "
+                    + $"{string.Join(", ", table.Columns.Select(column => column.Name))}."
+            );
         }
 
         return table.Columns[slot].IsExcluded && !table.Key.Contains(slot)
             ? throw new ConnectException(
-                $"canal.mq.partitionHash names the column {name} of {table.Name}, which columns.exclude removes. Change either setting.")
+                $"canal.mq.partitionHash names the column {name} of {table.Name}, which columns.exclude removes. Change either setting."
+            )
             : slot;
     }
 
@@ -95,7 +105,6 @@ internal sealed class Router(CaptureSettings settings)
 
     private int GetPartitionCount(TableName table) => GetTopic(table).Partitions!.Value;
 
-    private int GetTablePartition(TableName table) => _rules!.FindHash(table) is null
-        ? UnhashedPartition
-        : JavaHash.ToPartition(JavaHash.Compute(table.Name), GetPartitionCount(table));
+    private int GetTablePartition(TableName table) =>
+        _rules!.FindHash(table) is null ? UnhashedPartition : JavaHash.ToPartition(JavaHash.Compute(table.Name), GetPartitionCount(table));
 }

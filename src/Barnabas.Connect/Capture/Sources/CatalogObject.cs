@@ -28,12 +28,14 @@ internal sealed record CatalogObject(TableName Name, ObjectKind Kind)
     public ILookup<string, string>? FormerNames { get; init; }
 
     /// <summary>Returns the object with its columns, and with the former names that a filter follows.</summary>
-    public CatalogObject WithColumns(IReadOnlyList<string> columns, TableFilter filter) => this with
-    {
-        Columns = columns,
-        FormerNames = columns.SelectMany(column => filter.GetFormerNames(Name, column), (column, former) => (column, former))
-            .ToLookup(pair => pair.column, pair => pair.former),
-    };
+    public CatalogObject WithColumns(IReadOnlyList<string> columns, TableFilter filter) =>
+        this with
+        {
+            Columns = columns,
+            FormerNames = columns
+                .SelectMany(column => filter.GetFormerNames(Name, column), (column, former) => (column, former))
+                .ToLookup(pair => pair.column, pair => pair.former),
+        };
 
     /// <summary>Returns the qualified current and former names of a column.</summary>
     public IEnumerable<string> GetNames(string column) => (FormerNames?[column] ?? []).Prepend($"{Name}.{column}");

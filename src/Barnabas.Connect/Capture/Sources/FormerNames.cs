@@ -26,7 +26,8 @@ internal sealed class FormerNames
     public FormerNames(IReadOnlyDictionary<string, byte[]> state, WarningLog warnings)
     {
         _warnings = warnings;
-        _entries = state.Where(entry => entry.Key.StartsWith(KeyPrefix, StringComparison.Ordinal))
+        _entries = state
+            .Where(entry => entry.Key.StartsWith(KeyPrefix, StringComparison.Ordinal))
             .ToDictionary(entry => entry.Key, entry => Parse(entry.Value));
     }
 
@@ -37,20 +38,24 @@ internal sealed class FormerNames
         if (former is not null)
         {
             _warnings.Warn(
-                $"The column {table}.{column} remains excluded, because it derives from {former}. Add its name to columns.exclude.");
+                $"The column {table}.{column} remains excluded, because it derives from {former}. Add its name to columns.exclude."
+            );
         }
 
         return former is not null;
     }
 
     /// <summary>Returns the qualified names that a column may have had. The result may include its current name.</summary>
-    public IEnumerable<string> GetNames(TableName table, string column) => Find(table) is { } entry
-        ? entry.Tables.Prepend(table).SelectMany(name => GetColumnNames(entry, column).Select(other => $"{name}.{other}"))
-        : [];
+    public IEnumerable<string> GetNames(TableName table, string column) =>
+        Find(table) is { } entry
+            ? entry.Tables.Prepend(table).SelectMany(name => GetColumnNames(entry, column).Select(other => $"{name}.{other}"))
+            : [];
 
     /// <summary>Returns the later names of a column, which include <see cref="Dropped"/> if the column was dropped.</summary>
-    public IEnumerable<string> GetSuccessors(TableName table, string column) => (Find(table)?.Columns ?? [])
-        .Where(pair => pair.Former.Equals(column, StringComparison.OrdinalIgnoreCase)).Select(pair => pair.Name);
+    public IEnumerable<string> GetSuccessors(TableName table, string column) =>
+        (Find(table)?.Columns ?? [])
+            .Where(pair => pair.Former.Equals(column, StringComparison.OrdinalIgnoreCase))
+            .Select(pair => pair.Name);
 
     /// <summary>Notes that a table has these columns, so that an earlier drop no longer explains the absence of one.</summary>
     public void Revive(TableName table, IReadOnlyList<string> columns)
@@ -59,8 +64,9 @@ internal sealed class FormerNames
         {
             if (Find(table) is { } entry)
             {
-                var kept = entry.Columns
-                    .Where(pair => pair.Name != Dropped || !columns.Contains(pair.Former, StringComparer.OrdinalIgnoreCase));
+                var kept = entry.Columns.Where(pair =>
+                    pair.Name != Dropped || !columns.Contains(pair.Former, StringComparer.OrdinalIgnoreCase)
+                );
                 Set(table, entry with { Columns = [.. kept] });
             }
         }
@@ -76,7 +82,9 @@ internal sealed class FormerNames
 
             // A pattern for the working tables of a migration tool is not meant for the table that the tool delivers.
             List<TableName> tables =
-                [.. own.Tables.Union(inherited.Tables.Append(origin)).Where(name => name != table && !WorkingTables.Contains(name))];
+            [
+                .. own.Tables.Union(inherited.Tables.Append(origin)).Where(name => name != table && !WorkingTables.Contains(name)),
+            ];
             if (tables.Count > MaxTables)
             {
                 tables.RemoveRange(MaxTables / 2, tables.Count - MaxTables);
@@ -125,8 +133,11 @@ internal sealed class FormerNames
 
     private static string GetKey(TableName table) => $"{KeyPrefix}{Uri.EscapeDataString(table.Schema)}/{Uri.EscapeDataString(table.Name)}";
 
-    private static IEnumerable<string> GetColumnNames(Entry entry, string column) => entry.Columns
-        .Where(pair => pair.Name.Equals(column, StringComparison.OrdinalIgnoreCase)).Select(pair => pair.Former).Prepend(column);
+    private static IEnumerable<string> GetColumnNames(Entry entry, string column) =>
+        entry
+            .Columns.Where(pair => pair.Name.Equals(column, StringComparison.OrdinalIgnoreCase))
+            .Select(pair => pair.Former)
+            .Prepend(column);
 
     private static byte[] Serialize(Entry entry) => NamePairs.Serialize(entry.Tables, entry.Columns);
 

@@ -41,7 +41,10 @@ internal interface ISource
     /// <param name="state">The source's stored state, or null before the first start.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     Task<SourceCheckpoint> ResetAsync(
-        SourcePosition? position, IReadOnlyDictionary<string, byte[]>? state, CancellationToken cancellationToken);
+        SourcePosition? position,
+        IReadOnlyDictionary<string, byte[]>? state,
+        CancellationToken cancellationToken
+    );
 
     /// <summary>
     /// Connects to a host that can continue from the checkpoint. It rejects a server with another identity, a server that lacks

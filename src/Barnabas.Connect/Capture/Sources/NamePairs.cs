@@ -9,10 +9,17 @@ namespace Barnabas.Connect.Capture.Sources;
 /// </summary>
 internal static class NamePairs
 {
-    public static byte[] Serialize(TableName[] tables, (string First, string Second)[] pairs) => Encoding.UTF8.GetBytes(string.Join(
-        '\0',
-        tables.Select(table => (First: table.Schema, Second: table.Name)).Concat(pairs)
-            .SelectMany(pair => (string[])[pair.First, pair.Second]).Prepend($"{tables.Length}")));
+    public static byte[] Serialize(TableName[] tables, (string First, string Second)[] pairs) =>
+        Encoding.UTF8.GetBytes(
+            string.Join(
+                '\0',
+                tables
+                    .Select(table => (First: table.Schema, Second: table.Name))
+                    .Concat(pairs)
+                    .SelectMany(pair => (string[])[pair.First, pair.Second])
+                    .Prepend($"{tables.Length}")
+            )
+        );
 
     public static (TableName[] Tables, (string First, string Second)[] Pairs) Parse(byte[] bytes)
     {
@@ -21,6 +28,7 @@ internal static class NamePairs
         string[][] pairs = [.. fields.Skip(1).Chunk(2)];
         return (
             [.. pairs.Take(count).Select(pair => new TableName(pair[0], pair[1]))],
-            [.. pairs.Skip(count).Select(pair => (pair[0], pair[1]))]);
+            [.. pairs.Skip(count).Select(pair => (pair[0], pair[1]))]
+        );
     }
 }

@@ -14,10 +14,18 @@ internal static class UncertainExclusion
     /// </remarks>
     /// <exception cref="ConnectException">An excluded column has disappeared, and a column that is not excluded has appeared.</exception>
     public static void Compare(
-        TableFilter filter, TableName table, IReadOnlyList<string> previous, IReadOnlyList<string> current, bool isSuperseded = false)
+        TableFilter filter,
+        TableName table,
+        IReadOnlyList<string> previous,
+        IReadOnlyList<string> current,
+        bool isSuperseded = false
+    )
     {
-        var missing = previous.Except(current, StringComparer.OrdinalIgnoreCase)
-            .Select(column => filter.FindEntry(table, column)).OfType<NamePattern>().ToList();
+        var missing = previous
+            .Except(current, StringComparer.OrdinalIgnoreCase)
+            .Select(column => filter.FindEntry(table, column))
+            .OfType<NamePattern>()
+            .ToList();
         var added = current.Except(previous, StringComparer.OrdinalIgnoreCase).ToLookup(column => filter.FindEntry(table, column) is null);
         if (missing.Count > (isSuperseded ? added[false].Count() : 0) && added[true].Any())
         {
@@ -26,8 +34,10 @@ internal static class UncertainExclusion
     }
 
     /// <summary>Returns the error for columns of which one may have the values that an entry excludes.</summary>
-    public static ConnectException CreateError(NamePattern entry, TableName table, IEnumerable<string> columns) => new(
-        $"The entry '{entry.Text}' of columns.exclude cannot be followed through a schema change: the excluded values may now be in "
-        + $"{string.Join(" or ", columns.Select(column => $"{table}.{column}"))}. Add each such column to columns.exclude. If a "
-        + "column has other values, you can remove it from the list again once the capture has published a row of the table.");
+    public static ConnectException CreateError(NamePattern entry, TableName table, IEnumerable<string> columns) =>
+        new(
+            $"The entry '{entry.Text}' of columns.exclude cannot be followed through a schema change: the excluded values may now be in "
+                + $"{string.Join(" or ", columns.Select(column => $"{table}.{column}"))}. Add each such column to columns.exclude. If a "
+                + "column has other values, you can remove it from the list again once the capture has published a row of the table."
+        );
 }

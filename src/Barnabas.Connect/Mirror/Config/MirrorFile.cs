@@ -8,13 +8,23 @@ namespace Barnabas.Connect.Mirror.Config;
 /// <summary>Loads the properties file of <c>barnabas mirror run</c>. Stateless.</summary>
 internal static class MirrorFile
 {
-    public const string SourcePrefix = "source.", TargetPrefix = "target.";
+    public const string SourcePrefix = "source.",
+        TargetPrefix = "target.";
 
     /// <summary>Every key, except the other client settings.</summary>
     public static IReadOnlyList<string> Keys { get; } =
     [
-        "name", "source.bootstrap.servers", "target.bootstrap.servers", "topics", "topics.exclude", "groups", "groups.exclude", "prefix",
-        "replication.factor", "commit.interval.ms", "http.listen",
+        "name",
+        "source.bootstrap.servers",
+        "target.bootstrap.servers",
+        "topics",
+        "topics.exclude",
+        "groups",
+        "groups.exclude",
+        "prefix",
+        "replication.factor",
+        "commit.interval.ms",
+        "http.listen",
     ];
 
     /// <summary>Loads and validates a file.</summary>
@@ -44,21 +54,24 @@ internal static class MirrorFile
         return settings with { CommitIntervalMs = (int?)values.FindNumber("commit.interval.ms", 1, 10_000) ?? settings.CommitIntervalMs };
     }
 
-    private static bool IsKnown(string key) => Keys.Contains(key)
-        || key.StartsWith(SourcePrefix, StringComparison.Ordinal) || key.StartsWith(TargetPrefix, StringComparison.Ordinal);
+    private static bool IsKnown(string key) =>
+        Keys.Contains(key)
+        || key.StartsWith(SourcePrefix, StringComparison.Ordinal)
+        || key.StartsWith(TargetPrefix, StringComparison.Ordinal);
 
-    private static string DescribeUnknown(PropertyEntry entry) => entry.Key switch
-    {
-        var key when NearestName.Find(key, Keys) is { } nearest => $"the setting {key} is unknown; did you mean {nearest}?",
+    private static string DescribeUnknown(PropertyEntry entry) =>
+        entry.Key switch
+        {
+            var key when NearestName.Find(key, Keys) is { } nearest => $"the setting {key} is unknown; did you mean {nearest}?",
 
-        // A line without a value may be the rest of a password that an editor has wrapped.
-        _ when entry.Value.Length == 0 => "the line is not a known setting; write KEY=VALUE",
-        "clusters" => "this is a file for MirrorMaker 2; write one file for each direction, with the keys name, "
-            + "source.bootstrap.servers, target.bootstrap.servers and topics",
-        var key when new ProducerOptions().IsKnownKey(key) || new ConsumerOptions().IsKnownKey(key) =>
-            $"the setting {key} is unknown; did you mean {SourcePrefix}{key} or {TargetPrefix}{key}?",
-        var key => $"the setting {key} is unknown; remove it",
-    };
+            // A line without a value may be the rest of a password that an editor has wrapped.
+            _ when entry.Value.Length == 0 => "the line is not a known setting; write KEY=VALUE",
+            "clusters" => "this is a file for MirrorMaker 2; write one file for each direction, with the keys name, "
+                + "source.bootstrap.servers, target.bootstrap.servers and topics",
+            var key when new ProducerOptions().IsKnownKey(key) || new ConsumerOptions().IsKnownKey(key) =>
+                $"the setting {key} is unknown; did you mean {SourcePrefix}{key} or {TargetPrefix}{key}?",
+            var key => $"the setting {key} is unknown; remove it",
+        };
 
     private static Dictionary<string, string> ReadCluster(SettingValues values, string prefix)
     {
@@ -86,12 +99,13 @@ internal static class MirrorFile
         return filter;
     }
 
-    private static string ReadPrefix(SettingValues values) => values.Find("prefix") switch
-    {
-        null => "",
-        [not '_', ..] prefix when IsTopicName(prefix) => prefix,
-        _ => throw values.Invalid("prefix", "write ASCII letters, digits, '.', '_' and '-', and do not start with '_'"),
-    };
+    private static string ReadPrefix(SettingValues values) =>
+        values.Find("prefix") switch
+        {
+            null => "",
+            [not '_', ..] prefix when IsTopicName(prefix) => prefix,
+            _ => throw values.Invalid("prefix", "write ASCII letters, digits, '.', '_' and '-', and do not start with '_'"),
+        };
 
     private static bool CannotMatchTopic(string text) =>
         text.AsSpan().ContainsAny(" \t\"'#") || (!NamePattern.IsExpression(text) && !IsTopicName(text));

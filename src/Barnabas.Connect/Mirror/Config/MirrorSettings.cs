@@ -38,7 +38,8 @@ internal sealed record MirrorSettings
 /// <param name="excluded">The exceptions, or null for none.</param>
 internal sealed class NameFilter(string key, string? included, string? excluded = null)
 {
-    private readonly NamePattern[] _included = Parse(key, included), _excluded = Parse($"{key}.exclude", excluded);
+    private readonly NamePattern[] _included = Parse(key, included),
+        _excluded = Parse($"{key}.exclude", excluded);
 
     /// <summary>The first list as it was written.</summary>
     public string Included { get; } = included ?? "";

@@ -15,8 +15,10 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
 
     // The oldest observed end of the source that the position has not reached.
     private (long Offset, long TimeMs)? _goal;
-    private long _storedCaughtUpMs = stored.CaughtUpMs, _targetEnd = stored.TargetEnd;
-    private (long Origin, SentRecord Record) _first, _last;
+    private long _storedCaughtUpMs = stored.CaughtUpMs,
+        _targetEnd = stored.TargetEnd;
+    private (long Origin, SentRecord Record) _first,
+        _last;
     private long _count;
 
     public CopiedTopic Topic => topic;
@@ -104,10 +106,13 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
     }
 
     /// <summary>Returns the entry for the open transaction.</summary>
-    public StoredPosition CreateEntry() => new(Offset, Epoch, _storedCaughtUpMs = CaughtUpMs)
-    {
-        TargetEnd = _targetEnd, Verified = Written.Verified, AcceptsCompaction = AcceptsCompaction,
-    };
+    public StoredPosition CreateEntry() =>
+        new(Offset, Epoch, _storedCaughtUpMs = CaughtUpMs)
+        {
+            TargetEnd = _targetEnd,
+            Verified = Written.Verified,
+            AcceptsCompaction = AcceptsCompaction,
+        };
 
     public void OnCommitted()
     {

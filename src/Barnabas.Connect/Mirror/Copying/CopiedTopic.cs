@@ -63,7 +63,11 @@ internal sealed class CopiedTopic(string name, string target)
     public bool HasOtherWriters { get; set; }
 
     /// <summary>Whether the target topic was deleted, so that the open transaction must not be committed. Any thread may set it.</summary>
-    public bool IsReplaced { get => _isReplaced; set => _isReplaced = value; }
+    public bool IsReplaced
+    {
+        get => _isReplaced;
+        set => _isReplaced = value;
+    }
 
     /// <summary>The number of records without a key that this session has left out.</summary>
     public long KeylessCount { get; set; }

@@ -8,7 +8,11 @@ namespace Barnabas.Connect.Mirror.Copying;
 
 /// <summary>Decides when to commit, and commits the records with the positions that describe them. Owned by the session's loop.</summary>
 internal sealed class MirrorCommitter(
-    MirrorPipeline pipeline, TransactionWriter writer, RecordCopier copier, IEnumerable<CopiedTopic> topics)
+    MirrorPipeline pipeline,
+    TransactionWriter writer,
+    RecordCopier copier,
+    IEnumerable<CopiedTopic> topics
+)
 {
     // A commit pauses the copying, so a mirror with a backlog commits less often.
     private const int BacklogIntervalMs = 250;
@@ -16,7 +20,8 @@ internal sealed class MirrorCommitter(
     private readonly HashSet<CopiedPartition> _changed = [];
     private readonly Dictionary<string, byte[]?> _entries = [];
     private readonly List<TaskCompletionSource> _waiting = [];
-    private long _committedMs = long.MinValue / 2, _statusMs = long.MinValue / 2;
+    private long _committedMs = long.MinValue / 2,
+        _statusMs = long.MinValue / 2;
     private bool _isStatusOutdated = true;
 
     /// <summary>Whether records or state wait for a commit.</summary>
@@ -26,9 +31,10 @@ internal sealed class MirrorCommitter(
     public long GetDelayMs(bool hasBacklog)
     {
         var (limits, intervalMs) = (pipeline.Limits, pipeline.Settings.CommitIntervalMs);
-        var dueMs = copier.HasRecords || _entries.Count + _waiting.Count > 0
-            ? _committedMs + (hasBacklog ? Math.Max(intervalMs, BacklogIntervalMs) : intervalMs)
-            : _statusMs + (HasWork || _isStatusOutdated ? limits.IdleIntervalMs : limits.StatusIntervalMs);
+        var dueMs =
+            copier.HasRecords || _entries.Count + _waiting.Count > 0
+                ? _committedMs + (hasBacklog ? Math.Max(intervalMs, BacklogIntervalMs) : intervalMs)
+                : _statusMs + (HasWork || _isStatusOutdated ? limits.IdleIntervalMs : limits.StatusIntervalMs);
         return dueMs - Environment.TickCount64;
     }
 
@@ -70,7 +76,8 @@ internal sealed class MirrorCommitter(
         {
             writer.SetState(
                 MirrorRecords.GetPositionKey(partition.Topic.Name, partition.Index),
-                JsonSerializer.SerializeToUtf8Bytes(partition.CreateEntry(), MirrorRecords.Default.StoredPosition));
+                JsonSerializer.SerializeToUtf8Bytes(partition.CreateEntry(), MirrorRecords.Default.StoredPosition)
+            );
         }
 
         var totals = copier.TakeTotals() with { Commits = 1 };
@@ -78,7 +85,9 @@ internal sealed class MirrorCommitter(
         if (measured is not null)
         {
             writer.SetState(
-                StateTopic.StatusKey, JsonSerializer.SerializeToUtf8Bytes(Advance(pipeline.Status), MirrorRecords.Default.MirrorStatus));
+                StateTopic.StatusKey,
+                JsonSerializer.SerializeToUtf8Bytes(Advance(pipeline.Status), MirrorRecords.Default.MirrorStatus)
+            );
         }
 
         await writer.FlushAsync();
@@ -100,11 +109,13 @@ internal sealed class MirrorCommitter(
         _entries.Clear();
         _changed.Clear();
 
-        MirrorStatus Advance(MirrorStatus status) => status with
-        {
-            Totals = status.Totals.Add(totals), Topics = measured?.Topics ?? status.Topics,
-            MeasuredMs = measured?.TimeMs ?? status.MeasuredMs,
-        };
+        MirrorStatus Advance(MirrorStatus status) =>
+            status with
+            {
+                Totals = status.Totals.Add(totals),
+                Topics = measured?.Topics ?? status.Topics,
+                MeasuredMs = measured?.TimeMs ?? status.MeasuredMs,
+            };
     }
 
     private static void ThrowIfTargetChanged(CopiedPartition partition)
@@ -112,8 +123,12 @@ internal sealed class MirrorCommitter(
         var topic = partition.Topic;
         if (topic.IsReplaced || partition.HasTargetShrunk)
         {
-            throw new TargetTopicException(topic.Name, topic.IsReplaced ? null : new Rejection(
-                $"partition {partition.Index} of the target topic has lost copied records", RetryAtMs: null));
+            throw new TargetTopicException(
+                topic.Name,
+                topic.IsReplaced
+                    ? null
+                    : new Rejection($"partition {partition.Index} of the target topic has lost copied records", RetryAtMs: null)
+            );
         }
     }
 
@@ -123,7 +138,8 @@ internal sealed class MirrorCommitter(
         var maxAgeMs = (2L * pipeline.Limits.DiscoveryIntervalMs) + pipeline.Limits.SourceTimeoutMs;
         return new(
             [.. topics.Select(each => each.GetStatus(nowMs, hasSource, maxAgeMs)).OrderBy(each => each.Name, StringComparer.Ordinal)],
-            nowMs);
+            nowMs
+        );
     }
 
     private sealed record Measurement(IReadOnlyList<TopicStatus> Topics, long TimeMs);

@@ -61,17 +61,19 @@ internal sealed class MirrorSession : IAsyncDisposable
     public async Task RunAsync(Func<CancellationToken, Task>[] helpers, CancellationToken cancellationToken)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var running = Task.WhenAll(helpers.Select(async helper =>
-        {
-            try
+        var running = Task.WhenAll(
+            helpers.Select(async helper =>
             {
-                await helper(ending.Token);
-            }
-            catch (Exception failure) when (!ending.IsCancellationRequested)
-            {
-                Post(ExceptionDispatchInfo.Capture(failure).Throw);
-            }
-        }));
+                try
+                {
+                    await helper(ending.Token);
+                }
+                catch (Exception failure) when (!ending.IsCancellationRequested)
+                {
+                    Post(ExceptionDispatchInfo.Capture(failure).Throw);
+                }
+            })
+        );
         try
         {
             await RunLoopAsync(cancellationToken);
@@ -118,7 +120,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     {
         var count = topic.Partitions.Length;
         CopiedPartition[] added =
-            [.. positions.Select((position, i) => new CopiedPartition(topic, count + i, position, _pipeline.Limits.RecentCommits))];
+        [
+            .. positions.Select((position, i) => new CopiedPartition(topic, count + i, position, _pipeline.Limits.RecentCommits)),
+        ];
         topic.Partitions = [.. topic.Partitions, .. added];
         Array.ForEach(isStored ? [] : added, Committer.Add);
     }
@@ -197,7 +201,8 @@ internal sealed class MirrorSession : IAsyncDisposable
 
             if (!_inbox.TryDequeue(out var item))
             {
-                await _signal.WaitAsync((int)Math.Max(delayMs, 0), cancellationToken)
+                await _signal
+                    .WaitAsync((int)Math.Max(delayMs, 0), cancellationToken)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             else if (item is SourceEvent result)
@@ -259,11 +264,18 @@ internal sealed class MirrorSession : IAsyncDisposable
     {
         // The cleaner keeps a tombstone for at least this time. If no offset is missing, the cleaner has removed nothing.
         var topic = partition.Topic;
-        if (fetched.TimeMs - partition.CaughtUpMs > topic.Route!.DeleteRetentionMs && !partition.AcceptsCompaction
-            && RecordCopier.HasHoles(fetched.Batches, partition.Offset))
+        if (
+            fetched.TimeMs - partition.CaughtUpMs > topic.Route!.DeleteRetentionMs
+            && !partition.AcceptsCompaction
+            && RecordCopier.HasHoles(fetched.Batches, partition.Offset)
+        )
         {
-            Fail(topic, $"partition {partition.Index} was behind for longer than delete.retention.ms, so the source may have removed "
-                + $"tombstones after offset {partition.Offset}", canSkip: true);
+            Fail(
+                topic,
+                $"partition {partition.Index} was behind for longer than delete.retention.ms, so the source may have removed "
+                    + $"tombstones after offset {partition.Offset}",
+                canSkip: true
+            );
             return;
         }
 
@@ -280,8 +292,10 @@ internal sealed class MirrorSession : IAsyncDisposable
                     throw new TargetTopicException(topic.Name, rejection: null);
                 }
 
-                _pipeline.Log.Warning($"The compacted topic {topic.Name} has records without a key before offset {partition.Offset} of "
-                    + $"partition {partition.Index}. They are left out, as compaction would remove them.");
+                _pipeline.Log.Warning(
+                    $"The compacted topic {topic.Name} has records without a key before offset {partition.Offset} of "
+                        + $"partition {partition.Index}. They are left out, as compaction would remove them."
+                );
             }
 
             partition.ObserveEnd(fetched.End, fetched.TimeMs);
@@ -298,21 +312,32 @@ internal sealed class MirrorSession : IAsyncDisposable
 
     /// <summary>Returns null unless the failure is permanent and concerns only one data topic.</summary>
     private TargetTopicException? FindRejection(BarnabasException failure, string? target) =>
-        failure.Error is ErrorCode.TopicAuthorizationFailed or ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge
-            or ErrorCode.PolicyViolation or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp or ErrorCode.InvalidTopicException
-            or ErrorCode.UnsupportedCompressionType
+        failure.Error
+            is ErrorCode.TopicAuthorizationFailed
+                or ErrorCode.MessageTooLarge
+                or ErrorCode.RecordListTooLarge
+                or ErrorCode.PolicyViolation
+                or ErrorCode.InvalidRecord
+                or ErrorCode.InvalidTimestamp
+                or ErrorCode.InvalidTopicException
+                or ErrorCode.UnsupportedCompressionType
         && Topics.Values.FirstOrDefault(topic => topic.Target == target) is { } rejected
-            ? Reject(rejected, $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}"
-                + GetRemedy(failure.Error), isOversized: failure.Error == ErrorCode.MessageTooLarge && _writer.RecordFailure is not null)
+            ? Reject(
+                rejected,
+                $"the target rejects a record: {(_writer.RecordFailure?.Message ?? failure.Message).TrimEnd('.')}"
+                    + GetRemedy(failure.Error),
+                isOversized: failure.Error == ErrorCode.MessageTooLarge && _writer.RecordFailure is not null
+            )
             : null;
 
-    private static string GetRemedy(ErrorCode error) => error switch
-    {
-        ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => "; raise that limit in the target, or with target.KEY in the file",
-        ErrorCode.InvalidTimestamp => "; raise message.timestamp.after.max.ms and message.timestamp.before.max.ms of the target topic",
-        ErrorCode.InvalidRecord => "; if the record has no key, set cleanup.policy=delete on the target topic",
-        _ => "",
-    };
+    private static string GetRemedy(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge => "; raise that limit in the target, or with target.KEY in the file",
+            ErrorCode.InvalidTimestamp => "; raise message.timestamp.after.max.ms and message.timestamp.before.max.ms of the target topic",
+            ErrorCode.InvalidRecord => "; if the record has no key, set cleanup.policy=delete on the target topic",
+            _ => "",
+        };
 
     private TargetTopicException Reject(CopiedTopic topic, string reason, bool isOversized = false) =>
         new(topic.Name, new Rejection(reason, Environment.TickCount64 + _pipeline.Limits.TopicRetryMs))

@@ -93,7 +93,7 @@ internal sealed class RecordCopier : IDisposable
         _headers.Reset();
         var count = 1;
         var origin = default(OriginHeader);
-        for (var reader = record.Headers; reader.TryRead(out var name, out var value);)
+        for (var reader = record.Headers; reader.TryRead(out var name, out var value); )
         {
             if (!name.SequenceEqual(OriginHeader.Name))
             {
@@ -116,10 +116,21 @@ internal sealed class RecordCopier : IDisposable
         WriteOrigin(record.Offset, origin.Clusters);
         var bytes = record.Key.Span.Length + record.Value.Span.Length + _headers.Length;
         _partition.Topic.LargestRecordBytes = Math.Max(_partition.Topic.LargestRecordBytes, bytes);
-        _partition.OnSent(record.Offset, _writer.Send(_partition.Topic.Target, _partition.Index, new SerializedRecord
-        {
-            Key = record.Key, Value = record.Value, Headers = _headers.Written, HeaderCount = count, TimestampMs = record.TimestampMs,
-        }));
+        _partition.OnSent(
+            record.Offset,
+            _writer.Send(
+                _partition.Topic.Target,
+                _partition.Index,
+                new SerializedRecord
+                {
+                    Key = record.Key,
+                    Value = record.Value,
+                    Headers = _headers.Written,
+                    HeaderCount = count,
+                    TimestampMs = record.TimestampMs,
+                }
+            )
+        );
         _totals.Records++;
         _totals.Bytes += bytes;
         return !_stopsAfterOne;

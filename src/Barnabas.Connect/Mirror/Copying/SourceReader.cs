@@ -29,7 +29,8 @@ internal abstract record SourceEvent(PartitionRun Run)
 internal sealed class SourceReader : IFetchListener, IAsyncDisposable
 {
     // One response is copied while the next is on its way. Half of this size per round trip bounds the throughput.
-    private const int BufferBytes = 16 << 20, PartitionBytes = 4 << 20;
+    private const int BufferBytes = 16 << 20,
+        PartitionBytes = 4 << 20;
 
     private readonly Dictionary<TopicPartition, AssignedPartition> _assigned = [];
     private readonly ClientCore _client;
@@ -41,17 +42,28 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
     /// <param name="receive">Receives the results in order, on the client's loop.</param>
     public SourceReader(KafkaClients source, int brokers, Action<SourceEvent> receive)
     {
-        var options = source.Configure(new ConsumerOptions
-        {
-            BufferBytes = BufferBytes, MaxFetchBytes = Math.Max(BufferBytes / 2 / brokers, 1 << 20),
-            MaxPartitionFetchBytes = PartitionBytes,
-        });
+        var options = source.Configure(
+            new ConsumerOptions
+            {
+                BufferBytes = BufferBytes,
+                MaxFetchBytes = Math.Max(BufferBytes / 2 / brokers, 1 << 20),
+                MaxPartitionFetchBytes = PartitionBytes,
+            }
+        );
 
         // A smaller buffer would let the waiting fetches of idle brokers hold back a busy broker.
         var bufferBytes = int.CreateSaturating(Math.Max(options.BufferBytes, 2L * brokers * options.MaxFetchBytes));
         (_client, _receive) = (new ClientCore(options.ToConnectionSettings()), receive);
         _fetcher = new Fetcher(
-            _client, options.ToSettings() with { ReadsCommitted = true, MaxBufferedBytes = bufferBytes }, _assigned, this);
+            _client,
+            options.ToSettings() with
+            {
+                ReadsCommitted = true,
+                MaxBufferedBytes = bufferBytes,
+            },
+            _assigned,
+            this
+        );
     }
 
     /// <summary>Starts to fetch the partitions of a topic that have no run, each at its position.</summary>
@@ -90,11 +102,12 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
     }
 
     /// <summary>Frees fetched batches, which makes space for the next fetch.</summary>
-    public void Release(CompletedFetch batches) => _client.Run(() =>
-    {
-        _fetcher.Release(batches);
-        _fetcher.SendFetches();
-    });
+    public void Release(CompletedFetch batches) =>
+        _client.Run(() =>
+        {
+            _fetcher.Release(batches);
+            _fetcher.SendFetches();
+        });
 
     /// <summary>Stops fetching. No result is reported after this call has completed.</summary>
     public async ValueTask DisposeAsync()
@@ -106,9 +119,11 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
     void IFetchListener.OnFetched(CompletedFetch fetched) =>
         _receive(new SourceEvent.Fetched(fetched, _assigned[fetched.Run.TopicPartition].ReadableEnd, WallClock.NowMs));
 
-    void IFetchListener.OnPositionInvalid(AssignedPartition assigned, long divergingOffset) => End(
-        assigned,
-        divergingOffset < 0 ? new SourceEvent.OutOfRange(assigned.Run!) : new SourceEvent.Diverged(assigned.Run!, divergingOffset));
+    void IFetchListener.OnPositionInvalid(AssignedPartition assigned, long divergingOffset) =>
+        End(
+            assigned,
+            divergingOffset < 0 ? new SourceEvent.OutOfRange(assigned.Run!) : new SourceEvent.Diverged(assigned.Run!, divergingOffset)
+        );
 
     void IFetchListener.OnTopicRecreated(AssignedPartition assigned, Uuid topicId)
     {

@@ -16,9 +16,15 @@ namespace Barnabas.Connect.Mirror.Groups;
 /// <param name="target">A client of the target.</param>
 /// <param name="written">The offsets that the mirror committed last, by group and target partition.</param>
 internal sealed class GroupSync(
-    MirrorPipeline pipeline, MirrorSession session, Admin source, Admin target, Dictionary<string, Dictionary<string, long>> written)
+    MirrorPipeline pipeline,
+    MirrorSession session,
+    Admin source,
+    Admin target,
+    Dictionary<string, Dictionary<string, long>> written
+)
 {
-    private const int MaxConcurrentGroups = 32, MaxConcurrentTopics = 4;
+    private const int MaxConcurrentGroups = 32,
+        MaxConcurrentTopics = 4;
 
     private readonly ConcurrentDictionary<string, Dictionary<string, long>> _written = new(written);
 
@@ -44,8 +50,13 @@ internal sealed class GroupSync(
                 pipeline.Log.Warning($"Group offsets are not translated: {_error}. The mirror retries until it succeeds.");
             }
 
-            pipeline.Update(
-                status => status with { GroupsError = _error, GroupsSyncedMs = _error is null ? startedMs : status.GroupsSyncedMs });
+            pipeline.Update(status =>
+                status with
+                {
+                    GroupsError = _error,
+                    GroupsSyncedMs = _error is null ? startedMs : status.GroupsSyncedMs,
+                }
+            );
             session.Post(session.Committer.MarkStatusOutdated);
         }
     }
@@ -54,46 +65,69 @@ internal sealed class GroupSync(
     {
         var groups = (await source.Groups.ListAsync(cancellationToken).At(ClusterCalls.Source))
             .Where(group => group.Kind != GroupKind.Share && pipeline.Settings.Groups.IsMatch(group.Id))
-            .Select(group => group.Id).ToHashSet();
+            .Select(group => group.Id)
+            .ToHashSet();
         foreach (var gone in _written.Keys.Where(group => !groups.Contains(group)))
         {
             Remember(gone, null);
         }
 
         // A group with members on the target has moved there. The coordinator also rejects a commit for it.
-        groups.ExceptWith((await target.Groups.ListAsync(cancellationToken).At(ClusterCalls.Target))
-            .Where(group => group.State is not (GroupState.Empty or GroupState.Dead) || group.Kind == GroupKind.Share)
-            .Select(group => group.Id));
+        groups.ExceptWith(
+            (await target.Groups.ListAsync(cancellationToken).At(ClusterCalls.Target))
+                .Where(group => group.State is not (GroupState.Empty or GroupState.Dead) || group.Kind == GroupKind.Share)
+                .Select(group => group.Id)
+        );
         var offsets = new ConcurrentBag<SourceOffset>();
-        await ForEachAsync(groups, MaxConcurrentGroups, group => $"group {group}", async group =>
-        {
-            foreach (var (name, offset) in await source.Groups.GetOffsetsAsync(group, cancellationToken).At(ClusterCalls.Source))
+        await ForEachAsync(
+            groups,
+            MaxConcurrentGroups,
+            group => $"group {group}",
+            async group =>
             {
-                if (session.Topics.GetValueOrDefault(name.Topic)?.Partitions.ElementAtOrDefault(name.Partition) is { } partition)
+                foreach (var (name, offset) in await source.Groups.GetOffsetsAsync(group, cancellationToken).At(ClusterCalls.Source))
                 {
-                    offsets.Add(new SourceOffset(group, partition, offset));
+                    if (session.Topics.GetValueOrDefault(name.Topic)?.Partitions.ElementAtOrDefault(name.Partition) is { } partition)
+                    {
+                        offsets.Add(new SourceOffset(group, partition, offset));
+                    }
                 }
-            }
-        }, cancellationToken);
+            },
+            cancellationToken
+        );
 
         (var previous, _translated) = (_translated, new());
         await ForEachAsync(
-            offsets.GroupBy(each => each.Partition.Topic), MaxConcurrentTopics, topic => $"topic {topic.Key.Name}",
-            topic => TranslateAsync(topic.Key, topic, previous, cancellationToken), cancellationToken);
+            offsets.GroupBy(each => each.Partition.Topic),
+            MaxConcurrentTopics,
+            topic => $"topic {topic.Key.Name}",
+            topic => TranslateAsync(topic.Key, topic, previous, cancellationToken),
+            cancellationToken
+        );
         await ForEachAsync(
             offsets.Where(each => _translated.ContainsKey((each.Partition, each.Offset.Offset))).GroupBy(each => each.Group),
-            MaxConcurrentGroups, group => $"group {group.Key}", group => CommitAsync(group.Key, group, cancellationToken),
-            cancellationToken);
+            MaxConcurrentGroups,
+            group => $"group {group.Key}",
+            group => CommitAsync(group.Key, group, cancellationToken),
+            cancellationToken
+        );
     }
 
     private async Task TranslateAsync(
-        CopiedTopic topic, IEnumerable<SourceOffset> offsets,
-        ConcurrentDictionary<(CopiedPartition, long), (long Offset, bool IsFinal)> previous, CancellationToken cancellationToken)
+        CopiedTopic topic,
+        IEnumerable<SourceOffset> offsets,
+        ConcurrentDictionary<(CopiedPartition, long), (long Offset, bool IsFinal)> previous,
+        CancellationToken cancellationToken
+    )
     {
         // The offsets of a stopped topic may refer to other records than those that were copied.
         var (route, partitions) = (topic.Route, topic.Partitions);
-        if (route is null || await target.Topics.DescribeAsync(topic.Target, cancellationToken).At(ClusterCalls.Target) is not { } info
-            || $"{info.Id}" != topic.Entry?.TargetId || info.Partitions.Count < partitions.Length)
+        if (
+            route is null
+            || await target.Topics.DescribeAsync(topic.Target, cancellationToken).At(ClusterCalls.Target) is not { } info
+            || $"{info.Id}" != topic.Entry?.TargetId
+            || info.Partitions.Count < partitions.Length
+        )
         {
             return;
         }
@@ -114,8 +148,10 @@ internal sealed class GroupSync(
         foreach (var key in offsets.Select(each => (each.Partition, Origin: each.Offset.Offset)).Distinct())
         {
             var range = ranges[key.Partition.Index];
-            var offset = previous.TryGetValue(key, out var known) && known.IsFinal && known.Offset < range.End ? known.Offset
-                : await translator.TranslateAsync(key.Partition.Written, range, key.Origin, cancellationToken).At(ClusterCalls.Target);
+            var offset =
+                previous.TryGetValue(key, out var known) && known.IsFinal && known.Offset < range.End
+                    ? known.Offset
+                    : await translator.TranslateAsync(key.Partition.Written, range, key.Origin, cancellationToken).At(ClusterCalls.Target);
             _translated[key] = (offset, offset < range.End);
         }
     }
@@ -127,13 +163,18 @@ internal sealed class GroupSync(
         Dictionary<TopicPartition, GroupOffset> changes = [];
         foreach (var (_, partition, origin) in offsets)
         {
-            var (name, offset) =
-                (new TopicPartition(partition.Topic.Target, partition.Index), _translated[(partition, origin.Offset)].Offset);
+            var (name, offset) = (
+                new TopicPartition(partition.Topic.Target, partition.Index),
+                _translated[(partition, origin.Offset)].Offset
+            );
             var wanted = new GroupOffset(offset, origin.Metadata);
 
             // An offset that the mirror did not write is the progress of a consumer on the target, and is never lowered.
-            if (!current.TryGetValue(name, out var found) || offset > found.Offset
-                || (found != wanted && found.Offset == last.GetValueOrDefault($"{name}", -1)))
+            if (
+                !current.TryGetValue(name, out var found)
+                || offset > found.Offset
+                || (found != wanted && found.Offset == last.GetValueOrDefault($"{name}", -1))
+            )
             {
                 (changes[name], last[$"{name}"]) = (wanted, offset);
             }
@@ -161,10 +202,17 @@ internal sealed class GroupSync(
     }
 
     private Task ForEachAsync<T>(
-        IEnumerable<T> items, int concurrency, Func<T, string> describe, Func<T, Task> work, CancellationToken cancellationToken) =>
+        IEnumerable<T> items,
+        int concurrency,
+        Func<T, string> describe,
+        Func<T, Task> work,
+        CancellationToken cancellationToken
+    ) =>
         Parallel.ForEachAsync(
-            items, new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
-            async (item, _) => await GuardAsync(describe(item), () => work(item)));
+            items,
+            new ParallelOptions { MaxDegreeOfParallelism = concurrency, CancellationToken = cancellationToken },
+            async (item, _) => await GuardAsync(describe(item), () => work(item))
+        );
 
     // A failure of one group or topic does not hold back the others.
     private async Task GuardAsync(string subject, Func<Task> work)

@@ -62,7 +62,10 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
             }
 
             result = found >= 0 ? found : result;
-            (low, high) = lastBefore < 0 ? (low, middle) : found >= 0 ? (found, found) : (position, high);
+            (low, high) =
+                lastBefore < 0 ? (low, middle)
+                : found >= 0 ? (found, found)
+                : (position, high);
 
             bool Visit(in RecordView record)
             {

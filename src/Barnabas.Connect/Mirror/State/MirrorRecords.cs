@@ -65,9 +65,13 @@ internal sealed record VerifiedPrefix(long End, long LastOrigin)
 
 /// <summary>The keys and the JSON values of the state topic. Stateless.</summary>
 [JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase, UseStringEnumConverter = true, RespectNullableAnnotations = true,
+    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
+    UseStringEnumConverter = true,
+    RespectNullableAnnotations = true,
     RespectRequiredConstructorParameters = true,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull, GenerationMode = JsonSourceGenerationMode.Metadata)]
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    GenerationMode = JsonSourceGenerationMode.Metadata
+)]
 [JsonSerializable(typeof(StoredIdentity))]
 [JsonSerializable(typeof(StoredTopic))]
 [JsonSerializable(typeof(StoredPosition))]
@@ -75,7 +79,9 @@ internal sealed record VerifiedPrefix(long End, long LastOrigin)
 [JsonSerializable(typeof(MirrorStatus))]
 internal sealed partial class MirrorRecords : JsonSerializerContext
 {
-    public const string IdentityKey = "mirror", TopicPrefix = "topic/", GroupPrefix = "group/";
+    public const string IdentityKey = "mirror",
+        TopicPrefix = "topic/",
+        GroupPrefix = "group/";
 
     public static string GetPositionKey(string topic, int partition) => $"position/{topic}/{partition}";
 }

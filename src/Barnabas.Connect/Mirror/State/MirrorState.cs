@@ -11,13 +11,15 @@ namespace Barnabas.Connect.Mirror.State;
 internal sealed class MirrorState(IReadOnlyDictionary<string, byte[]> entries)
 {
     /// <summary>Returns null before the first start.</summary>
-    public StoredIdentity? ReadIdentity() => Find(MirrorRecords.IdentityKey, MirrorRecords.Default.StoredIdentity) switch
-    {
-        { Version: not StoredIdentity.CurrentVersion and var version } => throw new ConnectException(
-            $"The state topic has format {version}, but this program reads format {StoredIdentity.CurrentVersion}. "
-            + "Run the version of Barnabas that wrote the state."),
-        var identity => identity,
-    };
+    public StoredIdentity? ReadIdentity() =>
+        Find(MirrorRecords.IdentityKey, MirrorRecords.Default.StoredIdentity) switch
+        {
+            { Version: not StoredIdentity.CurrentVersion and var version } => throw new ConnectException(
+                $"The state topic has format {version}, but this program reads format {StoredIdentity.CurrentVersion}. "
+                    + "Run the version of Barnabas that wrote the state."
+            ),
+            var identity => identity,
+        };
 
     public MirrorStatus? ReadStatus() => Find(StateTopic.StatusKey, MirrorRecords.Default.MirrorStatus);
 
@@ -44,6 +46,8 @@ internal sealed class MirrorState(IReadOnlyDictionary<string, byte[]> entries)
         where T : class => entries.TryGetValue(key, out var value) ? StateTopic.Parse(ConnectorKind.Mirror, key, value, type) : null;
 
     private Dictionary<string, T> Select<T>(string prefix, JsonTypeInfo<T> type)
-        where T : class => entries.Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
+        where T : class =>
+        entries
+            .Keys.Where(key => key.StartsWith(prefix, StringComparison.Ordinal))
             .ToDictionary(key => key[prefix.Length..], key => Find(key, type)!);
 }

@@ -7,7 +7,8 @@ namespace Barnabas.Connect.Mirror.Topics;
 /// <summary>Adds the cluster to the failure of a call, because both clusters report the same errors. Stateless.</summary>
 internal static class ClusterCalls
 {
-    public const string Source = "source", Target = "target";
+    public const string Source = "source",
+        Target = "target";
 
     /// <summary>Awaits a call to <see cref="Source"/> or <see cref="Target"/>.</summary>
     public static async Task<T> At<T>(this Task<T> call, string cluster)
@@ -26,9 +27,13 @@ internal static class ClusterCalls
         catch (BarnabasException failure)
         {
             var remedy = failure.Error is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism
-                ? $". {KafkaErrors.DescribeSecurityKeys($"{cluster}.")}" : "";
+                ? $". {KafkaErrors.DescribeSecurityKeys($"{cluster}.")}"
+                : "";
             throw new BarnabasException(
-                failure.Error, $"a request to the {cluster} failed: {failure.Message.TrimEnd('.')}{remedy}".TrimEnd('.'), failure);
+                failure.Error,
+                $"a request to the {cluster} failed: {failure.Message.TrimEnd('.')}{remedy}".TrimEnd('.'),
+                failure
+            );
         }
     }
 }

@@ -34,14 +34,17 @@ internal sealed class PromotedTarget(ConfiguredTopic target)
     }
 
     /// <summary>Returns the entry for the promoted topic.</summary>
-    public StoredTopic Adopt(StoredTopic entry, string targetCluster) => entry with
-    {
-        TargetId = $"{target.Info.Id}",
-        TargetCluster = targetCluster,
-        Promotion = Promotion,
-        FormerTargetIds =
-            [.. GetKnownIds(entry).Append(_settings?.SourceTopicId.ToString()).OfType<string>().Except([$"{target.Info.Id}"])],
-    };
+    public StoredTopic Adopt(StoredTopic entry, string targetCluster) =>
+        entry with
+        {
+            TargetId = $"{target.Info.Id}",
+            TargetCluster = targetCluster,
+            Promotion = Promotion,
+            FormerTargetIds =
+            [
+                .. GetKnownIds(entry).Append(_settings?.SourceTopicId.ToString()).OfType<string>().Except([$"{target.Info.Id}"]),
+            ],
+        };
 
     /// <summary>Returns the position after a partition's last copy.</summary>
     /// <param name="stored">The position in the state topic, or null.</param>
@@ -64,7 +67,8 @@ internal sealed class PromotedTarget(ConfiguredTopic target)
 
         return new StoredPosition(offset, offset == stored?.Offset ? stored.Epoch : -1, stored?.CaughtUpMs ?? WallClock.NowMs)
         {
-            TargetEnd = range.End, AcceptsCompaction = stored?.AcceptsCompaction ?? false,
+            TargetEnd = range.End,
+            AcceptsCompaction = stored?.AcceptsCompaction ?? false,
         };
     }
 

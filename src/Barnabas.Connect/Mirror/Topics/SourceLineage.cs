@@ -13,7 +13,11 @@ internal sealed class SourceLineage(ILookup<string, StoredTopic> copies)
 {
     /// <summary>Reads the state topics among a listing. A mirror stores a topic's entry before it creates that topic.</summary>
     public static async Task<SourceLineage> ReadAsync(
-        MirrorPipeline pipeline, Admin source, IEnumerable<TopicInfo> listing, CancellationToken cancellationToken)
+        MirrorPipeline pipeline,
+        Admin source,
+        IEnumerable<TopicInfo> listing,
+        CancellationToken cancellationToken
+    )
     {
         List<StoredTopic> copies = [];
         foreach (var name in StateTopic.GetNames(ConnectorKind.Mirror, listing))
@@ -30,8 +34,10 @@ internal sealed class SourceLineage(ILookup<string, StoredTopic> copies)
 
     /// <summary>Returns the IDs of the clusters that a topic comes from. The list is empty for an original.</summary>
     public List<string> Find(TopicInfo topic) =>
-    [
-        .. copies[topic.Name].Where(copy => copy.TargetId is null || copy.TargetId == $"{topic.Id}").SelectMany(copy => copy.Lineage)
-            .Distinct(),
-    ];
+        [
+            .. copies[topic.Name]
+                .Where(copy => copy.TargetId is null || copy.TargetId == $"{topic.Id}")
+                .SelectMany(copy => copy.Lineage)
+                .Distinct(),
+        ];
 }

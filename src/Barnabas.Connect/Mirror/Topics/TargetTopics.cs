@@ -19,7 +19,14 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
     private const int TailOffsets = 100;
 
     private static readonly string[] EffectiveKeys =
-        ["cleanup.policy", "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", "max.compaction.lag.ms"];
+    [
+        "cleanup.policy",
+        "retention.ms",
+        "retention.bytes",
+        "delete.retention.ms",
+        "min.compaction.lag.ms",
+        "max.compaction.lag.ms",
+    ];
 
     // The source may have accepted its records under other limits than it has now. Brokers before Kafka 3.6 do not know these keys.
     private static readonly string[] TimestampKeys = ["message.timestamp.after.max.ms", "message.timestamp.before.max.ms"];
@@ -31,12 +38,15 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
     /// <summary>Returns the target of a source topic, which is created if necessary.</summary>
     public async Task<ConfiguredTopic> FindOrCreateAsync(string name, ConfiguredTopic source, CancellationToken cancellationToken)
     {
-        var configs = source.Configs.Where(entry => entry.Value is not null
-                && (EffectiveKeys.Contains(entry.Name) || entry is { Name: "compression.type", Source: ConfigSource.Topic }))
+        var configs = source
+            .Configs.Where(entry =>
+                entry.Value is not null
+                && (EffectiveKeys.Contains(entry.Name) || entry is { Name: "compression.type", Source: ConfigSource.Topic })
+            )
             .ToDictionary(entry => entry.Name, entry => entry.Value!);
         configs["message.timestamp.type"] = "CreateTime";
-        configs["max.message.bytes"] =
-            int.CreateSaturating((long)source.MaxMessageBytes + HeaderAllowanceBytes).ToString(CultureInfo.InvariantCulture);
+        configs["max.message.bytes"] = int.CreateSaturating((long)source.MaxMessageBytes + HeaderAllowanceBytes)
+            .ToString(CultureInfo.InvariantCulture);
         var wanted = new NewTopic(name, source.Info.Partitions.Count, replicationFactor) { Configs = configs };
         var unlimited = TimestampKeys.Select(key => KeyValuePair.Create(key, long.MaxValue.ToString(CultureInfo.InvariantCulture)));
         try
@@ -78,13 +88,17 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
     }
 
     /// <summary>Adds partitions if the topic has fewer than this many.</summary>
-    public Task GrowAsync(TopicInfo topic, int partitions, CancellationToken cancellationToken) => topic.Partitions.Count < partitions
-        ? admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).At(ClusterCalls.Target)
-        : Task.CompletedTask;
+    public Task GrowAsync(TopicInfo topic, int partitions, CancellationToken cancellationToken) =>
+        topic.Partitions.Count < partitions
+            ? admin.Topics.SetPartitionCountAsync(topic.Name, partitions, cancellationToken).At(ClusterCalls.Target)
+            : Task.CompletedTask;
 
     /// <summary>Returns each partition's range, and the highest source offset among its copies or -1.</summary>
     public async Task<List<(OffsetRange Range, long LastOrigin)>> FindLastCopiesAsync(
-        TopicInfo topic, TopicRoute route, CancellationToken cancellationToken)
+        TopicInfo topic,
+        TopicRoute route,
+        CancellationToken cancellationToken
+    )
     {
         using var log = new TargetLog(admin, topic);
         List<(OffsetRange, long)> found = [];
@@ -139,6 +153,8 @@ internal sealed class TargetTopics(Admin admin, int? replicationFactor)
     }
 
     // A mirror overrides all these keys, even with their default values.
-    private static bool IsCreatedByMirror(ConfiguredTopic topic) => EffectiveKeys.Concat(["message.timestamp.type", "max.message.bytes"])
-        .All(key => topic.Configs.Any(entry => entry.Name == key && entry.Source == ConfigSource.Topic));
+    private static bool IsCreatedByMirror(ConfiguredTopic topic) =>
+        EffectiveKeys
+            .Concat(["message.timestamp.type", "max.message.bytes"])
+            .All(key => topic.Configs.Any(entry => entry.Name == key && entry.Source == ConfigSource.Topic));
 }

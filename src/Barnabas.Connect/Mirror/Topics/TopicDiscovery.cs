@@ -12,9 +12,16 @@ namespace Barnabas.Connect.Mirror.Topics;
 
 /// <summary>Compares the topics of both clusters with those of a session at an interval, and measures the lag. Owned by its task.</summary>
 internal sealed class TopicDiscovery(
-    MirrorPipeline pipeline, MirrorSession session, Admin source, Admin target, StateReader state, StoredIdentity? identity)
+    MirrorPipeline pipeline,
+    MirrorSession session,
+    Admin source,
+    Admin target,
+    StateReader state,
+    StoredIdentity? identity
+)
 {
-    private const int MaxConcurrentTopics = 32, RelistMs = 1000;
+    private const int MaxConcurrentTopics = 32,
+        RelistMs = 1000;
 
     // The topics that come from the target, and so are never copied back.
     private readonly HashSet<(string Name, Uuid Id)> _returning = [];
@@ -26,7 +33,11 @@ internal sealed class TopicDiscovery(
     public async Task RunAsync(CancellationToken cancellationToken)
     {
         var retry = new RetryDelay(
-            ConnectorKind.Mirror, pipeline.Limits, error => pipeline.Report(InstancePhase.Retrying, error), pipeline.Log);
+            ConnectorKind.Mirror,
+            pipeline.Limits,
+            error => pipeline.Report(InstancePhase.Retrying, error),
+            pipeline.Log
+        );
         while (true)
         {
             try
@@ -34,7 +45,9 @@ internal sealed class TopicDiscovery(
                 await SyncAsync(cancellationToken);
                 await Task.Delay(Math.Min(pipeline.Limits.MinBackoffMs, pipeline.Limits.DiscoveryIntervalMs), cancellationToken);
                 await session.NeedsDiscovery.WaitAsync(
-                    Math.Max(0, pipeline.Limits.DiscoveryIntervalMs - pipeline.Limits.MinBackoffMs), cancellationToken);
+                    Math.Max(0, pipeline.Limits.DiscoveryIntervalMs - pipeline.Limits.MinBackoffMs),
+                    cancellationToken
+                );
             }
             catch (BarnabasException failure)
             {
@@ -45,7 +58,9 @@ internal sealed class TopicDiscovery(
         }
     }
 
-    private static bool IsInternal(TopicInfo topic) => topic.IsInternal || topic.Name.StartsWith("__", StringComparison.Ordinal)
+    private static bool IsInternal(TopicInfo topic) =>
+        topic.IsInternal
+        || topic.Name.StartsWith("__", StringComparison.Ordinal)
         || topic.Name.StartsWith(ConnectorKind.Mirror.StateTopicPrefix, StringComparison.Ordinal)
         || topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal);
 
@@ -53,7 +68,8 @@ internal sealed class TopicDiscovery(
     {
         var (sourceView, targetView) = (
             await source.Calls.GetMetadataAsync([], source.Calls.Begin(cancellationToken)).At(ClusterCalls.Source),
-            await target.Calls.GetMetadataAsync([], target.Calls.Begin(cancellationToken)).At(ClusterCalls.Target));
+            await target.Calls.GetMetadataAsync([], target.Calls.Begin(cancellationToken)).At(ClusterCalls.Target)
+        );
         var clusters = new ClusterPair(sourceView.ClusterId ?? "", targetView.ClusterId ?? "", Math.Max(sourceView.Brokers.Count, 1));
         await CheckIdentityAsync(clusters, cancellationToken);
         var listing = await source.Topics.ListAsync(cancellationToken).At(ClusterCalls.Source);
@@ -65,7 +81,11 @@ internal sealed class TopicDiscovery(
         foreach (var topic in session.Topics.Values)
         {
             await starter.CheckTargetAsync(
-                topic, sources.GetValueOrDefault(topic.Name), targets.GetValueOrDefault(topic.Target), cancellationToken);
+                topic,
+                sources.GetValueOrDefault(topic.Name),
+                targets.GetValueOrDefault(topic.Target),
+                cancellationToken
+            );
         }
 
         await AddTopicsAsync(sources.Values, listing, clusters, cancellationToken);
@@ -76,7 +96,8 @@ internal sealed class TopicDiscovery(
                 session.Topics.Values,
                 new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentTopics, CancellationToken = cancellationToken },
                 async (topic, token) =>
-                    await starter.SyncAsync(topic, sources.GetValueOrDefault(topic.Name), targets.GetValueOrDefault(topic.Target), token));
+                    await starter.SyncAsync(topic, sources.GetValueOrDefault(topic.Name), targets.GetValueOrDefault(topic.Target), token)
+            );
         }
         finally
         {
@@ -92,35 +113,52 @@ internal sealed class TopicDiscovery(
         var (name, prefix) = (pipeline.Settings.Name, pipeline.Settings.Prefix);
         if (clusters.Source == clusters.Target)
         {
-            throw new ConnectException($"The source and the target both have the cluster ID {clusters.Source}. Correct "
-                + "source.bootstrap.servers or target.bootstrap.servers. Two clusters with one ID cannot be mirrored.");
+            throw new ConnectException(
+                $"The source and the target both have the cluster ID {clusters.Source}. Correct "
+                    + "source.bootstrap.servers or target.bootstrap.servers. Two clusters with one ID cannot be mirrored."
+            );
         }
 
         if (identity is null)
         {
             var first = new StoredIdentity(clusters.Source, prefix);
             await session.CommitAsync(
-                () => session.Committer.Set(MirrorRecords.IdentityKey, first, MirrorRecords.Default.StoredIdentity), cancellationToken);
+                () => session.Committer.Set(MirrorRecords.IdentityKey, first, MirrorRecords.Default.StoredIdentity),
+                cancellationToken
+            );
             identity = first;
         }
         else if (identity.SourceCluster != clusters.Source)
         {
-            throw new ConnectException($"The mirror {name} copies from the cluster {identity.SourceCluster}, but the source has the ID "
-                + $"{clusters.Source}. Correct source.bootstrap.servers, or use another name for this source.");
+            throw new ConnectException(
+                $"The mirror {name} copies from the cluster {identity.SourceCluster}, but the source has the ID "
+                    + $"{clusters.Source}. Correct source.bootstrap.servers, or use another name for this source."
+            );
         }
         else if (identity.Prefix != prefix)
         {
-            throw new ConnectException($"The mirror {name} has prefix={identity.Prefix}, but the file has prefix={prefix}. Restore the "
-                + "prefix, or use another name to copy every topic again.");
+            throw new ConnectException(
+                $"The mirror {name} has prefix={identity.Prefix}, but the file has prefix={prefix}. Restore the "
+                    + "prefix, or use another name to copy every topic again."
+            );
         }
     }
 
     private async Task AddTopicsAsync(
-        IEnumerable<TopicInfo> sources, IReadOnlyList<TopicInfo> listing, ClusterPair clusters, CancellationToken cancellationToken)
+        IEnumerable<TopicInfo> sources,
+        IReadOnlyList<TopicInfo> listing,
+        ClusterPair clusters,
+        CancellationToken cancellationToken
+    )
     {
         var prefix = pipeline.Settings.Prefix;
-        var added = sources.Where(topic => session.Topics.GetValueOrDefault(topic.Name)?.Entry is null
-            && !_returning.Contains((topic.Name, topic.Id)) && pipeline.Settings.Topics.IsMatch(topic.Name)).ToList();
+        var added = sources
+            .Where(topic =>
+                session.Topics.GetValueOrDefault(topic.Name)?.Entry is null
+                && !_returning.Contains((topic.Name, topic.Id))
+                && pipeline.Settings.Topics.IsMatch(topic.Name)
+            )
+            .ToList();
         if (added.Count > 0)
         {
             List<(CopiedTopic Topic, StoredTopic Entry)> entries = [];
@@ -135,11 +173,14 @@ internal sealed class TopicDiscovery(
 
                 var topic = new CopiedTopic(info.Name, prefix + info.Name);
                 entries.Add(
-                    (topic, new(topic.Target, $"{info.Id}", prefix == "" && lineage.Count == 0 ? [] : [.. lineage, clusters.Source])));
+                    (topic, new(topic.Target, $"{info.Id}", prefix == "" && lineage.Count == 0 ? [] : [.. lineage, clusters.Source]))
+                );
             }
 
             await session.CommitAsync(
-                () => entries.ForEach(each => session.Store(session.Topics[each.Topic.Name] = each.Topic, each.Entry)), cancellationToken);
+                () => entries.ForEach(each => session.Store(session.Topics[each.Topic.Name] = each.Topic, each.Entry)),
+                cancellationToken
+            );
 
             // A mirror in the opposite direction must be able to read the entries before it can see the new topics.
             await state.ReadAllAsync(target, cancellationToken).At(ClusterCalls.Target);
@@ -156,10 +197,13 @@ internal sealed class TopicDiscovery(
         foreach (var (key, value) in state.GetRequests().Where(request => !_acceptedRequests.Contains(request.Key)))
         {
             var name = Encoding.UTF8.GetString(value);
-            var skip = session.Topics.GetValueOrDefault(name) is { Entry.Failure.CanSkip: true } topic
-                && sources.TryGetValue(name, out var info) && topic.Entry.SourceId == $"{info.Id}"
-                ? await starter.PlanSkipAsync(topic, cancellationToken)
-                : () => pipeline.Log.Warning($"The request to skip records of {name} is ignored, because no loss has stopped that topic.");
+            var skip =
+                session.Topics.GetValueOrDefault(name) is { Entry.Failure.CanSkip: true } topic
+                && sources.TryGetValue(name, out var info)
+                && topic.Entry.SourceId == $"{info.Id}"
+                    ? await starter.PlanSkipAsync(topic, cancellationToken)
+                    : () =>
+                        pipeline.Log.Warning($"The request to skip records of {name} is ignored, because no loss has stopped that topic.");
             await session.CommitAsync(skip + (() => session.Committer.Remove(key)), cancellationToken);
             _acceptedRequests.Add(key);
         }
@@ -173,11 +217,15 @@ internal sealed class TopicDiscovery(
             where topic.Route is not null && sources.ContainsKey(topic.Name)
             from partition in topic.Partitions
             where sources[topic.Name].Partitions.ElementAtOrDefault(partition.Index)?.Leader is not null
-            select (Name: new TopicPartition(topic.Name, partition.Index), Partition: partition)).ToList();
+            select (Name: new TopicPartition(topic.Name, partition.Index), Partition: partition)
+        ).ToList();
         var timeMs = WallClock.NowMs;
-        var lookup = source.Calls.FindOffsetsAsync(
-            partitions.ToDictionary(each => each.Name, _ => OffsetLookup.Latest), source.Calls.Begin(cancellationToken),
-            readsCommitted: true)
+        var lookup = source
+            .Calls.FindOffsetsAsync(
+                partitions.ToDictionary(each => each.Name, _ => OffsetLookup.Latest),
+                source.Calls.Begin(cancellationToken),
+                readsCommitted: true
+            )
             .At(ClusterCalls.Source);
 
         // The lookup retries a topic that was deleted since the listing until it times out, and the other topics must not wait for that.

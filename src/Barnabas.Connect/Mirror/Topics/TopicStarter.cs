@@ -34,15 +34,22 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
     }
 
     /// <summary>Brings a topic in line with the listings of both clusters, in which it may be missing.</summary>
-    public Task SyncAsync(CopiedTopic topic, TopicInfo? source, TopicInfo? target, CancellationToken cancellationToken) => GuardAsync(
-        topic, async () =>
+    public Task SyncAsync(CopiedTopic topic, TopicInfo? source, TopicInfo? target, CancellationToken cancellationToken) =>
+        GuardAsync(topic, async () =>
         {
             var (entry, isCurrent) = (topic.Entry!, IsCurrentTarget(topic, target));
             if (source is null)
             {
                 var isGone = target is null && topic.Route is null && await targets.FindAsync(topic.Target, cancellationToken) is null;
-                session.Post(isGone ? () => Forget(topic) : () => session.Stop(
-                    topic, "the source topic was deleted, or the principal may no longer describe it; the copy is kept"));
+                session.Post(
+                    isGone
+                        ? () => Forget(topic)
+                        : () =>
+                            session.Stop(
+                                topic,
+                                "the source topic was deleted, or the principal may no longer describe it; the copy is kept"
+                            )
+                );
             }
             else if (isCurrent && entry.SourceId != $"{source.Id}")
             {
@@ -52,8 +59,10 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             {
                 session.Post(() => topic.Problem = null);
             }
-            else if (Environment.TickCount64 >= topic.RetryAtMs
-                && (topic.Route is null || topic.Partitions.Length < source.Partitions.Count))
+            else if (
+                Environment.TickCount64 >= topic.RetryAtMs
+                && (topic.Route is null || topic.Partitions.Length < source.Partitions.Count)
+            )
             {
                 await StartAsync(topic, cancellationToken);
             }
@@ -107,8 +116,13 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         var (entry, count) = (topic.Entry!, source.Info.Partitions.Count);
         if (pipeline.Settings.Prefix is [.., '.' or '-' or '_'] prefix && topic.Name.AsSpan().Count(prefix) > 1)
         {
-            session.Post(() => session.Stop(topic, $"its name repeats the prefix {prefix}, so mirrors seem to copy each other's topics; "
-                + "allow every mirror to read the topics _mirror.* of its source, or exclude this topic"));
+            session.Post(() =>
+                session.Stop(
+                    topic,
+                    $"its name repeats the prefix {prefix}, so mirrors seem to copy each other's topics; "
+                        + "allow every mirror to read the topics _mirror.* of its source, or exclude this topic"
+                )
+            );
             return;
         }
 
@@ -150,10 +164,15 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             if (!resumes)
             {
                 session.RemovePartitions(topic);
-                session.Store(topic, new StoredTopic(entry.Target, $"{source.Info.Id}", entry.Lineage)
-                {
-                    TargetId = $"{target.Info.Id}", TargetCluster = clusters.Target, Promotion = promoted.Promotion,
-                });
+                session.Store(
+                    topic,
+                    new StoredTopic(entry.Target, $"{source.Info.Id}", entry.Lineage)
+                    {
+                        TargetId = $"{target.Info.Id}",
+                        TargetCluster = clusters.Target,
+                        Promotion = promoted.Promotion,
+                    }
+                );
             }
             else if (topic.Entry!.TargetCluster is null)
             {
@@ -162,7 +181,9 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
 
             // Records of a new partition that the source has already deleted are missing, like those of any other partition.
             session.AddPartitions(
-                topic, starts.Skip(topic.Partitions.Length).Select(start => new StoredPosition(resumes ? 0 : start, -1, nowMs)));
+                topic,
+                starts.Skip(topic.Partitions.Length).Select(start => new StoredPosition(resumes ? 0 : start, -1, nowMs))
+            );
             if (wasRunning || !resumes || IsWithinLog(topic, starts, ends))
             {
                 session.Start(topic, route, source.Info.Id, clusters.SourceBrokers);
@@ -172,16 +193,25 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
 
     /// <summary>Stores the positions after the copies of a promoted topic. The next round resumes the topic.</summary>
     private async Task AdoptAsync(
-        CopiedTopic topic, ConfiguredTopic source, ConfiguredTopic target, PromotedTarget promoted, CancellationToken cancellationToken)
+        CopiedTopic topic,
+        ConfiguredTopic source,
+        ConfiguredTopic target,
+        PromotedTarget promoted,
+        CancellationToken cancellationToken
+    )
     {
         var entry = promoted.Adopt(topic.Entry!, clusters.Target);
         var copies = await targets.FindLastCopiesAsync(target.Info, CreateRoute(source, target, entry.FormerTargetIds), cancellationToken);
         var starts = await GetStartsAsync(topic.Name, source.Info.Partitions.Count, cancellationToken);
-        var positions = starts.Select((start, index) =>
-        {
-            var (range, lastOrigin) = index < copies.Count ? copies[index] : (default, -1);
-            return promoted.Realign(topic.Partitions.ElementAtOrDefault(index)?.Initial, range, lastOrigin, start);
-        }).ToList();
+        var positions = starts
+            .Select(
+                (start, index) =>
+                {
+                    var (range, lastOrigin) = index < copies.Count ? copies[index] : (default, -1);
+                    return promoted.Realign(topic.Partitions.ElementAtOrDefault(index)?.Initial, range, lastOrigin, start);
+                }
+            )
+            .ToList();
         session.Post(() =>
         {
             session.RemovePartitions(topic);
@@ -192,17 +222,26 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         });
     }
 
-    private TopicRoute CreateRoute(ConfiguredTopic source, ConfiguredTopic target, IReadOnlyList<string>? formerTargetIds) => new(
-        OriginHeader.Encode(clusters.Source), OriginHeader.Encode(clusters.Target), OriginHeader.Encode($"{source.Info.Id}"),
-        OriginHeader.Encode($"{target.Info.Id}"),
-        source.IsCompacted ? long.Parse(source.Find("delete.retention.ms") ?? "86400000", CultureInfo.InvariantCulture) : null)
-    {
-        FormerTargetIds = [.. (formerTargetIds ?? []).Select(OriginHeader.Encode)],
-        OmitsKeyless = source.IsCompacted && target.IsCompacted,
-    };
+    private TopicRoute CreateRoute(ConfiguredTopic source, ConfiguredTopic target, IReadOnlyList<string>? formerTargetIds) =>
+        new(
+            OriginHeader.Encode(clusters.Source),
+            OriginHeader.Encode(clusters.Target),
+            OriginHeader.Encode($"{source.Info.Id}"),
+            OriginHeader.Encode($"{target.Info.Id}"),
+            source.IsCompacted ? long.Parse(source.Find("delete.retention.ms") ?? "86400000", CultureInfo.InvariantCulture) : null
+        )
+        {
+            FormerTargetIds = [.. (formerTargetIds ?? []).Select(OriginHeader.Encode)],
+            OmitsKeyless = source.IsCompacted && target.IsCompacted,
+        };
 
     private async Task<string?> FindObstacleAsync(
-        StoredTopic entry, ConfiguredTopic target, TopicRoute route, bool resumes, CancellationToken cancellationToken)
+        StoredTopic entry,
+        ConfiguredTopic target,
+        TopicRoute route,
+        bool resumes,
+        CancellationToken cancellationToken
+    )
     {
         if (target.Find("message.timestamp.type") == "LogAppendTime")
         {
@@ -226,8 +265,10 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             if (offset < starts[index])
             {
                 session.Fail(
-                    topic, $"the source deleted offsets {offset} to {starts[index] - 1} of partition {index} before they were copied",
-                    canSkip: true);
+                    topic,
+                    $"the source deleted offsets {offset} to {starts[index] - 1} of partition {index} before they were copied",
+                    canSkip: true
+                );
                 return false;
             }
 
@@ -235,8 +276,10 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             if (offset > ends[index] && partition.IsOutOfRange)
             {
                 session.Fail(
-                    topic, $"partition {index} of the source ends at offset {ends[index]}, but was copied up to offset {offset}",
-                    canSkip: false);
+                    topic,
+                    $"partition {index} of the source ends at offset {ends[index]}, but was copied up to offset {offset}",
+                    canSkip: false
+                );
                 return false;
             }
         }
@@ -262,7 +305,10 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
         ListAsync(topic, count, partitions => admin.Topics.GetEndOffsetsAsync(partitions, cancellationToken));
 
     private static async Task<long[]> ListAsync(
-        string topic, int count, Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> list)
+        string topic,
+        int count,
+        Func<TopicPartition[], Task<IReadOnlyDictionary<TopicPartition, long>>> list
+    )
     {
         TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topic, index))];
         var offsets = await list(partitions).At(ClusterCalls.Source);

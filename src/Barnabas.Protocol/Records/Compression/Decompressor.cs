@@ -13,19 +13,18 @@ internal abstract class Decompressor : IDisposable
     /// </summary>
     public abstract bool Read(ByteWriter output);
 
-    public virtual void Dispose()
-    {
-    }
+    public virtual void Dispose() { }
 
     /// <summary>Starts decompressing a body with a known codec.</summary>
-    public static unsafe Decompressor Open(CompressionType codec, byte* input, int length) => codec switch
-    {
-        CompressionType.Gzip => GzipDecompressor.Begin(input, length),
-        CompressionType.Snappy => new SnappyDecompressor(input, length),
-        CompressionType.Lz4 => new Lz4Decompressor(input, length),
-        CompressionType.Zstd => ZstdDecompressor.Begin(input, length),
-        _ => new PassThroughDecompressor(input, length),
-    };
+    public static unsafe Decompressor Open(CompressionType codec, byte* input, int length) =>
+        codec switch
+        {
+            CompressionType.Gzip => GzipDecompressor.Begin(input, length),
+            CompressionType.Snappy => new SnappyDecompressor(input, length),
+            CompressionType.Lz4 => new Lz4Decompressor(input, length),
+            CompressionType.Zstd => ZstdDecompressor.Begin(input, length),
+            _ => new PassThroughDecompressor(input, length),
+        };
 
     private sealed unsafe class PassThroughDecompressor(byte* input, int length) : Decompressor
     {

@@ -10,7 +10,8 @@ namespace Barnabas.Protocol.Records.Compression;
 /// </summary>
 internal sealed unsafe class DeflateInput : Stream
 {
-    private byte* _end, _singleBytesFrom;
+    private byte* _end,
+        _singleBytesFrom;
 
     /// <summary>The first byte that has not been read.</summary>
     public byte* Next { get; private set; }
@@ -56,9 +57,7 @@ internal sealed unsafe class DeflateInput : Stream
 
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
-    public override void Flush()
-    {
-    }
+    public override void Flush() { }
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

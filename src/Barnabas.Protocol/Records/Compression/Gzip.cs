@@ -21,9 +21,8 @@ internal static class Gzip
 
         var options = new ZLibCompressionOptions
         {
-            CompressionLevel = level == CompressionLevels.Default
-                ? DefaultLevel
-                : Math.Clamp(level, CompressionLevels.MinGzip, CompressionLevels.MaxGzip),
+            CompressionLevel =
+                level == CompressionLevels.Default ? DefaultLevel : Math.Clamp(level, CompressionLevels.MinGzip, CompressionLevels.MaxGzip),
         };
         using var gzip = new GZipStream(new WriterStream(output), options);
         gzip.Write(uncompressed);
@@ -50,9 +49,7 @@ internal static class Gzip
 
         public override void Write(byte[] buffer, int offset, int count) => output.WriteSpan(buffer.AsSpan(offset, count));
 
-        public override void Flush()
-        {
-        }
+        public override void Flush() { }
 
         public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

@@ -13,8 +13,14 @@ namespace Barnabas.Protocol.Records.Compression;
 /// </summary>
 internal sealed unsafe class GzipDecompressor : Decompressor
 {
-    private const int HeaderBytes = 10, TrailerBytes = 8, FlagsAt = 3, ChunkBytes = 64 * 1024;
-    private const int HeaderChecksumFlag = 2, ExtraFlag = 4, NameFlag = 8, CommentFlag = 16;
+    private const int HeaderBytes = 10,
+        TrailerBytes = 8,
+        FlagsAt = 3,
+        ChunkBytes = 64 * 1024;
+    private const int HeaderChecksumFlag = 2,
+        ExtraFlag = 4,
+        NameFlag = 8,
+        CommentFlag = 16;
 
     [ThreadStatic]
     private static GzipDecompressor? s_spare;
@@ -23,12 +29,11 @@ internal sealed unsafe class GzipDecompressor : Decompressor
     private readonly DeflateInput _input = new();
     private readonly Crc32 _checksum = new();
     private DeflateStream? _deflate;
-    private byte* _deflateStart, _end;
+    private byte* _deflateStart,
+        _end;
     private uint _length;
 
-    private GzipDecompressor()
-    {
-    }
+    private GzipDecompressor() { }
 
     /// <summary>Whether a second member has begun. Each member costs two zlib streams, however little output it has.</summary>
     public bool HasSeveralMembers { get; private set; }
@@ -123,9 +128,7 @@ internal sealed unsafe class GzipDecompressor : Decompressor
         if (_input.Next - _input.LastReadStart > 1)
         {
             using var deflate = OpenDeflate(singleBytesFrom: _input.LastReadStart);
-            while (!Inflate(deflate).IsEmpty)
-            {
-            }
+            while (!Inflate(deflate).IsEmpty) { }
         }
 
         return _input.Next;
@@ -140,8 +143,10 @@ internal sealed unsafe class GzipDecompressor : Decompressor
         }
 
         var bytes = new ReadOnlySpan<byte>(trailer, TrailerBytes);
-        if (BinaryPrimitives.ReadUInt32LittleEndian(bytes) != _checksum.GetCurrentHashAsUInt32()
-            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]) != _length)
+        if (
+            BinaryPrimitives.ReadUInt32LittleEndian(bytes) != _checksum.GetCurrentHashAsUInt32()
+            || BinaryPrimitives.ReadUInt32LittleEndian(bytes[4..]) != _length
+        )
         {
             throw new MalformedException("gzip: the checksum or length in the trailer does not match the content");
         }
@@ -175,8 +180,10 @@ internal sealed unsafe class GzipDecompressor : Decompressor
 
         if ((flags & HeaderChecksumFlag) != 0)
         {
-            if (bytes.Length < size + 2
-                || BinaryPrimitives.ReadUInt16LittleEndian(bytes[size..]) != (ushort)Crc32.HashToUInt32(bytes[..size]))
+            if (
+                bytes.Length < size + 2
+                || BinaryPrimitives.ReadUInt16LittleEndian(bytes[size..]) != (ushort)Crc32.HashToUInt32(bytes[..size])
+            )
             {
                 return false;
             }

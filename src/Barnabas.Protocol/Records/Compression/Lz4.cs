@@ -12,7 +12,9 @@ internal static class Lz4
     /// <summary>The bit in a block's length that marks it as uncompressed.</summary>
     public const uint UncompressedFlag = 0x8000_0000;
 
-    private const int BlockBytes = 64 * 1024, MinHighLevel = 3, MaxHighLevel = 12;
+    private const int BlockBytes = 64 * 1024,
+        MinHighLevel = 3,
+        MaxHighLevel = 12;
 
     /// <summary>The first four bytes of a frame.</summary>
     public static ReadOnlySpan<byte> Magic => [0x04, 0x22, 0x4D, 0x18];
@@ -57,13 +59,22 @@ internal static class Lz4
 /// </summary>
 internal sealed unsafe class Lz4Decompressor : Decompressor
 {
-    private const int DescriptorAt = 4, SizeBytes = 8, MaxExpansion = 255;
-    private const int FlagsMask = 0xE3, ExpectedFlags = 0x60, ContentChecksumFlag = 0x04, SizeFlag = 0x08, BlockChecksumsFlag = 0x10;
-    private const int BlockSizeMask = 0x70, MinBlockSizeId = 4, MinBlockBytes = 64 * 1024;
+    private const int DescriptorAt = 4,
+        SizeBytes = 8,
+        MaxExpansion = 255;
+    private const int FlagsMask = 0xE3,
+        ExpectedFlags = 0x60,
+        ContentChecksumFlag = 0x04,
+        SizeFlag = 0x08,
+        BlockChecksumsFlag = 0x10;
+    private const int BlockSizeMask = 0x70,
+        MinBlockSizeId = 4,
+        MinBlockBytes = 64 * 1024;
     private readonly byte* _input;
     private readonly int _length;
     private readonly int _maxBlockBytes;
-    private readonly bool _hasContentChecksum, _hasBlockChecksums;
+    private readonly bool _hasContentChecksum,
+        _hasBlockChecksums;
     private int _position;
     private bool _isEnded;
 
@@ -76,11 +87,13 @@ internal sealed unsafe class Lz4Decompressor : Decompressor
             throw new MalformedException("lz4: the body does not start with a frame header");
         }
 
-        int flags = input[DescriptorAt], blockSize = input[DescriptorAt + 1];
+        int flags = input[DescriptorAt],
+            blockSize = input[DescriptorAt + 1];
         if ((flags & FlagsMask) != ExpectedFlags)
         {
             throw new MalformedException(
-                $"lz4: unsupported flags {flags:X2}: linked blocks, dictionaries and unknown versions are not supported");
+                $"lz4: unsupported flags {flags:X2}: linked blocks, dictionaries and unknown versions are not supported"
+            );
         }
 
         if ((blockSize & ~BlockSizeMask) != 0 || blockSize >> 4 < MinBlockSizeId)
@@ -92,9 +105,10 @@ internal sealed unsafe class Lz4Decompressor : Decompressor
         _hasBlockChecksums = (flags & BlockChecksumsFlag) != 0;
         _maxBlockBytes = MinBlockBytes << (2 * ((blockSize >> 4) - MinBlockSizeId));
         _position = DescriptorAt + 2 + ((flags & SizeFlag) != 0 ? SizeBytes : 0);
-        var descriptor = Remaining.Length > 0
-            ? new ReadOnlySpan<byte>(input + DescriptorAt, _position - DescriptorAt)
-            : throw CreateTruncatedException();
+        var descriptor =
+            Remaining.Length > 0
+                ? new ReadOnlySpan<byte>(input + DescriptorAt, _position - DescriptorAt)
+                : throw CreateTruncatedException();
         if (input[_position++] != (byte)(XxHash32.HashToUInt32(descriptor) >> 8))
         {
             throw new MalformedException("lz4: invalid header checksum");

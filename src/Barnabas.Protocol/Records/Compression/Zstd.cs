@@ -13,9 +13,10 @@ internal static unsafe class Zstd
     {
         var library = ZstdLibrary.Preferred;
         var context = (s_context ??= new Context(library)).Handle;
-        level = level == CompressionLevels.Default
-            ? CompressionLevels.ZstdDefault
-            : Math.Clamp(level, CompressionLevels.MinZstd, CompressionLevels.MaxZstd);
+        level =
+            level == CompressionLevels.Default
+                ? CompressionLevels.ZstdDefault
+                : Math.Clamp(level, CompressionLevels.MinZstd, CompressionLevels.MaxZstd);
         var start = output.Length;
         var destination = output.Take(checked((int)library.CompressBound((nuint)uncompressed.Length)));
         nuint written;

@@ -46,7 +46,8 @@ internal abstract unsafe class ZstdLibrary
     public struct ZstdBuffer
     {
         public byte* Bytes;
-        public nuint Size, Position;
+        public nuint Size,
+            Position;
     }
 }
 
@@ -79,9 +80,12 @@ internal sealed unsafe class ManagedZstd : ZstdLibrary
 /// <summary>The system's libzstd, 1.4 or newer. Immutable.</summary>
 internal sealed unsafe class NativeZstd : ZstdLibrary
 {
-    private const int ResetSessionOnly = 1, ParameterLevel = 100;
-    private readonly delegate* unmanaged<nint> _createDCtx, _createCCtx;
-    private readonly delegate* unmanaged<nint, nuint> _freeDCtx, _freeCCtx;
+    private const int ResetSessionOnly = 1,
+        ParameterLevel = 100;
+    private readonly delegate* unmanaged<nint> _createDCtx,
+        _createCCtx;
+    private readonly delegate* unmanaged<nint, nuint> _freeDCtx,
+        _freeCCtx;
     private readonly delegate* unmanaged<nint, int, nuint> _resetDCtx;
     private readonly delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint> _decompressStream;
     private readonly delegate* unmanaged<nint, int, int, nuint> _setParameter;
@@ -94,8 +98,11 @@ internal sealed unsafe class NativeZstd : ZstdLibrary
         _createDCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createDCtx", ref isComplete);
         _freeDCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeDCtx", ref isComplete);
         _resetDCtx = (delegate* unmanaged<nint, int, nuint>)Find(library, "ZSTD_DCtx_reset", ref isComplete);
-        _decompressStream =
-            (delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint>)Find(library, "ZSTD_decompressStream", ref isComplete);
+        _decompressStream = (delegate* unmanaged<nint, ZstdBuffer*, ZstdBuffer*, nuint>)Find(
+            library,
+            "ZSTD_decompressStream",
+            ref isComplete
+        );
         _createCCtx = (delegate* unmanaged<nint>)Find(library, "ZSTD_createCCtx", ref isComplete);
         _freeCCtx = (delegate* unmanaged<nint, nuint>)Find(library, "ZSTD_freeCCtx", ref isComplete);
         _setParameter = (delegate* unmanaged<nint, int, int, nuint>)Find(library, "ZSTD_CCtx_setParameter", ref isComplete);

@@ -38,24 +38,32 @@ public sealed class AssignorTests
         var group = Group([("a", 2), ("b", 2)], ("leader", ["a"]), ("other", ["b"]));
         Assert.All<Assignor>(
             [new RangeAssignor(), new RoundRobinAssignor(), new StickyAssignor(), new CooperativeStickyAssignor()],
-            assignor => Assert.Equal(["a0 a1", "b0 b1"], Assign(assignor, group)));
+            assignor => Assert.Equal(["a0 a1", "b0 b1"], Assign(assignor, group))
+        );
     }
 
-    private static AssignorInput Group((string Name, int Partitions)[] topics, params (string Id, string[] Topics)[] members) => new(
-        [.. members.Select(member => new GroupMember(member.Id, null, null, member.Topics, [], -1))],
-        topics.ToDictionary(
-            topic => topic.Name,
-            topic =>
-                (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], topic.Partitions)]));
+    private static AssignorInput Group((string Name, int Partitions)[] topics, params (string Id, string[] Topics)[] members) =>
+        new(
+            [.. members.Select(member => new GroupMember(member.Id, null, null, member.Topics, [], -1))],
+            topics.ToDictionary(
+                topic => topic.Name,
+                topic =>
+                    (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], topic.Partitions)]
+            )
+        );
 
     private static IEnumerable<string> Assign(Assignor assignor, AssignorInput group) =>
-        assignor.Assign(group)
+        assignor
+            .Assign(group)
             .Select(partitions => string.Join(' ', partitions.Select(partition => partition.Topic + partition.Partition)));
 
     private static void AssertSame(Assignor assignor, int field)
     {
-        var mismatches = RecordedGroup.All().Where(group => group.Format(assignor.Assign(group.Group)) != group.Fields[field])
-            .Select(group => $"{group.Line[..group.Line.LastIndexOf('|')]}\n   {group.Format(assignor.Assign(group.Group))}").ToList();
+        var mismatches = RecordedGroup
+            .All()
+            .Where(group => group.Format(assignor.Assign(group.Group)) != group.Fields[field])
+            .Select(group => $"{group.Line[..group.Line.LastIndexOf('|')]}\n   {group.Format(assignor.Assign(group.Group))}")
+            .ToList();
         Assert.True(mismatches.Count == 0, $"{mismatches.Count} groups differ:\n{string.Join('\n', mismatches.Take(10))}");
     }
 }

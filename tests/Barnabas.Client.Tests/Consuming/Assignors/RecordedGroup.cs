@@ -17,8 +17,10 @@ internal sealed class RecordedGroup
         foreach (var topic in Fields[0].Split(' ').Select(text => text.Split('=')))
         {
             _names.Add(topic[0]);
-            topics.Add(topic[0],
-                [.. topic[1].Split('.').Select(racks => racks.Replace("-", "").Select(rack => rack.ToString()).ToArray())]);
+            topics.Add(
+                topic[0],
+                [.. topic[1].Split('.').Select(racks => racks.Replace("-", "").Select(rack => rack.ToString()).ToArray())]
+            );
         }
 
         Group = new AssignorInput([.. Fields[1].Split(' ').Select(ParseMember)], topics);
@@ -41,16 +43,25 @@ internal sealed class RecordedGroup
     }
 
     /// <summary>Formats an assignment as the file does.</summary>
-    public string Format(List<TopicPartition>[] assigned) => string.Join(' ', assigned.Select(partitions => string.Join(
-        ',', partitions.Select(at => $"{_names.IndexOf(at.Topic)}:{at.Partition}").Order(StringComparer.Ordinal))));
+    public string Format(List<TopicPartition>[] assigned) =>
+        string.Join(
+            ' ',
+            assigned.Select(partitions =>
+                string.Join(',', partitions.Select(at => $"{_names.IndexOf(at.Topic)}:{at.Partition}").Order(StringComparer.Ordinal))
+            )
+        );
 
     private GroupMember ParseMember(string text)
     {
         var words = text.Split('/');
         return new GroupMember(
-            words[0], OrNull(words[1]), OrNull(words[2]), [.. Split(words[3]).Select(topic => _names[int.Parse(topic)])],
+            words[0],
+            OrNull(words[1]),
+            OrNull(words[2]),
+            [.. Split(words[3]).Select(topic => _names[int.Parse(topic)])],
             [.. Split(words[4]).Select(at => new TopicPartition(_names[int.Parse(at.Split(':')[0])], int.Parse(at.Split(':')[1])))],
-            int.Parse(words[5]));
+            int.Parse(words[5])
+        );
     }
 
     private static string? OrNull(string text) => text.Length == 0 ? null : text;

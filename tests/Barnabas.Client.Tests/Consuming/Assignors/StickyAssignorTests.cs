@@ -31,7 +31,8 @@ public sealed class StickyAssignorTests
             var read = group.Topics.Where(topic => group.Members.Any(member => member.Topics.Contains(topic.Key)));
             Assert.Equal(
                 read.SelectMany(topic => topic.Value.Select((_, p) => new TopicPartition(topic.Key, p))).Order(),
-                assigned.SelectMany(partitions => partitions).Order());
+                assigned.SelectMany(partitions => partitions).Order()
+            );
             Assert.All(assigned.Zip(group.Members), pair => Assert.All(pair.First, at => Assert.Contains(at.Topic, pair.Second.Topics)));
         }
     }
@@ -46,12 +47,15 @@ public sealed class StickyAssignorTests
             var first = assignor.Assign(group);
             for (var member = 0; member < first.Length; member++)
             {
-                Assert.DoesNotContain(
-                    first[member], at => group.Members.Where((other, i) => i != member && other.Owned.Contains(at)).Any());
+                Assert.DoesNotContain(first[member], at =>
+                    group.Members.Where((other, i) => i != member && other.Owned.Contains(at)).Any()
+                );
             }
 
             var next = new AssignorInput(
-                [.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })], group.Topics);
+                [.. group.Members.Zip(first, (member, owned) => member with { Owned = owned, Generation = 8 })],
+                group.Topics
+            );
             var second = assignor.Assign(next);
             Assert.All(first.Zip(second), pair => Assert.Empty(pair.First.Except(pair.Second)));
             Assert.Equal(Score(group, new StickyAssignor().Assign(group)).Squares, Score(group, second).Squares);
@@ -76,7 +80,17 @@ public sealed class StickyAssignorTests
         TopicPartition[] all = [new("t", 0), new("t", 1), new("t", 2), new("t", 3)];
         var group = new AssignorInput(
             [new("a", null, null, ["t"], all, 3), new("b", null, null, ["t"], all, 3)],
-            new Dictionary<string, IReadOnlyList<IReadOnlyCollection<string>>> { ["t"] = [[], [], [], []] });
+            new Dictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>
+            {
+                ["t"] =
+                [
+                    [],
+                    [],
+                    [],
+                    [],
+                ],
+            }
+        );
         Assert.Equal([2, 2], new StickyAssignor().Assign(group).Select(partitions => partitions.Count));
         Assert.All(new CooperativeStickyAssignor().Assign(group), Assert.Empty);
     }
@@ -88,9 +102,14 @@ public sealed class StickyAssignorTests
         for (var i = 0; i < assigned.Length; i++)
         {
             var member = group.Members[i];
-            moved += assigned[i].Count(at => group.Members.Any(other => other.Owned.Contains(at))
-                && !(member.Owned.Contains(at)
-                    && !group.Members.Any(other => other.Generation > member.Generation && other.Owned.Contains(at))));
+            moved += assigned[i]
+                .Count(at =>
+                    group.Members.Any(other => other.Owned.Contains(at))
+                    && !(
+                        member.Owned.Contains(at)
+                        && !group.Members.Any(other => other.Generation > member.Generation && other.Owned.Contains(at))
+                    )
+                );
         }
 
         return (assigned.Sum(partitions => partitions.Count * partitions.Count), moved);

@@ -51,15 +51,25 @@ public sealed class JavaMembers : IDisposable
 
     private Process Start()
     {
-        var process = Programs.Start(new ProcessStartInfo("java",
-        [
-            "-Xmx256m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-            ApacheKafka.LogOption,
-            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/Barnabas.Client.Tests/Consuming/Java/JavaMembers.java"),
-        ])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
+        var process = Programs.Start(
+            new ProcessStartInfo(
+                "java",
+                [
+                    "-Xmx256m",
+                    "-XX:+UseSerialGC",
+                    "-XX:TieredStopAtLevel=1",
+                    ApacheKafka.LogOption,
+                    "-cp",
+                    ApacheKafka.ClassPath,
+                    Checkout.At("tests/Barnabas.Client.Tests/Consuming/Java/JavaMembers.java"),
+                ]
+            )
+            {
+                RedirectStandardInput = true,
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            }
+        )!;
         process.OutputDataReceived += (_, line) => OnOutput(line.Data);
         process.ErrorDataReceived += (_, line) => _output.Enqueue(line.Data ?? "");
         process.BeginOutputReadLine();

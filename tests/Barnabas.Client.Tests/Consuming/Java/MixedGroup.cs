@@ -8,7 +8,8 @@ namespace Barnabas.Client.Tests.Consuming.Java;
 /// <summary>A group of Barnabas and Java consumers, with dedicated topics. Owned by its test.</summary>
 internal sealed class MixedGroup
 {
-    private const int Partitions = 4, RecordsPerBatch = 5;
+    private const int Partitions = 4,
+        RecordsPerBatch = 5;
 
     private readonly BrokersFixture _brokers;
     private readonly BrokerKind _kind;
@@ -40,10 +41,12 @@ internal sealed class MixedGroup
     /// <param name="topics">The subscribed topics.</param>
     public Reader Join(string protocol, params string[] topics)
     {
-        var settings = Reader.Member(_name, protocol == "consumer", member => member with
-        {
-            Assignors = protocol == "consumer" ? [] : [.. protocol.Split(',').Select(CreateAssignor)],
-        });
+        var settings = Reader.Member(_name, protocol == "consumer", member =>
+            member with
+            {
+                Assignors = protocol == "consumer" ? [] : [.. protocol.Split(',').Select(CreateAssignor)],
+            }
+        );
         var consumer = new Consumer<string, string>(_brokers.Connect(_kind), settings);
         consumer.Subscribe(GetTopicNames(topics));
         var reader = new Reader(consumer);
@@ -90,9 +93,12 @@ internal sealed class MixedGroup
 
         var topics = _members.Values.SelectMany(topics => topics).ToHashSet();
         string[] expected = [.. All().Where(at => topics.Contains(at.Topic)).Select(at => at.ToString()).Order()];
-        Until(() => _members.Keys.Select(Owned).ToList() is var owned && owned.All(partitions => partitions.Any())
+        Until(() =>
+            _members.Keys.Select(Owned).ToList() is var owned
+            && owned.All(partitions => partitions.Any())
             && owned.SelectMany(partitions => partitions).Order().SequenceEqual(expected)
-            && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any());
+            && !topics.SelectMany(topic => _writtenTo[topic]).Except(Read()).Any()
+        );
 
         // If Kafka downgrades the group before a member has seen the last change, that member loses its partitions and rereads them.
         Until(() => _admin.Groups.DescribeAsync(_name).GetAwaiter().GetResult().State == GroupState.Stable);
@@ -127,13 +133,14 @@ internal sealed class MixedGroup
     private static IEnumerable<string> Owned(object member) =>
         member is Reader reader ? reader.Consumer.Assignment.Select(at => at.ToString()) : ((JavaMember)member).Owned;
 
-    private static Assignor CreateAssignor(string name) => name switch
-    {
-        "range" => new RangeAssignor(),
-        "roundrobin" => new RoundRobinAssignor(),
-        "sticky" => new StickyAssignor(),
-        _ => new CooperativeStickyAssignor(),
-    };
+    private static Assignor CreateAssignor(string name) =>
+        name switch
+        {
+            "range" => new RangeAssignor(),
+            "roundrobin" => new RoundRobinAssignor(),
+            "sticky" => new StickyAssignor(),
+            _ => new CooperativeStickyAssignor(),
+        };
 
     private IEnumerable<TopicPartition> All() =>
         _topics.SelectMany(topic => Enumerable.Range(0, Partitions).Select(p => new TopicPartition(topic, p)));

@@ -25,7 +25,8 @@ public sealed class ClassicMembershipTests
         var assignments = _host.Next<SyncGroupRequest>().Assignments;
         Assert.Equal(
             ["m1: a-0 a-1", "m2: b-0 b-1"],
-            assignments.Select(each => $"{each.MemberId}: {string.Join(' ', ConsumerProtocol.ReadAssignment(each.Assignment))}"));
+            assignments.Select(each => $"{each.MemberId}: {string.Join(' ', ConsumerProtocol.ReadAssignment(each.Assignment))}")
+        );
         _host.Respond(new SyncGroupResponse { Assignment = assignments[0].Assignment });
         Assert.Equal("+a-0 +a-1", _host.TakeEvents());
 
@@ -46,7 +47,11 @@ public sealed class ClassicMembershipTests
         Assert.Equal((0, 1), (_host.PendingCount, _host.Released.Count));
         _host.Released.Dequeue()();
         var subscription = ConsumerProtocol.ReadSubscription(
-            new StickyAssignor(), "m1", null, _host.Next<JoinGroupRequest>().Protocols[0].Metadata);
+            new StickyAssignor(),
+            "m1",
+            null,
+            _host.Next<JoinGroupRequest>().Protocols[0].Metadata
+        );
         Assert.Equal([new TopicPartition("a", 0), new("a", 1)], subscription.Owned);
         Assert.Equal(7, subscription.Generation);
     }
@@ -201,18 +206,30 @@ public sealed class ClassicMembershipTests
         Assert.Equal(["b"], ConsumerProtocol.ReadSubscription(new CooperativeStickyAssignor(), "m", null, subscription).Topics);
     }
 
-    private static JoinGroupResponse Joined(string leader, string protocol, params (string Id, byte[] Metadata)[] members) => new()
-    {
-        GenerationId = 7, Leader = leader, MemberId = "m1", ProtocolName = protocol,
-        Members = [.. members.Select(
-            member => new JoinGroupResponse.JoinGroupResponseMember { MemberId = member.Id, Metadata = member.Metadata })],
-    };
+    private static JoinGroupResponse Joined(string leader, string protocol, params (string Id, byte[] Metadata)[] members) =>
+        new()
+        {
+            GenerationId = 7,
+            Leader = leader,
+            MemberId = "m1",
+            ProtocolName = protocol,
+            Members =
+            [
+                .. members.Select(member => new JoinGroupResponse.JoinGroupResponseMember
+                {
+                    MemberId = member.Id,
+                    Metadata = member.Metadata,
+                }),
+            ],
+        };
 
-    private static SyncGroupResponse Synced(params string[] partitions) => new()
-    {
-        Assignment = ConsumerProtocol.WriteAssignment(
-            partitions.Select(at => new TopicPartition(at.Split('-')[0], int.Parse(at.Split('-')[1])))),
-    };
+    private static SyncGroupResponse Synced(params string[] partitions) =>
+        new()
+        {
+            Assignment = ConsumerProtocol.WriteAssignment(
+                partitions.Select(at => new TopicPartition(at.Split('-')[0], int.Parse(at.Split('-')[1])))
+            ),
+        };
 
     private ClassicMembership CreateMember(Assignor[] assignors) =>
         new(new MemberSettings { GroupId = "g", Assignors = assignors }, _host, _host);

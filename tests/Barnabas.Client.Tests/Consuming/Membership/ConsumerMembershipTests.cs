@@ -118,21 +118,34 @@ public sealed class ConsumerMembershipTests
         Assert.True(hasLeft);
     }
 
-    private static string FormatOwned(ConsumerGroupHeartbeatRequest request) => string.Join(' ', request.TopicPartitions!.SelectMany(
-        topic => topic.Partitions.Select(partition => $"{(char)topic.TopicId.Low}-{partition}")));
+    private static string FormatOwned(ConsumerGroupHeartbeatRequest request) =>
+        string.Join(
+            ' ',
+            request.TopicPartitions!.SelectMany(topic => topic.Partitions.Select(partition => $"{(char)topic.TopicId.Low}-{partition}"))
+        );
 
-    private static ConsumerGroupHeartbeatResponse CreateResponse(int epoch, string? assigned = null) => new()
-    {
-        MemberEpoch = epoch, HeartbeatIntervalMs = 5000,
-        Assignment = assigned is null ? null : new()
+    private static ConsumerGroupHeartbeatResponse CreateResponse(int epoch, string? assigned = null) =>
+        new()
         {
-            TopicPartitions = [.. assigned.Split(' ').GroupBy(at => at[..1])
-                .Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitions
-            {
-                TopicId = ScriptedHost.GetTopicId(topic.Key), Partitions = [.. topic.Select(at => int.Parse(at[2..]))],
-            })],
-        },
-    };
+            MemberEpoch = epoch,
+            HeartbeatIntervalMs = 5000,
+            Assignment = assigned is null
+                ? null
+                : new()
+                {
+                    TopicPartitions =
+                    [
+                        .. assigned
+                            .Split(' ')
+                            .GroupBy(at => at[..1])
+                            .Select(topic => new ConsumerGroupHeartbeatResponse.TopicPartitions
+                            {
+                                TopicId = ScriptedHost.GetTopicId(topic.Key),
+                                Partitions = [.. topic.Select(at => int.Parse(at[2..]))],
+                            }),
+                    ],
+                },
+        };
 
     private ConsumerMembership CreateMember() => new(new MemberSettings { GroupId = "g" }, _host, _host);
 

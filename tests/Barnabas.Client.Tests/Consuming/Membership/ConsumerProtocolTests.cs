@@ -77,7 +77,15 @@ public sealed class ConsumerProtocolTests
     private static IEnumerable<(GroupMember Member, string[] Java)> Recorded() =>
         RecordedGroup.All().Select(group => (group.Group.Members[0], group.Fields[6].Split(' ')));
 
-    private static string Write(Assignor assignor, GroupMember member) => Convert.ToHexStringLower(
-        ConsumerProtocol.WriteSubscription(
-        assignor, member.Topics, assignor.IsCooperative ? member.Owned : [], member.Owned, member.Generation, member.Rack));
+    private static string Write(Assignor assignor, GroupMember member) =>
+        Convert.ToHexStringLower(
+            ConsumerProtocol.WriteSubscription(
+                assignor,
+                member.Topics,
+                assignor.IsCooperative ? member.Owned : [],
+                member.Owned,
+                member.Generation,
+                member.Rack
+            )
+        );
 }

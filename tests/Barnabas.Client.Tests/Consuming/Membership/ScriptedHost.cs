@@ -50,10 +50,18 @@ internal sealed class ScriptedHost : IMemberHost, IAssignmentListener
         where TResponse : class => _pending.Add((request, (response, fault) => done((TResponse?)response, fault)));
 
     void IMemberHost.DescribeTopics(
-        IReadOnlyCollection<string> topics, Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback) =>
-        callback(topics.Where(Topics.ContainsKey).ToDictionary(
-            topic => topic,
-            topic => (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], Topics[topic])]));
+        IReadOnlyCollection<string> topics,
+        Action<IReadOnlyDictionary<string, IReadOnlyList<IReadOnlyCollection<string>>>> callback
+    ) =>
+        callback(
+            topics
+                .Where(Topics.ContainsKey)
+                .ToDictionary(
+                    topic => topic,
+                    topic =>
+                        (IReadOnlyList<IReadOnlyCollection<string>>)[.. Enumerable.Repeat<IReadOnlyCollection<string>>([], Topics[topic])]
+                )
+        );
 
     void IMemberHost.ResolveTopicNames(IReadOnlyCollection<Uuid> ids, Action<IReadOnlyDictionary<Uuid, string>> callback) =>
         callback(Topics.Keys.Where(topic => ids.Contains(GetTopicId(topic))).ToDictionary(GetTopicId));

@@ -47,7 +47,7 @@ public sealed class OffsetTrackerTests
         var random = new Randomness(35);
         var open = new OffsetTracker(_run);
         var working = new List<long>();
-        for (long next = 100; next < 20_000;)
+        for (long next = 100; next < 20_000; )
         {
             if (working.Count < 50 && random.Chance(0.6))
             {

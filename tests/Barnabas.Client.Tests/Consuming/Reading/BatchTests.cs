@@ -26,7 +26,8 @@ public sealed class BatchTests(BrokersFixture brokers)
             for (byte n = 0; n < 30; n++)
             {
                 await producer.SendAsync(
-                    new ProduceRecord<string?, string?>(_topic, "k", "v") { Partition = 0, Headers = [new("n", [n])] });
+                    new ProduceRecord<string?, string?>(_topic, "k", "v") { Partition = 0, Headers = [new("n", [n])] }
+                );
             }
         }
 
@@ -114,7 +115,8 @@ public sealed class BatchTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _topic, 0, "a");
         WrittenRecords.Write(_port, _topic, 1, "b");
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _topic });
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _topic }
+        );
         await using var consumer = Subscribe(options => (options.GroupProtocol, options.EnableAutoCommit) = (protocol, false));
         await using var batches = consumer.ReadBatchesAsync(100, Never).GetAsyncEnumerator();
         var next = batches.MoveNextAsync();
@@ -164,8 +166,11 @@ public sealed class BatchTests(BrokersFixture brokers)
     {
         WrittenRecords.Write(_port, _topic, 0, "a", "b", "c");
         var listener = new CommittingListener(First);
-        using (listener.Consumer = Subscribe(options =>
-            (options.EnableAutoCommit, options.GroupProtocol, options.RebalanceListener) = (false, protocol, listener)))
+        using (
+            listener.Consumer = Subscribe(options =>
+                (options.EnableAutoCommit, options.GroupProtocol, options.RebalanceListener) = (false, protocol, listener)
+            )
+        )
         {
             await listener.Consumer.ReadAsync().FirstAsync();
         }

@@ -10,7 +10,9 @@ public sealed class BudgetTests(BrokersFixture brokers)
     [Theory, OnBarnabas, OnKafka]
     public async Task Buffer_limit_applies_across_all_partitions(BrokerKind kind)
     {
-        const int Partitions = 20, RecordBytes = 100_000, Budget = 1_000_000;
+        const int Partitions = 20,
+            RecordBytes = 100_000,
+            Budget = 1_000_000;
         var topic = brokers.NewTopic(kind, Partitions);
         var value = new string('x', RecordBytes);
         for (var i = 0; i < 3 * Partitions; i++)
@@ -19,7 +21,9 @@ public sealed class BudgetTests(BrokersFixture brokers)
         }
 
         await using var consumer = new Consumer<string, string>(
-            brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest, MaxBufferedBytes = Budget });
+            brokers.Connect(kind),
+            new ConsumerSettings { Reset = OffsetReset.Earliest, MaxBufferedBytes = Budget }
+        );
         consumer.Assign([.. Enumerable.Range(0, Partitions).Select(partition => new TopicPartition(topic, partition))]);
         var (peak, read) = (0L, 0);
         await foreach (var record in consumer.ReadAsync())
@@ -37,7 +41,8 @@ public sealed class BudgetTests(BrokersFixture brokers)
     [Fact]
     public async Task Reading_allocates_nothing_per_record()
     {
-        const int Records = 200_000, Window = 10_000;
+        const int Records = 200_000,
+            Window = 10_000;
         var topic = brokers.NewTopic(BrokerKind.Barnabas);
         for (var i = 0; i < Records; i += 5000)
         {
@@ -45,8 +50,11 @@ public sealed class BudgetTests(BrokersFixture brokers)
         }
 
         await using var consumer = new Consumer<byte, long>(
-            brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.Earliest }, keys: new FirstByte(),
-            values: Client.Serialization.Serdes.Int64);
+            brokers.Connect(BrokerKind.Barnabas),
+            new ConsumerSettings { Reset = OffsetReset.Earliest },
+            keys: new FirstByte(),
+            values: Client.Serialization.Serdes.Int64
+        );
         consumer.Assign(new TopicPartition(topic, 0));
         var (read, before, least) = (0, GC.GetTotalAllocatedBytes(precise: true), long.MaxValue);
         await foreach (var record in consumer.ReadAsync())

@@ -65,8 +65,10 @@ public sealed class PositionTests(BrokersFixture brokers)
         }
 
         TopicPartition[] both = [new(topic, 0), new(topic, 1)];
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(kind),
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign(both);
         var read = new List<string>();
         var paused = -1;
@@ -106,7 +108,8 @@ public sealed class PositionTests(BrokersFixture brokers)
         var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
             new(BrokersFixture.CreateSettings(broker.Port) with { OnWarning = warnings.Add }),
-            new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign(new TopicPartition("t", 0));
         await using var reader = new Reader(consumer);
         Polling.Until(() => reader.Handled.Count == 3);
@@ -125,22 +128,31 @@ public sealed class PositionTests(BrokersFixture brokers)
         using (var client = new WireClient(brokers.Port(kind)))
         {
             var deleted = client.Call<DeleteRecordsResponse>(
-                new DeleteRecordsRequest { TimeoutMs = 30_000,
-                    Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = 7 }] }] }, 2);
+                new DeleteRecordsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, Offset = 7 }] }],
+                },
+                2
+            );
             Assert.Equal(7, deleted.Topics[0].Partitions[0].LowWatermark);
         }
 
         var warnings = new List<string>();
         await using var consumer = new Consumer<string, string>(
             new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Add }),
-            new ConsumerSettings { Reset = OffsetReset.Earliest });
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign(topicPartition);
         Polling.Until(() => consumer.GetPosition(topicPartition) is not null);
         consumer.Seek(topicPartition, 3);
         Assert.Equal(["7", "8"], await Reader.Take(consumer, 2));
-        Assert.Contains(warnings, warning => warning.Contains(
-            $"{topicPartition}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7",
-            StringComparison.Ordinal));
+        Assert.Contains(warnings, warning =>
+            warning.Contains(
+                $"{topicPartition}: offset 3 is out of range (the log has offsets 7 to 10). Reading continues at offset 7",
+                StringComparison.Ordinal
+            )
+        );
     }
 
     [Theory, OnBarnabas, OnKafka]
@@ -153,20 +165,38 @@ public sealed class PositionTests(BrokersFixture brokers)
             var commit = new OffsetCommitRequest
             {
                 GroupId = "g-" + topic,
-                Topics = [new()
-                {
-                    Name = topic,
-                    Partitions = [new() { PartitionIndex = 0, CommittedOffset = 100, CommittedLeaderEpoch = 0, CommittedMetadata = "" }],
-                }],
+                Topics =
+                [
+                    new()
+                    {
+                        Name = topic,
+                        Partitions =
+                        [
+                            new()
+                            {
+                                PartitionIndex = 0,
+                                CommittedOffset = 100,
+                                CommittedLeaderEpoch = 0,
+                                CommittedMetadata = "",
+                            },
+                        ],
+                    },
+                ],
             };
-            Polling.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [commit.GroupId] }, 4)
-                .Coordinators[0].ErrorCode == ErrorCode.None);
+            Polling.Until(() =>
+                client
+                    .Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [commit.GroupId] }, 4)
+                    .Coordinators[0]
+                    .ErrorCode == ErrorCode.None
+            );
             Polling.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
         }
 
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         await using var consumer = new Consumer<string, string>(
-            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Enqueue }), Reader.Member("g-" + topic));
+            new(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Enqueue }),
+            Reader.Member("g-" + topic)
+        );
         consumer.Assign(topicPartition);
         await using var reader = new Reader(consumer);
         Polling.Until(() => consumer.GetPosition(topicPartition) == 3);
@@ -188,7 +218,21 @@ public sealed class PositionTests(BrokersFixture brokers)
         using (var wireClient = new WireClient(brokers.Port(kind)))
         {
             var created = wireClient.Call<CreatePartitionsResponse>(
-                new CreatePartitionsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, Count = 2, Assignments = null }] }, 3);
+                new CreatePartitionsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = topic,
+                            Count = 2,
+                            Assignments = null,
+                        },
+                    ],
+                },
+                3
+            );
             Assert.Equal(ErrorCode.None, created.Results[0].ErrorCode);
         }
 
@@ -200,8 +244,10 @@ public sealed class PositionTests(BrokersFixture brokers)
     public async Task Missing_offset_without_a_reset_policy_fails_and_names_the_setting()
     {
         var (topic, topicPartition) = CreateTopicWithRecords(BrokerKind.Barnabas, 1);
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(BrokerKind.Barnabas), new ConsumerSettings { Reset = OffsetReset.None });
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(BrokerKind.Barnabas),
+            new ConsumerSettings { Reset = OffsetReset.None }
+        );
         consumer.Assign(topicPartition);
         var error = await Assert.ThrowsAsync<BarnabasException>(() => Reader.Take(consumer, 1));
         Assert.Contains("auto.offset.reset", error.Message);
@@ -214,7 +260,10 @@ public sealed class PositionTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "1", "x", "3");
         var topicPartition = new TopicPartition(topic, 0);
         await using var consumer = new Consumer<string, int>(
-            brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest }, values: new DigitSerde());
+            brokers.Connect(kind),
+            new ConsumerSettings { Reset = OffsetReset.Earliest },
+            values: new DigitSerde()
+        );
         consumer.Assign(topicPartition);
         var read = new List<int>();
         while (read.Count < 2)
@@ -232,8 +281,10 @@ public sealed class PositionTests(BrokersFixture brokers)
             }
             catch (RecordException unreadable)
             {
-                Assert.Equal((topicPartition, 1, "x"),
-                    (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!)));
+                Assert.Equal(
+                    (topicPartition, 1, "x"),
+                    (unreadable.Partition, unreadable.Offset, System.Text.Encoding.UTF8.GetString(unreadable.Value!))
+                );
                 consumer.Seek(topicPartition, unreadable.NextOffset);
             }
         }
@@ -250,8 +301,14 @@ public sealed class PositionTests(BrokersFixture brokers)
         await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { DataDirectory = folder.Path });
         BrokersFixture.CreateTopic(broker.Port, "t");
         WrittenRecords.Write(broker.Port, "t", 0, "a");
-        using (var log = File.Open(
-            Path.Join(folder.Path, "t-0", "00000000000000000000.log"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
+        using (
+            var log = File.Open(
+                Path.Join(folder.Path, "t-0", "00000000000000000000.log"),
+                FileMode.Open,
+                FileAccess.Write,
+                FileShare.ReadWrite
+            )
+        )
         {
             var frame = log.Length + RecordBatchHeader.HeaderBytes;
             WrittenRecords.Write(broker.Port, "t", 0, new BatchOptions { Compression = CompressionType.Lz4 }, ["b", "c"]);
@@ -263,7 +320,8 @@ public sealed class PositionTests(BrokersFixture brokers)
         var topicPartition = new TopicPartition("t", 0);
         await using var consumer = new Consumer<string, string>(
             new(BrokersFixture.CreateSettings(broker.Port)),
-            new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs });
+            new ConsumerSettings { Reset = OffsetReset.Earliest, CheckCrcs = checksCrcs }
+        );
         consumer.Assign(topicPartition);
         var error = await Assert.ThrowsAsync<RecordException>(() => Reader.Take(consumer, 2));
         Assert.Equal((topicPartition, 1, 3), (error.Partition, error.Offset, error.NextOffset));
@@ -280,18 +338,25 @@ public sealed class PositionTests(BrokersFixture brokers)
         {
             foreach (var hours in (int[])[3, 2, 0])
             {
-                await producer.SendAsync(new ProduceRecord<string, string>(topic, "k", $"{hours} hours old")
-                {
-                    Timestamp = DateTimeOffset.UtcNow.AddHours(-hours), Headers = [new("a", [1]), new("a", null), new("b", [2])],
-                });
+                await producer.SendAsync(
+                    new ProduceRecord<string, string>(topic, "k", $"{hours} hours old")
+                    {
+                        Timestamp = DateTimeOffset.UtcNow.AddHours(-hours),
+                        Headers = [new("a", [1]), new("a", null), new("b", [2])],
+                    }
+                );
             }
         }
 
         await using var consumer = new Consumer<string, string>(
             new ConsumerOptions
             {
-                BootstrapServers = server, GroupId = topic, OffsetReset = OffsetReset.Duration, ResetDuration = TimeSpan.FromHours(1),
-            });
+                BootstrapServers = server,
+                GroupId = topic,
+                OffsetReset = OffsetReset.Duration,
+                ResetDuration = TimeSpan.FromHours(1),
+            }
+        );
         consumer.Subscribe(topic);
         await foreach (var record in consumer.ReadAsync())
         {

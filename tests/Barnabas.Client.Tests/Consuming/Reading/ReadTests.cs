@@ -16,8 +16,10 @@ public sealed class ReadTests(BrokersFixture brokers)
             WrittenRecords.Write(brokers.Port(kind), topic, partition, $"{partition}c");
         }
 
-        await using var consumer =
-            new Consumer<string, string>(brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest });
+        await using var consumer = new Consumer<string, string>(
+            brokers.Connect(kind),
+            new ConsumerSettings { Reset = OffsetReset.Earliest }
+        );
         consumer.Assign([.. Enumerable.Range(0, 3).Select(partition => new TopicPartition(topic, partition))]);
         var read = new List<string>();
         await foreach (var record in consumer.ReadAsync())

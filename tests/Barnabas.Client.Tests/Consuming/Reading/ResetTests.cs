@@ -52,15 +52,24 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(kind), new TopicPartition(brokers.NewTopic(kind), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.CreateSettings(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+            BrokersFixture.CreateSettings(port) with
+            {
+                MaxMetadataAgeMs = 20,
+                RetryBackoffMs = 1,
+                MaxBackoffMs = 5,
+            }
+        );
         await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         Assert.Equal(["a"], await consumer.TakeAsync(1));
         var oldId = client.Metadata.View.Topics[at.Topic].Id;
         await RecreateAsync(port, at.Topic, "1", "2", "3", "4", "5");
         var requests = client.ReadOnLoop(() => client.Metadata.Requests);
-        Polling.Until(() => client.ReadOnLoop(() => client.Metadata.Requests) > requests + 10
-            && client.Metadata.View.Topics[at.Topic] is { Partitions.Length: 1 } topic && topic.Id != oldId);
+        Polling.Until(() =>
+            client.ReadOnLoop(() => client.Metadata.Requests) > requests + 10
+            && client.Metadata.View.Topics[at.Topic] is { Partitions.Length: 1 } topic
+            && topic.Id != oldId
+        );
         Assert.Equal(["a", "b", "c", "1", "2", "3", "4", "5"], await consumer.TakeUntilAsync("5"));
     }
 
@@ -88,7 +97,13 @@ public sealed class ResetTests(BrokersFixture brokers)
         var (port, at) = (brokers.Port(BrokerKind.Barnabas), new TopicPartition(brokers.NewTopic(BrokerKind.Barnabas), 0));
         WrittenRecords.Write(port, at.Topic, 0, "a", "b", "c");
         var client = new Client.Connections.ClientCore(
-            BrokersFixture.CreateSettings(port) with { MaxMetadataAgeMs = 20, RetryBackoffMs = 1, MaxBackoffMs = 5 });
+            BrokersFixture.CreateSettings(port) with
+            {
+                MaxMetadataAgeMs = 20,
+                RetryBackoffMs = 1,
+                MaxBackoffMs = 5,
+            }
+        );
         await using var consumer = new Consumer<string, string>(client, new() { Reset = OffsetReset.Earliest, MaxFetchWaitMs = 20 });
         consumer.Assign(at);
         var handled = new ConcurrentQueue<string>();
@@ -104,7 +119,8 @@ public sealed class ResetTests(BrokersFixture brokers)
 
                 handled.Enqueue(record.Value);
             },
-            concurrency: 1);
+            concurrency: 1
+        );
         handled.WaitFor("new");
         Assert.Equal(["a", "b", "c", "new"], handled);
     }
@@ -127,8 +143,10 @@ public sealed class ResetTests(BrokersFixture brokers)
             GroupId = topic,
             Topics = [new() { Name = topic, Partitions = [new() { CommittedOffset = 1000, CommittedLeaderEpoch = leaderEpoch }] }],
         };
-        Polling.Until(() => client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [topic] }, 4)
-            .Coordinators[0].ErrorCode == ErrorCode.None);
+        Polling.Until(() =>
+            client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = [topic] }, 4).Coordinators[0].ErrorCode
+            == ErrorCode.None
+        );
         Polling.Until(() => client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode == ErrorCode.None);
         return (port, new TopicPartition(topic, 0));
     }

@@ -16,8 +16,17 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Second_loop_returns_committed_records_that_follow_an_aborted_transaction()
     {
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _at.Topic });
-        foreach (var values in (string[][])[["x"], ["a", "b", "c"], ["x"], ["d"]])
+            new ProducerOptions { BootstrapServers = $"127.0.0.1:{_port}", TransactionalId = _at.Topic }
+        );
+        foreach (
+            var values in (string[][])
+                [
+                    ["x"],
+                    ["a", "b", "c"],
+                    ["x"],
+                    ["d"],
+                ]
+        )
         {
             await using var transaction = await producer.BeginTransactionAsync();
             foreach (var value in values)
@@ -57,8 +66,9 @@ public sealed class ResumeTests(BrokersFixture brokers)
     public async Task Commit_does_not_pass_an_unreadable_record(bool usesHandlers)
     {
         await using var consumer = CreateWithUnreadableSecondRecord();
-        await Assert.ThrowsAsync<RecordException>(
-            () => usesHandlers ? consumer.HandleAsync((_, _) => default, 1) : consumer.ReadAsync().CountAsync().AsTask());
+        await Assert.ThrowsAsync<RecordException>(() =>
+            usesHandlers ? consumer.HandleAsync((_, _) => default, 1) : consumer.ReadAsync().CountAsync().AsTask()
+        );
         await consumer.CommitAsync();
         Assert.Equal(1, await consumer.GetCommittedOffsetAsync(_at));
     }
@@ -69,16 +79,19 @@ public sealed class ResumeTests(BrokersFixture brokers)
         WrittenRecords.Write(_port, _at.Topic, 0, Enumerable.Range(0, 100).Select(n => $"{n}"));
         await using var consumer = Consumers.Create(_port, _at.Topic, options => options.EnableAutoCommit = false);
         consumer.Assign(_at);
-        await Assert.ThrowsAsync<TimeoutException>(() => consumer.HandleAsync(
-            async (record, cancellationToken) =>
-            {
-                if (record.Offset == 2)
+        await Assert.ThrowsAsync<TimeoutException>(() =>
+            consumer.HandleAsync(
+                async (record, cancellationToken) =>
                 {
-                    await consumer.CommitAsync(cancellationToken);
-                    throw new TimeoutException();
-                }
-            },
-            concurrency: 1));
+                    if (record.Offset == 2)
+                    {
+                        await consumer.CommitAsync(cancellationToken);
+                        throw new TimeoutException();
+                    }
+                },
+                concurrency: 1
+            )
+        );
         Assert.Equal(2, await consumer.GetCommittedOffsetAsync(_at));
     }
 
@@ -103,7 +116,8 @@ public sealed class ResumeTests(BrokersFixture brokers)
                     moved.SetResult();
                 }
             },
-            concurrency: 2);
+            concurrency: 2
+        );
         await moved.Task.WaitAsync(Consumers.Limit);
         await consumer.DisposeAsync();
         await handling;

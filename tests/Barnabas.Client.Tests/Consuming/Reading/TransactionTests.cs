@@ -62,7 +62,9 @@ public sealed class TransactionTests(BrokersFixture brokers)
     private Consumer<string, string> Assign(BrokerKind kind, TopicPartition topicPartition, bool readsCommitted)
     {
         var consumer = new Consumer<string, string>(
-            brokers.Connect(kind), new ConsumerSettings { Reset = OffsetReset.Earliest, ReadsCommitted = readsCommitted });
+            brokers.Connect(kind),
+            new ConsumerSettings { Reset = OffsetReset.Earliest, ReadsCommitted = readsCommitted }
+        );
         consumer.Assign(topicPartition);
         return consumer;
     }
@@ -79,46 +81,80 @@ public sealed class TransactionTests(BrokersFixture brokers)
         public RawTransaction(int port, string id)
         {
             (_port, _id, _client) = (port, id, new WireClient(port));
-            Polling.Until(() => _client.Call<FindCoordinatorResponse>(
-                new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, 4).Coordinators[0].ErrorCode == ErrorCode.None);
+            Polling.Until(() =>
+                _client
+                    .Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 1, CoordinatorKeys = [id] }, 4)
+                    .Coordinators[0]
+                    .ErrorCode == ErrorCode.None
+            );
             _producer = Polling.Retry(
-                () => _client.Call<InitProducerIdResponse>(
-                    new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 }, 4),
-                response => response.ErrorCode.IsRetriable());
+                () =>
+                    _client.Call<InitProducerIdResponse>(
+                        new InitProducerIdRequest { TransactionalId = id, TransactionTimeoutMs = 60_000 },
+                        4
+                    ),
+                response => response.ErrorCode.IsRetriable()
+            );
             Assert.Equal(ErrorCode.None, _producer.ErrorCode);
         }
 
         public void Write(string topic, string value)
         {
             var added = Polling.Retry(
-                () => _client.Call<AddPartitionsToTxnResponse>(
-                    new AddPartitionsToTxnRequest
-                    {
-                        V3AndBelowTransactionalId = _id, V3AndBelowProducerId = _producer.ProducerId,
-                        V3AndBelowProducerEpoch = _producer.ProducerEpoch,
-                        V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
-                    },
-                    3).ResultsByTopicV3AndBelow[0].ResultsByPartition[0].PartitionErrorCode,
-                error => error.IsRetriable());
+                () =>
+                    _client
+                        .Call<AddPartitionsToTxnResponse>(
+                            new AddPartitionsToTxnRequest
+                            {
+                                V3AndBelowTransactionalId = _id,
+                                V3AndBelowProducerId = _producer.ProducerId,
+                                V3AndBelowProducerEpoch = _producer.ProducerEpoch,
+                                V3AndBelowTopics = [new() { Name = topic, Partitions = [0] }],
+                            },
+                            3
+                        )
+                        .ResultsByTopicV3AndBelow[0]
+                        .ResultsByPartition[0]
+                        .PartitionErrorCode,
+                error => error.IsRetriable()
+            );
             Assert.Equal(ErrorCode.None, added);
             WrittenRecords.Write(
-                _port, topic, 0,
+                _port,
+                topic,
+                0,
                 new BatchOptions
                 {
-                    ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, BaseSequence = _sequence++,
+                    ProducerId = _producer.ProducerId,
+                    ProducerEpoch = _producer.ProducerEpoch,
+                    BaseSequence = _sequence++,
                     IsTransactional = true,
                 },
-                [value], _id);
+                [value],
+                _id
+            );
         }
 
-        public void End(bool commits) => Assert.Equal(ErrorCode.None, Polling.Retry(
-            () => _client.Call<EndTxnResponse>(
-                new EndTxnRequest
-                {
-                    TransactionalId = _id, ProducerId = _producer.ProducerId, ProducerEpoch = _producer.ProducerEpoch, Committed = commits,
-                },
-                3).ErrorCode,
-            error => error.IsRetriable()));
+        public void End(bool commits) =>
+            Assert.Equal(
+                ErrorCode.None,
+                Polling.Retry(
+                    () =>
+                        _client
+                            .Call<EndTxnResponse>(
+                                new EndTxnRequest
+                                {
+                                    TransactionalId = _id,
+                                    ProducerId = _producer.ProducerId,
+                                    ProducerEpoch = _producer.ProducerEpoch,
+                                    Committed = commits,
+                                },
+                                3
+                            )
+                            .ErrorCode,
+                    error => error.IsRetriable()
+                )
+            );
 
         public void Dispose() => _client.Dispose();
     }

@@ -8,8 +8,10 @@ namespace Barnabas.Conformance.Faults.Disks;
 public sealed class DiskFullTests
 {
     private const string Topic = "t";
-    private static readonly int Cycles =
-        int.Parse(Environment.GetEnvironmentVariable("BARNABAS_FULL_DISKS") ?? "4", System.Globalization.CultureInfo.InvariantCulture);
+    private static readonly int Cycles = int.Parse(
+        Environment.GetEnvironmentVariable("BARNABAS_FULL_DISKS") ?? "4",
+        System.Globalization.CultureInfo.InvariantCulture
+    );
 
     private const long ReserveBytes = 4 << 20;
 
@@ -25,15 +27,17 @@ public sealed class DiskFullTests
     {
         using var disk = new SmallFileSystem(type, megabytes: 64);
         using var folder = new TempFolder();
-        using var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
-            ["cordoned.log.dirs"] = folder.At("metadata"),
-            ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
-            ["log.segment.bytes"] = "1048576",
-            ["barnabas.log.journal"] = journal,
-            ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}", // The default exceeds the disk, so the journal would not be used.
-        });
+        using var broker = BrokerProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
+                ["cordoned.log.dirs"] = folder.At("metadata"),
+                ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
+                ["log.segment.bytes"] = "1048576",
+                ["barnabas.log.journal"] = journal,
+                ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}", // The default exceeds the disk, so the journal would not be used.
+            }
+        );
         PartitionProbe.CreateTopic(broker, Topic, 1);
         using var partition = new PartitionProbe(broker, Topic, 0);
         for (var cycle = 0; cycle < Cycles; cycle++)
@@ -50,17 +54,20 @@ public sealed class DiskFullTests
             // Use small records, because everything written before the broker detects the full disk accumulates across cycles.
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.KafkaStorageError, Polling.Limit),
-                $"cycle {cycle}: produce was never rejected\n{broker.Process.Output}");
+                $"cycle {cycle}: produce was never rejected\n{broker.Process.Output}"
+            );
 
             // Everything except appends keeps working, apart from the moment when a failed append is rolled back.
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Fetch(0).ErrorCode == ErrorCode.None, Polling.Limit),
-                $"cycle {cycle}: fetch keeps failing\n{broker.Process.Output}");
+                $"cycle {cycle}: fetch keeps failing\n{broker.Process.Output}"
+            );
             Assert.Equal(1, partition.GetLeader());
             disk.DeleteFiller();
             Assert.True(
                 SpinWait.SpinUntil(() => partition.Produce() == ErrorCode.None, Polling.Limit),
-                $"cycle {cycle}: produce is still rejected\n{broker.Process.Output}");
+                $"cycle {cycle}: produce is still rejected\n{broker.Process.Output}"
+            );
         }
 
         partition.AssertNoDataLoss();
@@ -77,17 +84,19 @@ public sealed class DiskFullTests
     {
         using var disk = new SmallFileSystem("tmpfs", megabytes: 32);
         using var folder = new TempFolder();
-        using var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
-            ["cordoned.log.dirs"] = folder.At("metadata"),
-            ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
-            ["log.segment.bytes"] = "1048576",
-            ["log.retention.bytes"] = "20000000",
-            ["log.retention.check.interval.ms"] = "2000",
-            ["log.initial.task.delay.ms"] = "1",
-            ["log.segment.delete.delay.ms"] = "0",
-        });
+        using var broker = BrokerProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
+                ["cordoned.log.dirs"] = folder.At("metadata"),
+                ["barnabas.disk.reserve.bytes"] = $"{ReserveBytes}",
+                ["log.segment.bytes"] = "1048576",
+                ["log.retention.bytes"] = "20000000",
+                ["log.retention.check.interval.ms"] = "2000",
+                ["log.initial.task.delay.ms"] = "1",
+                ["log.segment.delete.delay.ms"] = "0",
+            }
+        );
         PartitionProbe.CreateTopic(broker, Topic, 1);
         using var partition = new PartitionProbe(broker, Topic, 0);
         var rejected = 0;
@@ -98,8 +107,10 @@ public sealed class DiskFullTests
                     rejected += partition.Produce(100_000) == ErrorCode.None ? 0 : 1;
                     return partition.Acknowledged.Count >= 600; // twice the disk capacity
                 },
-                Polling.Limit),
-            $"{partition.Acknowledged.Count} acknowledged");
+                Polling.Limit
+            ),
+            $"{partition.Acknowledged.Count} acknowledged"
+        );
         Assert.True(rejected > 0, "the disk was never full");
         Assert.DoesNotContain("is offline", broker.Process.Output);
     }
@@ -148,19 +159,22 @@ public sealed class DiskFullTests
 
     private static BrokerProcess StartWithCachedBytes(SmallFileSystem disk, TempFolder folder, out PartitionProbe partition)
     {
-        var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
-            ["cordoned.log.dirs"] = folder.At("metadata"),
-            ["barnabas.log.journal"] = "on",
-            ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}",
-            ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
-        });
+        var broker = BrokerProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["log.dirs"] = $"{folder.At("metadata")},{disk.At("logs")}",
+                ["cordoned.log.dirs"] = folder.At("metadata"),
+                ["barnabas.log.journal"] = "on",
+                ["barnabas.log.journal.cache.bytes"] = $"{4 << 20}",
+                ["barnabas.log.journal.checkpoint.ms"] = $"{int.MaxValue}",
+            }
+        );
         PartitionProbe.CreateTopic(broker, Topic, 1);
         var probe = partition = new PartitionProbe(broker, Topic, 0);
         var segment = disk.At($"logs/{Topic}-0/{0:D20}.log");
-        Polling.Until(() => probe.Produce(10_000) == ErrorCode.None
-            && new FileInfo(segment).Length <= (probe.Acknowledged.Count - 3) * 10_000L);
+        Polling.Until(() =>
+            probe.Produce(10_000) == ErrorCode.None && new FileInfo(segment).Length <= (probe.Acknowledged.Count - 3) * 10_000L
+        );
         return broker;
     }
 

@@ -29,13 +29,18 @@ public sealed class InjectedErrorTests : IDisposable
         var failing = partitions.FindAll(p => Directory.Exists(folder.At($"b/{Topic}-{p.Index}")));
         var healthy = partitions.Except(failing).ToList();
         Assert.Equal(Partitions / 2, failing.Count);
-        using (new SyscallFaultInjector(
-            broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}"))))
+        using (
+            new SyscallFaultInjector(broker.Process.Id, calls, errno, Path.GetFullPath(folder.At($"b/{Topic}-{failing[0].Index}/{file}")))
+        )
         {
             Assert.True(
-                SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Polling.Limit), "produce never failed");
-            Assert.True(SpinWait.SpinUntil(() => failing.All(p => p.GetLeader() == -1), Polling.Limit),
-                "the offline partitions still have leaders");
+                SpinWait.SpinUntil(() => failing[0].Produce() == ErrorCode.KafkaStorageError, Polling.Limit),
+                "produce never failed"
+            );
+            Assert.True(
+                SpinWait.SpinUntil(() => failing.All(p => p.GetLeader() == -1), Polling.Limit),
+                "the offline partitions still have leaders"
+            );
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Produce()));
             Assert.All(failing, p => Assert.Equal(ErrorCode.KafkaStorageError, p.Fetch(0).ErrorCode));
             Array.ForEach([.. healthy], ProduceRecords);
@@ -65,8 +70,14 @@ public sealed class InjectedErrorTests : IDisposable
         using var partition = new PartitionProbe(broker, Topic, 0);
         ProduceRecords(partition);
         var logDirectory = Directory.Exists(folder.At($"a/{Topic}-0")) ? "a" : "b";
-        using (new SyscallFaultInjector(
-            broker.Process.Id, "pwritev", "ENOSPC", folder.At($"{logDirectory}/{Topic}-0/00000000000000000000.log")))
+        using (
+            new SyscallFaultInjector(
+                broker.Process.Id,
+                "pwritev",
+                "ENOSPC",
+                folder.At($"{logDirectory}/{Topic}-0/00000000000000000000.log")
+            )
+        )
         {
             for (var i = 0; i < 5; i++)
             {
@@ -86,7 +97,11 @@ public sealed class InjectedErrorTests : IDisposable
     {
         using var broker = Start();
         using var injection = new SyscallFaultInjector(
-            broker.Process.Id, calls, errno, folder.At("a/__cluster_metadata-0/00000000000000000000.log"));
+            broker.Process.Id,
+            calls,
+            errno,
+            folder.At("a/__cluster_metadata-0/00000000000000000000.log")
+        );
         Assert.ThrowsAny<Exception>(() => PartitionProbe.CreateTopic(broker, "late", 1));
         var code = broker.Process.WaitForExit();
         Assert.True(code == 1, $"{code}\n{broker.Process.Errors}\n{broker.Process.Output}");
@@ -98,8 +113,14 @@ public sealed class InjectedErrorTests : IDisposable
     public void Metadata_changes_fail_until_disk_space_is_available()
     {
         using var broker = Start();
-        using (new SyscallFaultInjector(
-            broker.Process.Id, "pwrite64,pwritev", "ENOSPC", folder.At("a/__cluster_metadata-0/00000000000000000000.log")))
+        using (
+            new SyscallFaultInjector(
+                broker.Process.Id,
+                "pwrite64,pwritev",
+                "ENOSPC",
+                folder.At("a/__cluster_metadata-0/00000000000000000000.log")
+            )
+        )
         {
             Assert.ThrowsAny<Exception>(() => PartitionProbe.CreateTopic(broker, "late", 1));
         }
@@ -118,12 +139,14 @@ public sealed class InjectedErrorTests : IDisposable
 
     private BrokerProcess Start()
     {
-        var broker = BrokerProcess.Start(new Dictionary<string, string>
-        {
-            ["log.dirs"] = $"{folder.At("a")},{folder.At("b")}",
-            ["barnabas.flush.on.ack"] = "true",
-            ["replica.high.watermark.checkpoint.interval.ms"] = "100",
-        });
+        var broker = BrokerProcess.Start(
+            new Dictionary<string, string>
+            {
+                ["log.dirs"] = $"{folder.At("a")},{folder.At("b")}",
+                ["barnabas.flush.on.ack"] = "true",
+                ["replica.high.watermark.checkpoint.interval.ms"] = "100",
+            }
+        );
         PartitionProbe.CreateTopic(broker, Topic, Partitions);
         return broker;
     }

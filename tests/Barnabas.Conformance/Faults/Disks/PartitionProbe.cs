@@ -26,7 +26,16 @@ internal sealed class PartitionProbe(BrokerProcess broker, string topic, int ind
         using var connection = new WireClient(broker.Port);
         var request = new CreateTopicsRequest
         {
-            TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = partitions, ReplicationFactor = 1 }],
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    NumPartitions = partitions,
+                    ReplicationFactor = 1,
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, connection.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
@@ -71,7 +80,7 @@ internal sealed class PartitionProbe(BrokerProcess broker, string topic, int ind
     public void AssertNoDataLoss(bool allowUnacknowledged = false)
     {
         var read = new SortedDictionary<long, string>();
-        for (var offset = 0L; ;)
+        for (var offset = 0L; ; )
         {
             var response = Fetch(offset);
             Assert.Equal(ErrorCode.None, response.ErrorCode);
@@ -124,14 +133,18 @@ internal sealed class PartitionProbe(BrokerProcess broker, string topic, int ind
     }
 
     /// <summary>Returns the leader from a Metadata response, or -1.</summary>
-    public int GetLeader() => connection.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)
-        .Topics[0].Partitions.Single(p => p.PartitionIndex == index).LeaderId;
+    public int GetLeader() =>
+        connection
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)
+            .Topics[0]
+            .Partitions.Single(p => p.PartitionIndex == index)
+            .LeaderId;
 
     public void Dispose() => connection.Dispose();
 
     private static long Add(byte[] bytes, SortedDictionary<long, string> read, long next)
     {
-        for (var position = 0; position < bytes.Length;)
+        for (var position = 0; position < bytes.Length; )
         {
             Assert.True(RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header));
             var records = bytes.AsSpan(position + RecordBatchHeader.HeaderBytes, (int)header.SizeBytes - RecordBatchHeader.HeaderBytes);

@@ -15,14 +15,23 @@ internal sealed class SyscallFaultInjector : IDisposable
     /// <param name="paths">The files on which the calls fail.</param>
     public SyscallFaultInjector(int process, string calls, string errno, params string[] paths)
     {
-        strace = ChildProcess.Start("strace",
-        [
-            "-f", "-p", $"{process}", "-e", $"trace={calls}", "-e", $"inject={calls}:error={errno}",
-            .. paths.SelectMany(path => new[] { "-P", path }),
-        ]);
+        strace = ChildProcess.Start(
+            "strace",
+            [
+                "-f",
+                "-p",
+                $"{process}",
+                "-e",
+                $"trace={calls}",
+                "-e",
+                $"inject={calls}:error={errno}",
+                .. paths.SelectMany(path => new[] { "-P", path }),
+            ]
+        );
         Assert.True(
             SpinWait.SpinUntil(() => strace.Errors.Contains("attached", StringComparison.Ordinal) || strace.HasExited, Polling.Limit),
-            "strace did not attach");
+            "strace did not attach"
+        );
         Assert.False(strace.HasExited, strace.Errors);
     }
 

@@ -15,8 +15,12 @@ internal sealed record DurabilityGuarantee(IReadOnlyDictionary<string, long>? Re
     public static DurabilityGuarantee FromCheckpoint(string dataFolder)
     {
         var path = Path.Combine(dataFolder, "recovery-point-offset-checkpoint");
-        return new DurabilityGuarantee((File.Exists(path) ? File.ReadAllLines(path) : []).Skip(2).Select(line => line.Split(' '))
-            .ToDictionary(fields => $"{fields[0]}-{fields[1]}", fields => long.Parse(fields[2])));
+        return new DurabilityGuarantee(
+            (File.Exists(path) ? File.ReadAllLines(path) : [])
+                .Skip(2)
+                .Select(line => line.Split(' '))
+                .ToDictionary(fields => $"{fields[0]}-{fields[1]}", fields => long.Parse(fields[2]))
+        );
     }
 
     /// <summary>

@@ -43,7 +43,9 @@ internal sealed class KeyedModel(string topic, int keys)
         var durableEndOffset = promise.GetDurableEndOffset(topic, 0, _end);
         var (start, end) = WaitForBounds(connection, durableEndOffset);
         DataLossException.ThrowUnless(
-            end >= durableEndOffset, $"{topic}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
+            end >= durableEndOffset,
+            $"{topic}: the log ends at {end}, but offsets below {durableEndOffset} were durable"
+        );
         if (promise.MayLose)
         {
             MarkUncertain(durableEndOffset);
@@ -51,8 +53,10 @@ internal sealed class KeyedModel(string topic, int keys)
         }
 
         var (seen, stable) = KeyedReader.Read(connection, topic, start, promise.MayLose);
-        DataLossException.ThrowUnless(stable >= end || hasOpenTransaction,
-            $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open");
+        DataLossException.ThrowUnless(
+            stable >= end || hasOpenTransaction,
+            $"{topic}: the last stable offset is {stable} and the log ends at {end}, but no transaction is open"
+        );
         if (promise.MayLose && stable < durableEndOffset)
         {
             // The power loss removed a transaction marker. That transaction is open again, so consumers cannot read past its first record.
@@ -113,10 +117,12 @@ internal sealed class KeyedModel(string topic, int keys)
             {
                 DataLossException.ThrowUnless(
                     sent.Key == record.Key && (record.Number < 0 ? sent.IsTombstone : record.Number == sent.Number),
-                    $"{topic}: record {sent.Number} with key {sent.Key} was acknowledged at the offset of {record}");
+                    $"{topic}: record {sent.Number} with key {sent.Key} was acknowledged at the offset of {record}"
+                );
                 DataLossException.ThrowUnless(
                     !record.IsAborted || sent.Transaction is { IsCommitted: false },
-                    $"{topic}: {record} is incorrectly reported as aborted");
+                    $"{topic}: {record} is incorrectly reported as aborted"
+                );
             }
         }
     }
@@ -129,8 +135,14 @@ internal sealed class KeyedModel(string topic, int keys)
         var isValid = isDeleted
             ? lastGuaranteed < 0 || possible.Any(record => record.IsTombstone)
             : possible.Any(record => !record.IsTombstone && record.Number == seen!.Value.Number);
-        DataLossException.ThrowUnless(isValid, $"{topic}: key {key} is {seen?.ToString() ?? "missing"}, expected one of "
-            + string.Join(", ", possible.Select(record => $"{record.Number}{(record.IsTombstone ? " deleted" : "")} at {record.Offset}")));
+        DataLossException.ThrowUnless(
+            isValid,
+            $"{topic}: key {key} is {seen?.ToString() ?? "missing"}, expected one of "
+                + string.Join(
+                    ", ",
+                    possible.Select(record => $"{record.Number}{(record.IsTombstone ? " deleted" : "")} at {record.Offset}")
+                )
+        );
         sent.RemoveRange(0, Math.Max(0, lastGuaranteed));
     }
 }

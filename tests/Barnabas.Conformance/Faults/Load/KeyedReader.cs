@@ -23,7 +23,11 @@ internal static class KeyedReader
 
     /// <summary>Returns the records up to the last stable offset, and that offset.</summary>
     public static (List<FetchedKeyedRecord> Records, long LastStableOffset) Read(
-        WireClient connection, string topic, long from, bool mayLose)
+        WireClient connection,
+        string topic,
+        long from,
+        bool mayLose
+    )
     {
         var records = new List<FetchedKeyedRecord>();
         var next = from;
@@ -35,7 +39,8 @@ internal static class KeyedReader
             {
                 DataLossException.ThrowUnless(
                     mayLose || next >= response.LastStableOffset,
-                    $"{topic}: empty fetch at {next}, but the last stable offset is {response.LastStableOffset}");
+                    $"{topic}: empty fetch at {next}, but the last stable offset is {response.LastStableOffset}"
+                );
                 return (records, response.LastStableOffset);
             }
 
@@ -44,16 +49,27 @@ internal static class KeyedReader
     }
 
     private static long Read(
-        byte[] bytes, IEnumerable<FetchResponse.AbortedTransaction> transactions, List<FetchedKeyedRecord> records, long from)
+        byte[] bytes,
+        IEnumerable<FetchResponse.AbortedTransaction> transactions,
+        List<FetchedKeyedRecord> records,
+        long from
+    )
     {
         var pendingAborts = new Queue<FetchResponse.AbortedTransaction>(transactions.OrderBy(transaction => transaction.FirstOffset));
         var aborted = new HashSet<long>();
         var next = from;
-        for (var position = 0; position < bytes.Length && RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header)
-            && position + header.SizeBytes <= bytes.Length; position += (int)header.SizeBytes)
+        for (
+            var position = 0;
+            position < bytes.Length
+                && RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header)
+                && position + header.SizeBytes <= bytes.Length;
+            position += (int)header.SizeBytes
+        )
         {
             DataLossException.ThrowUnless(
-                header.LastOffset >= next, $"the batch at {header.BaseOffset} is repeated, expected offset {next}");
+                header.LastOffset >= next,
+                $"the batch at {header.BaseOffset} is repeated, expected offset {next}"
+            );
             while (pendingAborts.TryPeek(out var first) && first.FirstOffset <= header.LastOffset)
             {
                 aborted.Add(pendingAborts.Dequeue().ProducerId);
@@ -108,7 +124,15 @@ internal static class KeyedReader
                 new FetchRequest.FetchTopic
                 {
                     Topic = topic,
-                    Partitions = [new() { FetchOffset = offset, PartitionMaxBytes = FetchBytes, CurrentLeaderEpoch = -1 }],
+                    Partitions =
+                    [
+                        new()
+                        {
+                            FetchOffset = offset,
+                            PartitionMaxBytes = FetchBytes,
+                            CurrentLeaderEpoch = -1,
+                        },
+                    ],
                 },
             ],
         };

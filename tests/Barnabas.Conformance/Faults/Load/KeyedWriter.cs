@@ -14,7 +14,8 @@ namespace Barnabas.Conformance.Faults.Load;
 /// </summary>
 internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness random) : LoadActor($"keys of {topic}", random)
 {
-    private const short ProduceVersion = 9, MarkerVersion = 1;
+    private const short ProduceVersion = 9,
+        MarkerVersion = 1;
     private const int Keys = 200;
     private readonly KeyedModel _model = new(topic, Keys);
     private readonly Queue<SentTransaction> _abandoned = new();
@@ -113,10 +114,7 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
             TransactionalId = isTransactional ? topic : null,
             Acks = -1,
             TimeoutMs = 60_000,
-            TopicData =
-            [
-                new ProduceRequest.TopicProduceData { Name = topic, PartitionData = [new() { Records = BuildBatch(records) }] },
-            ],
+            TopicData = [new ProduceRequest.TopicProduceData { Name = topic, PartitionData = [new() { Records = BuildBatch(records) }] }],
         };
         connection.Send(request, ProduceVersion);
         OnRequestSent();
@@ -161,10 +159,15 @@ internal sealed class KeyedWriter(string topic, bool isTransactional, Randomness
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions
-        {
-            ProducerId = _producerId, ProducerEpoch = _producerEpoch, BaseSequence = _nextSequence, IsTransactional = isTransactional,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = _producerId,
+                ProducerEpoch = _producerEpoch,
+                BaseSequence = _nextSequence,
+                IsTransactional = isTransactional,
+            }
+        );
         var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         foreach (var record in records)
         {

@@ -93,8 +93,14 @@ internal sealed class BrokerUnavailableException(string message) : Exception(mes
     /// </summary>
     private static readonly HashSet<ErrorCode> Codes =
     [
-        ErrorCode.NotLeaderOrFollower, ErrorCode.NotController, ErrorCode.NotCoordinator, ErrorCode.CoordinatorNotAvailable,
-        ErrorCode.CoordinatorLoadInProgress, ErrorCode.KafkaStorageError, ErrorCode.RequestTimedOut, ErrorCode.BrokerNotAvailable,
+        ErrorCode.NotLeaderOrFollower,
+        ErrorCode.NotController,
+        ErrorCode.NotCoordinator,
+        ErrorCode.CoordinatorNotAvailable,
+        ErrorCode.CoordinatorLoadInProgress,
+        ErrorCode.KafkaStorageError,
+        ErrorCode.RequestTimedOut,
+        ErrorCode.BrokerNotAvailable,
         ErrorCode.LeaderNotAvailable,
     ];
 

@@ -25,14 +25,19 @@ internal static class LogReader
 
     /// <summary>Reads a partition to its end and calls <paramref name="onGap"/> for each range of missing offsets.</summary>
     public static IEnumerable<FetchedLoadRecord> Read(
-        WireClient connection, string topic, int partition, (long From, long End) range, Action<long, long> onGap)
+        WireClient connection,
+        string topic,
+        int partition,
+        (long From, long End) range,
+        Action<long, long> onGap
+    )
     {
         var (from, end) = range;
-        for (var next = from; next < end;)
+        for (var next = from; next < end; )
         {
             var bytes = Fetch(connection, topic, partition, next);
             DataLossException.ThrowUnless(bytes.Length > 0, $"{topic}-{partition}: empty fetch at {next}, but the log ends at {end}");
-            for (var position = 0; position < bytes.Length;)
+            for (var position = 0; position < bytes.Length; )
             {
                 // The last batch may be truncated at the response size limit.
                 if (!RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header) || position + header.SizeBytes > bytes.Length)
@@ -47,7 +52,8 @@ internal static class LogReader
 
                 DataLossException.ThrowUnless(
                     header.BaseOffset >= next || (header.LastOffset >= from && next == from),
-                    $"{topic}-{partition}: the batch at {header.BaseOffset} is repeated, expected offset {next}");
+                    $"{topic}-{partition}: the batch at {header.BaseOffset} is repeated, expected offset {next}"
+                );
                 foreach (var record in ParseRecords(bytes.AsSpan(position, (int)header.SizeBytes), header))
                 {
                     if (record.Offset >= from)
@@ -73,12 +79,16 @@ internal static class LogReader
                 var parts = Encoding.ASCII.GetString(record.Value.Span).Split(':');
                 var (writer, number) = (int.Parse(parts[0]), long.Parse(parts[1]));
                 DataLossException.ThrowUnless(
-                    CreateValue(writer, number).EndsWith(parts[2], StringComparison.Ordinal), $"record {number} is corrupt");
+                    CreateValue(writer, number).EndsWith(parts[2], StringComparison.Ordinal),
+                    $"record {number} is corrupt"
+                );
                 records.Add(new FetchedLoadRecord(header.BaseOffset + record.OffsetDelta, writer, number));
             }
 
             DataLossException.ThrowUnless(
-                records.Count == header.LastOffsetDelta + 1, $"the batch at {header.BaseOffset} is missing records");
+                records.Count == header.LastOffsetDelta + 1,
+                $"the batch at {header.BaseOffset} is missing records"
+            );
         }
 
         return records;
@@ -100,7 +110,13 @@ internal static class LogReader
                     Topic = topic,
                     Partitions =
                     [
-                        new() { Partition = partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes, CurrentLeaderEpoch = -1 },
+                        new()
+                        {
+                            Partition = partition,
+                            FetchOffset = offset,
+                            PartitionMaxBytes = FetchBytes,
+                            CurrentLeaderEpoch = -1,
+                        },
                     ],
                 },
             ],
@@ -124,7 +140,16 @@ internal static class LogReader
             [
                 new()
                 {
-                    Name = topic, Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp, CurrentLeaderEpoch = -1 }],
+                    Name = topic,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = partition,
+                            Timestamp = timestamp,
+                            CurrentLeaderEpoch = -1,
+                        },
+                    ],
                 },
             ],
         };

@@ -43,22 +43,23 @@ internal sealed class MixedLoad
     }
 
     /// <summary>Broker settings with short intervals, so that a short run exercises the background tasks.</summary>
-    public static Dictionary<string, string> BrokerSettings => new()
-    {
-        ["log.retention.check.interval.ms"] = "300",
-        ["log.initial.task.delay.ms"] = "100",
-        ["log.segment.delete.delay.ms"] = "100",
-        ["log.flush.offset.checkpoint.interval.ms"] = "300",
-        ["log.flush.start.offset.checkpoint.interval.ms"] = "100",
-        ["replica.high.watermark.checkpoint.interval.ms"] = "300",
-        ["barnabas.log.journal.checkpoint.ms"] = "300",
-        ["log.cleaner.backoff.ms"] = "20",
-        ["log.cleaner.min.cleanable.ratio"] = "0.01",
-        ["offsets.topic.segment.bytes"] = "50000",
-        ["transaction.partition.verification.enable"] = "false", // the load's transactions bypass the coordinator
-        ["metadata.log.max.record.bytes.between.snapshots"] = "60000",
-        ["metadata.max.retention.bytes"] = "200000",
-    };
+    public static Dictionary<string, string> BrokerSettings =>
+        new()
+        {
+            ["log.retention.check.interval.ms"] = "300",
+            ["log.initial.task.delay.ms"] = "100",
+            ["log.segment.delete.delay.ms"] = "100",
+            ["log.flush.offset.checkpoint.interval.ms"] = "300",
+            ["log.flush.start.offset.checkpoint.interval.ms"] = "100",
+            ["replica.high.watermark.checkpoint.interval.ms"] = "300",
+            ["barnabas.log.journal.checkpoint.ms"] = "300",
+            ["log.cleaner.backoff.ms"] = "20",
+            ["log.cleaner.min.cleanable.ratio"] = "0.01",
+            ["offsets.topic.segment.bytes"] = "50000",
+            ["transaction.partition.verification.enable"] = "false", // the load's transactions bypass the coordinator
+            ["metadata.log.max.record.bytes.between.snapshots"] = "60000",
+            ["metadata.max.retention.bytes"] = "200000",
+        };
 
     /// <summary>The number of responses received in this round.</summary>
     public long ResponseCount => _actors.Sum(actor => actor.ResponseCount);
@@ -93,7 +94,8 @@ internal sealed class MixedLoad
                         Configs =
                         [
                             new() { Name = "internal.segment.bytes", Value = segmentBytes },
-                            .. _configs.Where(config => config.Topic == topic)
+                            .. _configs
+                                .Where(config => config.Topic == topic)
                                 .Select(config => new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
                         ],
                     },
@@ -141,7 +143,8 @@ internal sealed class MixedLoad
     /// <summary>Whether retention and compaction have removed records, and an aborted transaction was read.</summary>
     public bool HasSufficientCoverage =>
         _partitions.TrueForAll(partition => !partition.HasRetention || partition.Start > 0)
-        && _keyed.TrueForAll(writer => writer.Model.HasShrunk) && _keyed.Exists(writer => writer.Model.HasAborted);
+        && _keyed.TrueForAll(writer => writer.Model.HasShrunk)
+        && _keyed.Exists(writer => writer.Model.HasAborted);
 
     /// <summary>Fails unless the load exercised deletion, compaction and aborted transactions.</summary>
     public void AssertSufficientCoverage()

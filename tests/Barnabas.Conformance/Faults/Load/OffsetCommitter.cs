@@ -23,13 +23,16 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
         }
 
         var request = new OffsetFetchRequest { GroupId = group, Topics = [new() { Name = topic, PartitionIndexes = [0] }] };
-        var response =
-            Polling.Retry(() => connection.Call<OffsetFetchResponse>(request, 7), response => IsCoordinatorUnavailable(response.ErrorCode));
+        var response = Polling.Retry(
+            () => connection.Call<OffsetFetchResponse>(request, 7),
+            response => IsCoordinatorUnavailable(response.ErrorCode)
+        );
         var partition = response.Topics[0].Partitions[0];
         CheckSuccess(partition.ErrorCode, "offset fetch");
         DataLossException.ThrowUnless(
             partition.CommittedOffset <= _lastSent && (partition.CommittedOffset >= _lastAcknowledged || promise.MayLose),
-            $"{Name}: the committed offset is {partition.CommittedOffset}, last acknowledged {_lastAcknowledged}, last sent {_lastSent}");
+            $"{Name}: the committed offset is {partition.CommittedOffset}, last acknowledged {_lastAcknowledged}, last sent {_lastSent}"
+        );
         _lastAcknowledged = partition.CommittedOffset;
     }
 
@@ -61,21 +64,39 @@ internal sealed class OffsetCommitter(string group, string topic, Randomness ran
     {
         var error = Polling.Retry(
             () => connection.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = group }, 3).ErrorCode,
-            IsCoordinatorUnavailable);
+            IsCoordinatorUnavailable
+        );
         CheckSuccess(error, "coordinator lookup");
         error = Polling.Retry(
             () => connection.Call<OffsetCommitResponse>(CreateRequest(_lastSent), Version).Topics[0].Partitions[0].ErrorCode,
-            IsCoordinatorUnavailable);
+            IsCoordinatorUnavailable
+        );
         CheckSuccess(error, "first commit");
     }
 
     private static bool IsCoordinatorUnavailable(ErrorCode error) =>
         error is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable;
 
-    private OffsetCommitRequest CreateRequest(long offset) => new()
-    {
-        GroupId = group,
-        MemberId = "",
-        Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = 0, CommittedOffset = offset, CommittedMetadata = "" }] }],
-    };
+    private OffsetCommitRequest CreateRequest(long offset) =>
+        new()
+        {
+            GroupId = group,
+            MemberId = "",
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = 0,
+                            CommittedOffset = offset,
+                            CommittedMetadata = "",
+                        },
+                    ],
+                },
+            ],
+        };
 }

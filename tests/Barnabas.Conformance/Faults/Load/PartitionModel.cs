@@ -45,12 +45,20 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     /// </summary>
     public void Verify(WireClient connection, DurabilityGuarantee promise, bool readAll)
     {
-        var durableEndOffset =
-            promise.GetDurableEndOffset(topic, number, Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd)));
-        var (start, from, end, seen) =
-            Read(connection, (durableEndOffset, promise.MayLose ? durableEndOffset : long.MaxValue), readAll || promise.MayLose);
+        var durableEndOffset = promise.GetDurableEndOffset(
+            topic,
+            number,
+            Math.Max(_seenEnd, Writers.Max(writer => writer.AcknowledgedEnd))
+        );
+        var (start, from, end, seen) = Read(
+            connection,
+            (durableEndOffset, promise.MayLose ? durableEndOffset : long.MaxValue),
+            readAll || promise.MayLose
+        );
         DataLossException.ThrowUnless(
-            end >= durableEndOffset, $"{this}: the log ends at {end}, but offsets below {durableEndOffset} were durable");
+            end >= durableEndOffset,
+            $"{this}: the log ends at {end}, but offsets below {durableEndOffset} were durable"
+        );
         if (end < _seenEnd || promise.MayLose)
         {
             LostBatchCount += Writers.Sum(writer => writer.DiscardLostBatches(end, _holes));
@@ -66,7 +74,9 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
         {
             var writer = Writers.Find(w => w.Id == record.Writer);
             DataLossException.ThrowUnless(
-                writer is not null, $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}");
+                writer is not null,
+                $"{this}: record {record.Number} at {record.Offset} is from unknown writer {record.Writer}"
+            );
             writer!.OnRecordFetched(record.Number, record.Offset, from == start && first.Add(record.Writer));
         }
 
@@ -79,7 +89,10 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     public override string ToString() => $"{topic}-{number}";
 
     private (long Start, long From, long End, FetchedLoadRecord[] Seen) Read(
-        WireClient connection, (long SafeEnd, long HolesFrom) promised, bool readAll)
+        WireClient connection,
+        (long SafeEnd, long HolesFrom) promised,
+        bool readAll
+    )
     {
         while (true)
         {
@@ -87,8 +100,9 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
             var from = readAll || end < _seenEnd ? start : Math.Max(start, _seenEnd);
             try
             {
-                var seen = LogReader.Read(
-                    connection, topic, number, (from, end), (position, to) => RecordGap(position, to, promised.HolesFrom));
+                var seen = LogReader.Read(connection, topic, number, (from, end), (position, to) =>
+                    RecordGap(position, to, promised.HolesFrom)
+                );
                 return (start, from, end, seen.ToArray());
             }
             catch (RecordsDeletedException) when (HasRetention)
@@ -108,7 +122,9 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
         }
 
         DataLossException.ThrowUnless(
-            position >= Math.Min(to, safeFrom), $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable");
+            position >= Math.Min(to, safeFrom),
+            $"{this}: gap from {from} to {to}, but offsets below {safeFrom} were durable"
+        );
         if (position < to)
         {
             _holes.Add((from, to));
@@ -136,7 +152,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
         {
             DataLossException.ThrowUnless(
                 batch.Offset + batch.Count <= read.End,
-                $"{writer.Name}: record {batch.First} was acknowledged at {batch.Offset}, beyond the log end {read.End}");
+                $"{writer.Name}: record {batch.First} was acknowledged at {batch.Offset}, beyond the log end {read.End}"
+            );
             for (var i = 0; i < batch.Count; i++)
             {
                 var offset = batch.Offset + i;
@@ -150,7 +167,8 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
                     DataLossException.ThrowUnless(
                         position >= 0 && seen[position].Writer == writer.Id && seen[position].Number == batch.First + i,
                         $"{writer.Name}: record {batch.First + i} was acknowledged at {offset}, "
-                            + $"but found {(position < 0 ? "nothing" : seen[position])}");
+                            + $"but found {(position < 0 ? "nothing" : seen[position])}"
+                    );
                 }
             }
         }
@@ -159,14 +177,21 @@ internal sealed class PartitionModel(string topic, int number, RetentionLimits r
     }
 
     private void AssertDeletionAllowed(
-        RecordWriter writer, SentBatch batch, long offset, long nowMs, (long Start, long From, long End) read, long bytes)
+        RecordWriter writer,
+        SentBatch batch,
+        long offset,
+        long nowMs,
+        (long Start, long From, long End) read,
+        long bytes
+    )
     {
         var isExpired = retention.RetentionMs > 0 && batch.TimestampMs + retention.RetentionMs <= nowMs;
         var exceedsSize = retention.RetentionBytes > 0 && (read.From > read.Start || bytes >= retention.RetentionBytes / 2);
         DataLossException.ThrowUnless(
             isExpired || exceedsSize || offset < MaxDeletedOffset,
             $"{writer.Name}: record {batch.First} was acknowledged at {offset}, but {this} starts at {read.Start}; {retention}, "
-            + $"deleted below {MaxDeletedOffset}");
+                + $"deleted below {MaxDeletedOffset}"
+        );
     }
 
     private sealed class ByOffset : IComparer<FetchedLoadRecord>

@@ -25,17 +25,16 @@ internal sealed class RecordDeleter(PartitionModel partition, Randomness random)
             var request = new DeleteRecordsRequest
             {
                 TimeoutMs = 30_000,
-                Topics =
-                [
-                    new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Number, Offset = offset }] },
-                ],
+                Topics = [new() { Name = partition.Topic, Partitions = [new() { PartitionIndex = partition.Number, Offset = offset }] }],
             };
             OnRequestSent();
             var response = connection.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0];
             CheckSuccess(response.ErrorCode, $"deleting below {offset}");
             OnResponseReceived();
             DataLossException.ThrowUnless(
-                response.LowWatermark >= offset, $"{Name}: starts at {response.LowWatermark} after deleting below {offset}");
+                response.LowWatermark >= offset,
+                $"{Name}: starts at {response.LowWatermark} after deleting below {offset}"
+            );
         }
     }
 }

@@ -88,8 +88,9 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
         _lastSeen = -1;
         _producerId = -1;
         _inFlight.Clear();
-        return Acknowledged.RemoveAll(batch => batch.Offset + batch.Count > end
-            || holes.Exists(hole => batch.Offset < hole.To && batch.Offset + batch.Count > hole.From));
+        return Acknowledged.RemoveAll(batch =>
+            batch.Offset + batch.Count > end || holes.Exists(hole => batch.Offset < hole.To && batch.Offset + batch.Count > hole.From)
+        );
     }
 
     /// <inheritdoc/>
@@ -160,30 +161,33 @@ internal sealed class RecordWriter(int id, PartitionModel partition, WriterOptio
         return batch;
     }
 
-    private ProduceRequest CreateRequest(SentBatch batch) => new()
-    {
-        Acks = options.Acks,
-        TimeoutMs = 60_000,
-        TopicData =
-        [
-            new ProduceRequest.TopicProduceData
-            {
-                Name = partition.Topic,
-                PartitionData = [new() { Index = partition.Number, Records = BuildBatch(batch) }],
-            },
-        ],
-    };
+    private ProduceRequest CreateRequest(SentBatch batch) =>
+        new()
+        {
+            Acks = options.Acks,
+            TimeoutMs = 60_000,
+            TopicData =
+            [
+                new ProduceRequest.TopicProduceData
+                {
+                    Name = partition.Topic,
+                    PartitionData = [new() { Index = partition.Number, Records = BuildBatch(batch) }],
+                },
+            ],
+        };
 
     private byte[] BuildBatch(SentBatch batch)
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions
-        {
-            ProducerId = options.IsIdempotent ? _producerId : -1,
-            ProducerEpoch = options.IsIdempotent ? _producerEpoch : (short)-1,
-            BaseSequence = batch.Sequence,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = options.IsIdempotent ? _producerId : -1,
+                ProducerEpoch = options.IsIdempotent ? _producerEpoch : (short)-1,
+                BaseSequence = batch.Sequence,
+            }
+        );
         for (var i = 0; i < batch.Count; i++)
         {
             var number = batch.First + i;

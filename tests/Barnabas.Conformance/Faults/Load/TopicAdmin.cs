@@ -30,7 +30,8 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
                 DataLossException.ThrowUnless(
                     actual is not null == topic.Exists && (actual is null || actual.TopicId == topic.Id),
                     $"{name} is {(actual is null ? "missing" : $"{actual.TopicId}")}, "
-                        + $"expected {(topic.Exists ? $"{topic.Id}" : "deleted")}");
+                        + $"expected {(topic.Exists ? $"{topic.Id}" : "deleted")}"
+                );
             }
         }
 
@@ -107,7 +108,15 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
                 {
                     ResourceType = 2,
                     ResourceName = name,
-                    Configs = [new() { Name = "retention.ms", ConfigOperation = 0, Value = FormatValue(topic.NextRetentionMs) }],
+                    Configs =
+                    [
+                        new()
+                        {
+                            Name = "retention.ms",
+                            ConfigOperation = 0,
+                            Value = FormatValue(topic.NextRetentionMs),
+                        },
+                    ],
                 },
             ],
         };
@@ -119,14 +128,23 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
     {
         var request = new DescribeConfigsRequest
         {
-            Resources = [new() { ResourceType = 2, ResourceName = name, ConfigurationKeys = ["retention.ms"] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 2,
+                    ResourceName = name,
+                    ConfigurationKeys = ["retention.ms"],
+                },
+            ],
         };
         var response = connection.Call<DescribeConfigsResponse>(request, 4).Results[0];
         CheckSuccess(response.ErrorCode, $"the configuration of {name}");
         var value = response.Configs[0].Value;
         DataLossException.ThrowUnless(
             value == FormatValue(topic.RetentionMs) || (topic.NextRetentionMs > 0 && value == FormatValue(topic.NextRetentionMs)),
-            $"{name}: retention.ms is {value}, expected {topic.RetentionMs} or {topic.NextRetentionMs}");
+            $"{name}: retention.ms is {value}, expected {topic.RetentionMs} or {topic.NextRetentionMs}"
+        );
         (topic.RetentionMs, topic.NextRetentionMs) = (long.Parse(value!, CultureInfo.InvariantCulture), 0);
     }
 
@@ -134,7 +152,9 @@ internal sealed class TopicAdmin(Randomness random) : LoadActor("admin", random)
     {
         // After an interrupted creation, any existing topic is the new one. After an interrupted deletion, it must be the old one.
         DataLossException.ThrowUnless(
-            !topic.Exists || actual is null || actual.TopicId == topic.Id, $"{name} became {actual?.TopicId} when {topic.Id} was deleted");
+            !topic.Exists || actual is null || actual.TopicId == topic.Id,
+            $"{name} became {actual?.TopicId} when {topic.Id} was deleted"
+        );
         (topic.Exists, topic.Id, topic.IsPending) = (actual is not null, actual?.TopicId ?? default, false);
     }
 

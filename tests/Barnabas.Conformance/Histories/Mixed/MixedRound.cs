@@ -15,7 +15,8 @@ namespace Barnabas.Conformance.Histories.Mixed;
 /// </summary>
 internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, MixedCluster standby, RunMonitor monitor, string folder)
 {
-    private static readonly string[] Writers = ["writer-1", "writer-2"], Copiers = ["copier-1", "copier-2"];
+    private static readonly string[] Writers = ["writer-1", "writer-2"],
+        Copiers = ["copier-1", "copier-2"];
 
     private readonly OperationLog _log = new(monitor);
     private readonly List<ClientThread> _clients = [];
@@ -48,7 +49,8 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
             Assert.True(coverage is { Copies: > 0, Read: > 0, ReadAny: > 0 }, $"insufficient coverage: {coverage}");
             DeletionCheck.Run(_log, primary, topics, administrator.Trimmed);
             var events = FinalRead.Read(primary, isCommitted: true, topics.Events);
-            var figures = $"{coverage}; {delayed.Check(events)} delayed records released, {delayed.TimelyCancels} cancelled; "
+            var figures =
+                $"{coverage}; {delayed.Check(events)} delayed records released, {delayed.TimelyCancels} cancelled; "
                 + $"{shares.Check(events)} records finished by the share group";
             new MirrorSwitch(topics, primary, standby, monitor, Path.Combine(folder, "saved.jsonl")).Run(logs, delayed);
             DeleteTopics(primary);
@@ -75,8 +77,13 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
                 await admin.Topics.CreateAsync(missing).ConfigureAwait(false);
             }
         });
-        monitor.Until(() => primary.Nodes.All(node => topics.Partitions.All(
-            partition => node.LogDirectories.Any(directory => Directory.Exists(Path.Combine(directory, $"{partition}"))))));
+        monitor.Until(() =>
+            primary.Nodes.All(node =>
+                topics.Partitions.All(partition =>
+                    node.LogDirectories.Any(directory => Directory.Exists(Path.Combine(directory, $"{partition}")))
+                )
+            )
+        );
         standby.Run("mirror", "create", topics.Mirror, "--from", primary.Bootstrap, "--topics", topics.Pattern, "--replace");
     }
 
@@ -147,7 +154,8 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
         {
             monitor.Until(
                 () => primary.ReadReplica(primary.Nodes[0], partition) is var log && log.RecordCount < log.End - log.Start,
-                $"the compaction of {partition}");
+                $"the compaction of {partition}"
+            );
         }
 
         foreach (var partition in RoundTopics.GetPartitions(topics.Aged, topics.Later))
@@ -159,34 +167,44 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
     private void StopClients()
     {
         // Otherwise, a slow host would have no records left to compare.
-        primary.Change(admin => admin.Configs.SetAsync(
-            ConfigResource.Topic(topics.Aged), new Dictionary<string, string?> { ["retention.ms"] = "-1" }));
+        primary.Change(admin =>
+            admin.Configs.SetAsync(ConfigResource.Topic(topics.Aged), new Dictionary<string, string?> { ["retention.ms"] = "-1" })
+        );
         monitor.Note("stopping the clients");
         ClientThread.Stop(_clients);
         var fenced = 0;
-        List<ClientThread> successors = [.. Writers.Concat(Copiers).Select(name => new ClientThread(name, monitor, thread =>
-        {
-            using var producer = new RecordingProducer(_log, primary.Bootstrap, name, isTransactional: true);
-            producer.Init();
-            Interlocked.Increment(ref fenced);
-            thread.Pause(Timeout.Infinite);
-        }))];
+        List<ClientThread> successors =
+        [
+            .. Writers
+                .Concat(Copiers)
+                .Select(name => new ClientThread(name, monitor, thread =>
+                {
+                    using var producer = new RecordingProducer(_log, primary.Bootstrap, name, isTransactional: true);
+                    producer.Init();
+                    Interlocked.Increment(ref fenced);
+                    thread.Pause(Timeout.Infinite);
+                })),
+        ];
         _clients.AddRange(successors);
         monitor.Until(() => Volatile.Read(ref fenced) == successors.Count, "the end of all transactions");
         ClientThread.Stop(successors);
     }
 
-    private Dictionary<TopicPartition, ReplicaLog> CompareReplicas() => topics.Partitions.ToDictionary(partition => partition, partition =>
-    {
-        var logs = primary.Nodes.Select(node => primary.ReadReplica(node, partition)).ToList();
-        foreach (var other in logs.Skip(1))
-        {
-            ReplicaCheck.AssertIdentical(logs[0], other, isCompacted: partition.Topic == topics.Keyed);
-            ReplicaCheck.AssertSameEpochs(logs[0], other);
-        }
+    private Dictionary<TopicPartition, ReplicaLog> CompareReplicas() =>
+        topics.Partitions.ToDictionary(
+            partition => partition,
+            partition =>
+            {
+                var logs = primary.Nodes.Select(node => primary.ReadReplica(node, partition)).ToList();
+                foreach (var other in logs.Skip(1))
+                {
+                    ReplicaCheck.AssertIdentical(logs[0], other, isCompacted: partition.Topic == topics.Keyed);
+                    ReplicaCheck.AssertSameEpochs(logs[0], other);
+                }
 
-        return logs[0];
-    });
+                return logs[0];
+            }
+        );
 
     private void DeleteTopics(MixedCluster cluster)
     {
@@ -209,6 +227,7 @@ internal sealed class MixedRound(RoundTopics topics, MixedCluster primary, Mixed
 
         monitor.Until(
             () => !directories.Any(directory => topics.Names.Any(topic => Directory.EnumerateDirectories(directory, $"{topic}-*").Any())),
-            "the deletion of the round's directories");
+            "the deletion of the round's directories"
+        );
     }
 }

@@ -43,14 +43,14 @@ internal sealed class RoundTopics(int round)
 
     /// <summary>Returns the definitions of the topics.</summary>
     public NewTopic[] Define() =>
-    [
-        // Reads of the last 64 KiB of an active segment are never cold, so only a larger segment combines cold reads with the journal.
-        Define(Events, ("internal.segment.bytes", "300000"), ("segment.ms", "600000")),
-        Define(Copies, ("internal.segment.bytes", "20000"), ("barnabas.flush.on.ack", "true")),
-        Define(Keyed, ("internal.segment.bytes", "8000"), ("cleanup.policy", "compact,delete"), ("min.cleanable.dirty.ratio", "0.01")),
-        Define(Aged, ("internal.segment.bytes", "8000"), ("retention.ms", $"{RetentionMs}")),
-        Define(Later, ("barnabas.schedule.target", Events), ("segment.ms", "2000")),
-    ];
+        [
+            // Reads of the last 64 KiB of an active segment are never cold, so only a larger segment combines cold reads with the journal.
+            Define(Events, ("internal.segment.bytes", "300000"), ("segment.ms", "600000")),
+            Define(Copies, ("internal.segment.bytes", "20000"), ("barnabas.flush.on.ack", "true")),
+            Define(Keyed, ("internal.segment.bytes", "8000"), ("cleanup.policy", "compact,delete"), ("min.cleanable.dirty.ratio", "0.01")),
+            Define(Aged, ("internal.segment.bytes", "8000"), ("retention.ms", $"{RetentionMs}")),
+            Define(Later, ("barnabas.schedule.target", Events), ("segment.ms", "2000")),
+        ];
 
     private static NewTopic Define(string name, params (string Key, string Value)[] configs) =>
         new(name, PartitionCount) { Configs = configs.ToDictionary() };

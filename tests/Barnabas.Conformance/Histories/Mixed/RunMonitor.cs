@@ -9,7 +9,8 @@ namespace Barnabas.Conformance.Histories.Mixed;
 /// <param name="timelineFile">The file that receives each event immediately, so that it shows the progress of a long run.</param>
 internal sealed class RunMonitor(string timelineFile)
 {
-    private const int PollMs = 100, PrintedEvents = 150;
+    private const int PollMs = 100,
+        PrintedEvents = 150;
 
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly Lock _timelineLock = new();
@@ -30,7 +31,7 @@ internal sealed class RunMonitor(string timelineFile)
             if (text != _lastEvent)
             {
                 _lastEvent = text;
-                File.AppendAllText(timelineFile, $"{DateTime.UtcNow:HH:mm:ss.fff} {Seconds,7:F1} s  {text}\n");
+                File.AppendAllText(timelineFile, $"{DateTime.UtcNow:HH:mm:ss.fff} {Seconds, 7:F1} s  {text}\n");
             }
         }
     }
@@ -50,15 +51,17 @@ internal sealed class RunMonitor(string timelineFile)
     }
 
     /// <summary>Waits for a condition, with pauses that leave the CPU to the nodes.</summary>
-    public void Until(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string description = "") => Polling.Until(
-        () =>
-        {
-            ThrowIfFailed();
-            var isMet = condition();
-            Thread.Sleep(isMet ? 0 : PollMs);
-            return isMet;
-        },
-        description);
+    public void Until(Func<bool> condition, [CallerArgumentExpression(nameof(condition))] string description = "") =>
+        Polling.Until(
+            () =>
+            {
+                ThrowIfFailed();
+                var isMet = condition();
+                Thread.Sleep(isMet ? 0 : PollMs);
+                return isMet;
+            },
+            description
+        );
 
     public string DescribeTimeline()
     {

@@ -18,7 +18,8 @@ public sealed class CharacterSetTests
         var sets = session.Query("SHOW CHARACTER SET").ToDictionary(row => CharacterSet.Get(row[0]!), row => int.Parse(row[3]!));
         Assert.Equal(
             ["armscii8", "dec8", "geostd8", "hp8", "keybcs2", "swe7"],
-            sets.Keys.Where(set => !set.IsSupported).Select(set => set.Name).Order());
+            sets.Keys.Where(set => !set.IsSupported).Select(set => set.Name).Order()
+        );
         var (row, differences) = (new Row(), new List<string>());
         foreach (var set in sets.Keys.Where(set => set is { IsSupported: true, IsBinary: false }))
         {
@@ -38,8 +39,10 @@ public sealed class CharacterSetTests
                     {
                         var actual = Encoding.UTF8.GetString(row.GetBytes(0));
                         var same = Math.Min(expected.AsSpan().CommonPrefixLength(actual), Math.Min(expected.Length, actual.Length) - 1);
-                        differences.Add($"{set.Name} {Convert.ToHexString(result[0][..Math.Min(4, result[0].Length)])}: "
-                            + $"U+{(int)actual[same]:X4} instead of U+{(int)expected[same]:X4}");
+                        differences.Add(
+                            $"{set.Name} {Convert.ToHexString(result[0][..Math.Min(4, result[0].Length)])}: "
+                                + $"U+{(int)actual[same]:X4} instead of U+{(int)expected[same]:X4}"
+                        );
                     }
                 }
             }
@@ -72,7 +75,11 @@ public sealed class CharacterSetTests
         string List(IEnumerable<string> values) => $"({string.Join(" UNION ALL ", values.Select(value => $"SELECT X'{value}' b"))})";
         IEnumerable<string> Bytes(int first, int last) => Enumerable.Range(first, last - first + 1).Select(value => $"{value:X2}");
         string[] prefixes =
-            ["", .. set.MaxBytes > 1 ? Bytes(0x81, 0xFE) : [], .. set.MaxBytes > 2 ? Bytes(0xA1, 0xFE).Select(row => $"8F{row}") : []];
+        [
+            "",
+            .. set.MaxBytes > 1 ? Bytes(0x81, 0xFE) : [],
+            .. set.MaxBytes > 2 ? Bytes(0xA1, 0xFE).Select(row => $"8F{row}") : [],
+        ];
         return $"SELECT CONVERT(CONCAT(p.b, l.b) USING {set.Name}) c FROM {List(prefixes)} p, {List(Bytes(0, 0xFF))} l "
             + "WHERE p.b = '' OR l.b >= X'40'";
     }

@@ -19,7 +19,8 @@ public sealed class FuzzTests(PrivateServers servers)
     private const int MaxAllocatedBytes = 16 << 20;
 
     private readonly RowsDecoder _decoder = new();
-    private readonly Row _before = new(), _after = new();
+    private readonly Row _before = new(),
+        _after = new();
 
     [Theory]
     [InlineData(MySqlFlavor.MariaDb)]
@@ -65,12 +66,18 @@ public sealed class FuzzTests(PrivateServers servers)
         var (start, isMariaDb) = (database.ReadPosition(), database.Server.IsMariaDb);
         void Fill(IEnumerable<(string Type, string[] Values)> samples) =>
             database.Execute([.. TypeSamples.CreateTable(samples), "DROP TABLE t"]);
-        var small = TypeSamples.GetAll(isMariaDb)
+        var small = TypeSamples
+            .GetAll(isMariaDb)
             .Select(sample => (sample.Type, Array.FindAll(sample.Values, value => !value.Contains("000)") && !value.Contains("65535)"))));
         Array.ForEach([.. small.Chunk(8)], Fill);
         database.Execute(
-            "CREATE TABLE 表 (id INT PRIMARY KEY, j JSON)", "XA START 'fuzz'", $"INSERT INTO 表 VALUES (1, {JsonSamples.Original})",
-            "XA END 'fuzz'", "XA PREPARE 'fuzz'", "XA COMMIT 'fuzz'");
+            "CREATE TABLE 表 (id INT PRIMARY KEY, j JSON)",
+            "XA START 'fuzz'",
+            $"INSERT INTO 表 VALUES (1, {JsonSamples.Original})",
+            "XA END 'fuzz'",
+            "XA PREPARE 'fuzz'",
+            "XA COMMIT 'fuzz'"
+        );
         if (isMariaDb)
         {
             database.Execute("SET GLOBAL mysql56_temporal_format=OFF");
@@ -80,8 +87,10 @@ public sealed class FuzzTests(PrivateServers servers)
         else
         {
             database.Execute("SET binlog_row_value_options=PARTIAL_JSON", "SET gtid_next='AUTOMATIC:fuzz'");
-            database.Execute(
-                [.. JsonSamples.Updates.Select(update => $"UPDATE 表 SET j={update}"), "SET binlog_transaction_compression=ON"]);
+            database.Execute([
+                .. JsonSamples.Updates.Select(update => $"UPDATE 表 SET j={update}"),
+                "SET binlog_transaction_compression=ON",
+            ]);
         }
 
         database.Execute($"UPDATE 表 SET j={JsonSamples.Original}", "DELETE FROM 表", "DROP TABLE 表");
@@ -193,13 +202,16 @@ public sealed class FuzzTests(PrivateServers servers)
                 break;
             case BinlogEventKind.Rows when layout is not null:
                 RowsEvent.GetTableId(next);
-                for (_decoder.Open(next, layout); _decoder.Next(_before, _after);)
+                for (_decoder.Open(next, layout); _decoder.Next(_before, _after); )
                 {
                     var row = _decoder.Operation == ChangeKind.Delete ? _before : _after;
                     for (var i = 0; i < layout.Columns.Length; i++)
                     {
-                        Assert.True(layout.Table.Columns[i].Type is not (ColumnType.Text or ColumnType.Json or ColumnType.Decimal)
-                            || layout.Columns[i].Stored.CharacterSet is { IsBinary: true } || Utf8.IsValid(row.GetBytes(i)));
+                        Assert.True(
+                            layout.Table.Columns[i].Type is not (ColumnType.Text or ColumnType.Json or ColumnType.Decimal)
+                                || layout.Columns[i].Stored.CharacterSet is { IsBinary: true }
+                                || Utf8.IsValid(row.GetBytes(i))
+                        );
                     }
                 }
 

@@ -6,7 +6,8 @@ namespace Barnabas.Connect.Tests.MySql.Binlog;
 
 public sealed class GtidSetTests
 {
-    private const string A = "3e11fa47-71ca-11e1-9e33-c80aa9429562", B = "fe11fa47-71ca-11e1-9e33-c80aa9429500";
+    private const string A = "3e11fa47-71ca-11e1-9e33-c80aa9429562",
+        B = "fe11fa47-71ca-11e1-9e33-c80aa9429500";
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -15,8 +16,14 @@ public sealed class GtidSetTests
         using var session = MySqlServer.GetShared(MySqlFlavor.MySql).OpenSession();
         var random = new Random(1);
         string[] sources = [A, B.ToUpperInvariant(), $"{A}:Tag_1", $"{A}:b"];
-        string Create(int count) => string.Join(",\n", Enumerable.Range(0, count).Select(_ => random.Next(1, 20))
-            .Select(first => $"{sources[random.Next(sources.Length)]}:{first}-{first + random.Next(6)}"));
+        string Create(int count) =>
+            string.Join(
+                ",\n",
+                Enumerable
+                    .Range(0, count)
+                    .Select(_ => random.Next(1, 20))
+                    .Select(first => $"{sources[random.Next(sources.Length)]}:{first}-{first + random.Next(6)}")
+            );
         for (var i = 0; i < 200; i++)
         {
             var (large, small) = (Create(random.Next(30)), Create(random.Next(3)));

@@ -30,7 +30,8 @@ public sealed class InvalidEventTests
         Assert.Equal(BinlogEventKind.Other, framer.Read(Create((EventType)99, 100, flags: 0x80)).Kind);
         Assert.Equal(
             "the binlog event at offset 100 has the unknown type 99",
-            Assert.Throws<BinlogException>(() => framer.Read(Create((EventType)99, 131))).Message);
+            Assert.Throws<BinlogException>(() => framer.Read(Create((EventType)99, 131))).Message
+        );
         Assert.Contains("changes are missing", Assert.Throws<BinlogException>(() => framer.Read(Create(EventType.Incident, 162))).Message);
     }
 
@@ -84,8 +85,22 @@ public sealed class InvalidEventTests
     {
         body ??= new byte[8];
         byte[] bytes =
-            [0, 0, 0, 0, (byte)type, 1, 0, 0, 0, .. BitConverter.GetBytes(23 + body.Length), .. BitConverter.GetBytes(end), flags, 0,
-                .. body];
+        [
+            0,
+            0,
+            0,
+            0,
+            (byte)type,
+            1,
+            0,
+            0,
+            0,
+            .. BitConverter.GetBytes(23 + body.Length),
+            .. BitConverter.GetBytes(end),
+            flags,
+            0,
+            .. body,
+        ];
         return [.. bytes, .. Crc32.Hash(bytes)];
     }
 }

@@ -8,7 +8,12 @@ internal static class JsonSamples
 
     public static readonly string[] Documents =
     [
-        "'null'", "'true'", "'\"é😀\"'", "'-5'", "'{}'", "'[[], {}, null, false]'",
+        "'null'",
+        "'true'",
+        "'\"é😀\"'",
+        "'-5'",
+        "'{}'",
+        "'[[], {}, null, false]'",
         "'[32767, -32768, 32768, 65535, -2147483648, 2147483648, -9223372036854775808, 18446744073709551615]'",
         "JSON_ARRAY(CAST(65535 AS UNSIGNED), CAST(4294967295 AS UNSIGNED))",
         "'[0.0, -0.0, 1.0, 0.1, 1e14, 1e15, 1e16, 1.5e15, 123456789012345678.0, 1234567890123456.7, 1e-5, 1e-15, 1e-16, 5e-324]'",
@@ -24,10 +29,19 @@ internal static class JsonSamples
 
     public static readonly string[] Updates =
     [
-        "JSON_SET(j, '$.a', 2)", "JSON_SET(j, '$.list[2].\"x y\"', 'short')", "JSON_REPLACE(j, '$.list[last]', 5, '$.list[last-2]', 'to')",
-        """JSON_SET(j, '$."é\\""', 'x')""", "JSON_SET(j, '$.b', JSON_ARRAY(1.5), '$.b[1]', null, '$.zzzzz', 1, '$.\"\"', 0)",
-        "JSON_SET(j, '$.list[99]', 'end')", "JSON_SET(j, '$.a[0]', 7)", "JSON_SET(j, '$.list[last-99]', 'start')",
-        "JSON_SET(j, '$.a[1]', 8)", "JSON_REMOVE(j, '$.list[0]', '$.list[last]', '$.b')", "JSON_SET(j, '$[0].a', 'a longer value')",
-        "JSON_REMOVE(JSON_SET(j, '$.c', 1), '$.a')", "JSON_SET(j, '$.missing.x', 1)", "NULL",
+        "JSON_SET(j, '$.a', 2)",
+        "JSON_SET(j, '$.list[2].\"x y\"', 'short')",
+        "JSON_REPLACE(j, '$.list[last]', 5, '$.list[last-2]', 'to')",
+        """JSON_SET(j, '$."é\\""', 'x')""",
+        "JSON_SET(j, '$.b', JSON_ARRAY(1.5), '$.b[1]', null, '$.zzzzz', 1, '$.\"\"', 0)",
+        "JSON_SET(j, '$.list[99]', 'end')",
+        "JSON_SET(j, '$.a[0]', 7)",
+        "JSON_SET(j, '$.list[last-99]', 'start')",
+        "JSON_SET(j, '$.a[1]', 8)",
+        "JSON_REMOVE(j, '$.list[0]', '$.list[last]', '$.b')",
+        "JSON_SET(j, '$[0].a', 'a longer value')",
+        "JSON_REMOVE(JSON_SET(j, '$.c', 1), '$.a')",
+        "JSON_SET(j, '$.missing.x', 1)",
+        "NULL",
     ];
 }

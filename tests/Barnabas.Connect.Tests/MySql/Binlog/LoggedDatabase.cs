@@ -16,9 +16,7 @@ internal sealed class LoggedDatabase : IDisposable
     private readonly uint _origin = (uint)Interlocked.Increment(ref _replicas);
 
     public LoggedDatabase(MySqlFlavor flavor)
-        : this(MySqlServer.GetShared(flavor))
-    {
-    }
+        : this(MySqlServer.GetShared(flavor)) { }
 
     public LoggedDatabase(MySqlServer server)
     {
@@ -38,22 +36,32 @@ internal sealed class LoggedDatabase : IDisposable
     /// <summary>Changes a column as the source does with information_schema.</summary>
     public Func<Column, Column> Adjust { get; set; } = column => column;
 
-    public static string Describe(Row row, Table table) => string.Join('|', table.Columns.Select((column, i) => row.GetKind(i) switch
-    {
-        ValueKind.Integer => column.IsUnsigned ? $"{(ulong)row.GetInteger(i)}" : $"{row.GetInteger(i)}",
-        ValueKind.Double => $"{row.GetDouble(i)}",
-        ValueKind.Bytes => column.Type is ColumnType.Binary or ColumnType.Geometry
-            ? Convert.ToHexString(row.GetBytes(i))
-            : new UTF8Encoding(false, throwOnInvalidBytes: true).GetString(row.GetBytes(i)),
-        ValueKind.CivilTime when row.GetCivilTime(i) is var time => $"{time.Year}-{time.Month}-{time.Day}+{time.Microseconds}",
-        var kind => $"{kind}",
-    }));
+    public static string Describe(Row row, Table table) =>
+        string.Join(
+            '|',
+            table.Columns.Select(
+                (column, i) =>
+                    row.GetKind(i) switch
+                    {
+                        ValueKind.Integer => column.IsUnsigned ? $"{(ulong)row.GetInteger(i)}" : $"{row.GetInteger(i)}",
+                        ValueKind.Double => $"{row.GetDouble(i)}",
+                        ValueKind.Bytes => column.Type is ColumnType.Binary or ColumnType.Geometry
+                            ? Convert.ToHexString(row.GetBytes(i))
+                            : new UTF8Encoding(false, throwOnInvalidBytes: true).GetString(row.GetBytes(i)),
+                        ValueKind.CivilTime when row.GetCivilTime(i) is var time =>
+                            $"{time.Year}-{time.Month}-{time.Day}+{time.Microseconds}",
+                        var kind => $"{kind}",
+                    }
+            )
+        );
 
     public void Execute(params string[] statements) => Array.ForEach(statements, Session.Execute);
 
     public GtidSet ReadPosition() =>
         GtidSet.Parse(
-            Session.QueryValue(Server.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@global.gtid_executed")!, Server.IsMariaDb);
+            Session.QueryValue(Server.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@global.gtid_executed")!,
+            Server.IsMariaDb
+        );
 
     /// <summary>Returns copies of the events up to now. Other tests' transactions are among them.</summary>
     public List<BinlogEvent> ReadEvents(GtidSet? after = null)
@@ -80,7 +88,14 @@ internal sealed class LoggedDatabase : IDisposable
         var transactions = new List<List<BinlogEvent>>();
         foreach (var next in ReadEvents(after).Where(next => next.Kind is not (BinlogEventKind.Other or BinlogEventKind.Heartbeat)))
         {
-            transactions.AddRange(next.Kind == BinlogEventKind.Gtid ? [[]] : []);
+            transactions.AddRange(
+                next.Kind == BinlogEventKind.Gtid
+                    ?
+                    [
+                        [],
+                    ]
+                    : []
+            );
             transactions[^1].Add(next);
         }
 
@@ -100,11 +115,17 @@ internal sealed class LoggedDatabase : IDisposable
             }
             else if (next.Kind == BinlogEventKind.Rows && layouts[RowsEvent.GetTableId(next)] is { } layout)
             {
-                for (decoder.Open(next, layout); decoder.Next(before, after);)
+                for (decoder.Open(next, layout); decoder.Next(before, after); )
                 {
-                    rows.Add(new LoggedRow(
-                        next.Type, layout, decoder.Operation == ChangeKind.Insert ? null : Describe(before, layout.Table),
-                        decoder.Operation == ChangeKind.Delete ? null : Describe(after, layout.Table), decoder.HasAllColumns));
+                    rows.Add(
+                        new LoggedRow(
+                            next.Type,
+                            layout,
+                            decoder.Operation == ChangeKind.Insert ? null : Describe(before, layout.Table),
+                            decoder.Operation == ChangeKind.Delete ? null : Describe(after, layout.Table),
+                            decoder.HasAllColumns
+                        )
+                    );
                 }
             }
         }

@@ -26,7 +26,7 @@ public sealed class StreamTests(PrivateServers servers)
 
         using var session = database.Server.OpenSession(tls: Capture.Config.SourceTls.Require);
         using var stream = BinlogStream.Start(session, middle, 999_001, Polling.Limit);
-        for (var position = middle.Clone(); !position.Contains(end);)
+        for (var position = middle.Clone(); !position.Contains(end); )
         {
             if (stream.Next() is { Kind: BinlogEventKind.Gtid } next && GtidEvent.Parse(next).Gtid is var gtid)
             {
@@ -43,7 +43,8 @@ public sealed class StreamTests(PrivateServers servers)
     public void Tagged_GTIDs_are_decoded_and_can_be_resumed_from()
     {
         using var database = new LoggedDatabase(servers[MySqlFlavor.MySql]);
-        const string Source = "ff00807f-0102-fe04-8506-c80aa94295f0", Tag = "a_tag_of_the_maximum_length_0032";
+        const string Source = "ff00807f-0102-fe04-8506-c80aa94295f0",
+            Tag = "a_tag_of_the_maximum_length_0032";
         string[] gtids = [$"{Source}:t:1", $"{Source}:{Tag}:300", $"{Source}:t:{long.MaxValue - 1}", $"{Source}:7"];
         database.Execute("CREATE TABLE t (n INT)");
         var positions = new List<GtidSet>();
@@ -58,7 +59,9 @@ public sealed class StreamTests(PrivateServers servers)
         {
             var starts = database.ReadTransactions(positions[i]).Select(events => GtidEvent.Parse(events[0])).Take(gtids.Length - i);
             Assert.Equal(
-                gtids[i..].Select(gtid => (gtid, 1700000000123456)), starts.Select(start => ($"{start.Gtid}", start.CommitMicros)));
+                gtids[i..].Select(gtid => (gtid, 1700000000123456)),
+                starts.Select(start => ($"{start.Gtid}", start.CommitMicros))
+            );
         }
     }
 
@@ -71,14 +74,25 @@ public sealed class StreamTests(PrivateServers servers)
         database.Execute("CREATE TABLE t (n INT)", $"XA START {Id}", "INSERT INTO t VALUES (1)", $"XA END {Id}", $"XA PREPARE {Id}");
         database.Execute($"XA COMMIT {Id}");
         var events = database.ReadEvents();
-        Assert.Contains((false, Id), events.Where(next => next.Kind == BinlogEventKind.XaPrepare)
-            .Select(next => XaPrepareEvent.Parse(next)).Select(prepare => (prepare.IsOnePhase, $"{prepare.Xa}")));
-        Assert.Contains($"XA COMMIT {Id}", events.Where(next => next.Kind == BinlogEventKind.Query)
-            .Select(next => QueryEvent.Parse(next, database.Collations).Sql));
+        Assert.Contains(
+            (false, Id),
+            events
+                .Where(next => next.Kind == BinlogEventKind.XaPrepare)
+                .Select(next => XaPrepareEvent.Parse(next))
+                .Select(prepare => (prepare.IsOnePhase, $"{prepare.Xa}"))
+        );
+        Assert.Contains(
+            $"XA COMMIT {Id}",
+            events.Where(next => next.Kind == BinlogEventKind.Query).Select(next => QueryEvent.Parse(next, database.Collations).Sql)
+        );
         Assert.Equal(
             flavor == MySqlFlavor.MariaDb ? [(true, false), (false, true)] : [],
-            events.Where(next => next.Kind == BinlogEventKind.Gtid).Select(next => GtidEvent.Parse(next))
-                .Where(start => $"{start.Xa}" == Id).Select(start => (start.IsXaPrepare, start.IsXaCompletion)));
+            events
+                .Where(next => next.Kind == BinlogEventKind.Gtid)
+                .Select(next => GtidEvent.Parse(next))
+                .Where(start => $"{start.Xa}" == Id)
+                .Select(start => (start.IsXaPrepare, start.IsXaCompletion))
+        );
     }
 
     /// <summary>https://github.com/alibaba/canal/issues/610: DDL from a client with another character set was garbled.</summary>
@@ -95,11 +109,17 @@ public sealed class StreamTests(PrivateServers servers)
             database.Session.ReadPacket();
         }
 
-        var statements = database.ReadTransactions().SelectMany(events => events).Where(next => next.Kind == BinlogEventKind.Query)
-            .Select(next => QueryEvent.Parse(next, database.Collations)).Where(query => query.Sql.Contains("TABLE")).ToList();
+        var statements = database
+            .ReadTransactions()
+            .SelectMany(events => events)
+            .Where(next => next.Kind == BinlogEventKind.Query)
+            .Select(next => QueryEvent.Parse(next, database.Collations))
+            .Where(query => query.Sql.Contains("TABLE"))
+            .ToList();
         Assert.Equal(
             new QueryEvent(database.Name, "CREATE TABLE 订单 (名 INT)", database.Session.ConnectionId, 4, 0) { HasXid = true },
-            statements[0]);
+            statements[0]
+        );
         Assert.Matches("(?s)^CREATE TABLE .副本.*名", statements[1].Sql);
         Assert.Matches("^DROP TABLE .订单", statements[2].Sql);
     }
@@ -110,10 +130,12 @@ public sealed class StreamTests(PrivateServers servers)
     {
         using var database = new LoggedDatabase(MySqlFlavor.MySql);
         database.Execute(
-            "CREATE TABLE t (n INT PRIMARY KEY, s LONGTEXT)", "SET binlog_transaction_compression=ON",
+            "CREATE TABLE t (n INT PRIMARY KEY, s LONGTEXT)",
+            "SET binlog_transaction_compression=ON",
             "INSERT INTO t WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n+1 FROM s WHERE n<900) "
-            + "SELECT n, REPEAT(UUID(), IF(n=450, 9000, 9)) FROM s",
-            "INSERT INTO t VALUES (901, 'second')");
+                + "SELECT n, REPEAT(UUID(), IF(n=450, 9000, 9)) FROM s",
+            "INSERT INTO t VALUES (901, 'second')"
+        );
         var rows = database.ReadRows();
         Assert.Equal(database.Select(rows[0].Layout), rows.Select(row => row.After));
         Assert.Single(database.ReadTransactions()[1].Skip(1).Select(next => next.Position).Distinct());
@@ -125,7 +147,8 @@ public sealed class StreamTests(PrivateServers servers)
         using var server = new MySqlServer(MySqlFlavor.MariaDb, "--skip-ssl");
         Assert.Contains(
             "does not offer TLS",
-            Assert.Throws<MySqlSetupException>(() => server.OpenSession(tls: Capture.Config.SourceTls.Require)).Message);
+            Assert.Throws<MySqlSetupException>(() => server.OpenSession(tls: Capture.Config.SourceTls.Require)).Message
+        );
 
         using var database = new LoggedDatabase(server);
         database.Execute("CREATE TABLE t (s LONGBLOB)", "INSERT INTO t VALUES (CONCAT(REPEAT('a', 17000000), 'z'))");
@@ -148,15 +171,14 @@ public sealed class StreamTests(PrivateServers servers)
         using var database = new LoggedDatabase(MySqlFlavor.MariaDb);
         database.Execute(
             "CREATE TABLE t (id BIGINT PRIMARY KEY, a VARCHAR(40), b VARCHAR(40) CHARSET latin1, m DECIMAL(12,2), d DATETIME(6), n INT)",
-            "INSERT INTO t SELECT seq, MD5(seq), 'café', seq/7, NOW(6), seq FROM seq_1_to_20000");
+            "INSERT INTO t SELECT seq, MD5(seq), 'café', seq/7, NOW(6), seq FROM seq_1_to_20000"
+        );
         var (events, row, decoder) = (database.ReadTransactions()[1], new Row(), new RowsDecoder());
         var layout = database.CreateLayout(TableMap.Parse(events[1]));
         var (rows, before) = (0, GC.GetAllocatedBytesForCurrentThread());
         foreach (var next in events.Where(next => next.Kind == BinlogEventKind.Rows))
         {
-            for (decoder.Open(next, layout); decoder.Next(row, row); rows++)
-            {
-            }
+            for (decoder.Open(next, layout); decoder.Next(row, row); rows++) { }
         }
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, rows);

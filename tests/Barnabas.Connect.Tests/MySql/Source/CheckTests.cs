@@ -30,18 +30,27 @@ public sealed class CheckTests(PrivateServers servers)
         database.Run("INSERT INTO t VALUES (0)");
         string[] wrong =
         [
-            "binlog_format=MIXED", "binlog_row_image=MINIMAL", "binlog_row_metadata=MINIMAL", "binlog_expire_logs_seconds=3600",
-            .. flavor == MySqlFlavor.MariaDb ? (string[])[] :
-            [
-                "binlog_order_commits=OFF", "show_gipk_in_create_table_and_information_schema=OFF", "gtid_mode=ON_PERMISSIVE",
-                "gtid_mode=OFF_PERMISSIVE", "gtid_mode=OFF",
-            ],
+            "binlog_format=MIXED",
+            "binlog_row_image=MINIMAL",
+            "binlog_row_metadata=MINIMAL",
+            "binlog_expire_logs_seconds=3600",
+            .. flavor == MySqlFlavor.MariaDb
+                ? (string[])[]
+                :
+                [
+                    "binlog_order_commits=OFF",
+                    "show_gipk_in_create_table_and_information_schema=OFF",
+                    "gtid_mode=ON_PERMISSIVE",
+                    "gtid_mode=OFF_PERMISSIVE",
+                    "gtid_mode=OFF",
+                ],
         ];
         database.Run(string.Concat(wrong.Select(setting => $"SET GLOBAL {setting};")) + "SET binlog_format=ROW; INSERT INTO t VALUES (2)");
         var findings = await FixAsync(database);
         Assert.Equal(
             wrong.Select(setting => setting.Split('=')[0]).Distinct().Order(),
-            findings.Select(found => found.Problem.Split(' ')[0]).Order());
+            findings.Select(found => found.Problem.Split(' ')[0]).Order()
+        );
         Assert.StartsWith("binlog_expire_logs_seconds", Assert.Single(findings, finding => !finding.IsError).Problem);
 
         // A capture that runs meanwhile stops at the first such transaction.
@@ -67,10 +76,14 @@ public sealed class CheckTests(PrivateServers servers)
         database.Run($"GRANT INSERT ON t TO {account}");
         var findings = await FixAsync(database);
         Assert.Equal(
-            ["REPLICATION SLAVE", "REPLICATION CLIENT", .. flavor == MySqlFlavor.MySql
-                ? ["FLUSH_TABLES", "LOCK TABLES"]
-                : (string[])[], "SELECT"],
-            findings.Select(finding => finding.Sql!["GRANT ".Length..].Split(" ON ")[0]));
+            [
+                "REPLICATION SLAVE",
+                "REPLICATION CLIENT",
+                .. flavor == MySqlFlavor.MySql ? ["FLUSH_TABLES", "LOCK TABLES"] : (string[])[],
+                "SELECT",
+            ],
+            findings.Select(finding => finding.Sql!["GRANT ".Length..].Split(" ON ")[0])
+        );
         await using var stream = await database.StreamAsync();
         Assert.Equal(["Insert t 2"], stream.Run("INSERT INTO t VALUES (2)"));
         Assert.Equal(2, (await SnapshotTests.ReadAsync(stream, database.GetName("t"))).Rows.Count);
@@ -80,17 +93,23 @@ public sealed class CheckTests(PrivateServers servers)
     [MemberData(nameof(Flavors))]
     public async Task Risky_tables_cause_warnings(MySqlFlavor flavor)
     {
-        var database = new TestDatabase(flavor, Table + """
-            CREATE TABLE a (id INT, v TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP COMMENT 'ON DELETE CASCADE');
-            CREATE TABLE b (id INT PRIMARY KEY) ENGINE=MyISAM;
-            CREATE TABLE c (id INT PRIMARY KEY, p INT, CONSTRAINT f FOREIGN KEY (p) REFERENCES t (id) ON DELETE SET NULL ON UPDATE CASCADE)
-            """);
+        var database = new TestDatabase(
+            flavor,
+            Table
+                + """
+                CREATE TABLE a (id INT, v TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP COMMENT 'ON DELETE CASCADE');
+                CREATE TABLE b (id INT PRIMARY KEY) ENGINE=MyISAM;
+                CREATE TABLE c (id INT PRIMARY KEY, p INT, CONSTRAINT f FOREIGN KEY (p) REFERENCES t (id) ON DELETE SET NULL ON UPDATE CASCADE)
+                """
+        );
         var findings = await database.Source.CheckAsync(default);
         Assert.DoesNotContain(findings, finding => finding.IsError);
         Assert.Collection(
-            findings, finding => Assert.Contains(".a has no primary key", finding.Problem),
+            findings,
+            finding => Assert.Contains(".a has no primary key", finding.Problem),
             finding => Assert.Contains(".b uses the non-transactional engine MyISAM", finding.Problem),
-            finding => Assert.Contains(".c has a foreign key with ON DELETE SET NULL and ON UPDATE CASCADE", finding.Problem));
+            finding => Assert.Contains(".c has a foreign key with ON DELETE SET NULL and ON UPDATE CASCADE", finding.Problem)
+        );
         database.Run("ALTER TABLE c DROP FOREIGN KEY f");
         await FixAsync(database);
     }

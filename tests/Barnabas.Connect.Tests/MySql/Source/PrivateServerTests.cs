@@ -14,9 +14,17 @@ public sealed class PrivateServers : IDisposable
 {
     private readonly Dictionary<MySqlFlavor, MySqlServer> _servers = [];
 
-    internal MySqlServer this[MySqlFlavor flavor] => _servers.TryGetValue(flavor, out var server) ? server : _servers[flavor] = new(
-        flavor, "--default-time-zone=-03:30", "--transaction-isolation=READ-COMMITTED", "--sql-mode=PAD_CHAR_TO_FULL_LENGTH,ANSI_QUOTES",
-        $"--lower-case-table-names={(flavor == MySqlFlavor.MariaDb ? 1 : 0)}", "--loose-mysql56-temporal-format=OFF");
+    internal MySqlServer this[MySqlFlavor flavor] =>
+        _servers.TryGetValue(flavor, out var server)
+            ? server
+            : _servers[flavor] = new(
+                flavor,
+                "--default-time-zone=-03:30",
+                "--transaction-isolation=READ-COMMITTED",
+                "--sql-mode=PAD_CHAR_TO_FULL_LENGTH,ANSI_QUOTES",
+                $"--lower-case-table-names={(flavor == MySqlFlavor.MariaDb ? 1 : 0)}",
+                "--loose-mysql56-temporal-format=OFF"
+            );
 
     public void Dispose() => _servers.Values.ToList().ForEach(server => server.Dispose());
 }
@@ -52,14 +60,16 @@ public sealed class PrivateServerTests(PrivateServers servers)
             Prepare(database, "'empty'", "INSERT INTO other VALUES (1)");
             Assert.Equal(
                 ["Insert t 4,excluded"],
-                stream.Run("XA START 'one'; INSERT INTO t VALUES (4, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE"));
+                stream.Run("XA START 'one'; INSERT INTO t VALUES (4, ''); XA END 'one'; XA COMMIT 'one' ONE PHASE")
+            );
             checkpoint = stream.Checkpoint;
         }
 
         await using var resumed = await database.StreamAsync(checkpoint);
         Assert.Equal(
             ["Insert t 5,excluded", "Insert t 1,excluded", "Insert t 2,excluded"],
-            resumed.Run("XA ROLLBACK 'undone'; INSERT INTO t VALUES (5, ''); XA COMMIT 'z','é',3; XA COMMIT 'empty'"));
+            resumed.Run("XA ROLLBACK 'undone'; INSERT INTO t VALUES (5, ''); XA COMMIT 'z','é',3; XA COMMIT 'empty'")
+        );
         Assert.DoesNotContain(resumed.Checkpoint.State.Keys, key => key.StartsWith("xa:"));
     }
 
@@ -74,8 +84,15 @@ public sealed class PrivateServerTests(PrivateServers servers)
 
     [Theory]
     [MemberData(nameof(Flavors))]
-    public Task View_is_exact_while_xa_transactions_commit(MySqlFlavor flavor) => SnapshotTests.CompareViewsAsync(
-        servers[flavor], "XA START 'w?'", "UPDATE t SET n=n+1 WHERE id=?", "XA END 'w?'", "XA PREPARE 'w?'", "XA COMMIT 'w?'");
+    public Task View_is_exact_while_xa_transactions_commit(MySqlFlavor flavor) =>
+        SnapshotTests.CompareViewsAsync(
+            servers[flavor],
+            "XA START 'w?'",
+            "UPDATE t SET n=n+1 WHERE id=?",
+            "XA END 'w?'",
+            "XA PREPARE 'w?'",
+            "XA COMMIT 'w?'"
+        );
 
     [Fact]
     public async Task Xa_transaction_beyond_the_limit_stops_the_capture()
@@ -102,8 +119,7 @@ public sealed class PrivateServerTests(PrivateServers servers)
         Assert.Equal(setting.Contains("STATEMENT") ? 1 : 0, stream.Warnings.Count);
 
         var failure = Assert.Throws<ConnectException>(() => stream.Run(session + "UPDATE t SET id=2"));
-        Assert.Matches(
-            $@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", failure.Message);
+        Assert.Matches($@"transaction \S+ changes table {database.Name}\.t.*{remedy}.*{Reset}", failure.Message);
         Assert.Empty(stream.TakeLines());
     }
 
@@ -116,7 +132,8 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var old = await database.Source.InitializeAsync(default);
         database.Run("INSERT INTO t VALUES (1, ''); FLUSH BINARY LOGS");
         Polling.Until(() =>
-            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
+            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1
+        );
 
         var failure = await Assert.ThrowsAsync<ConnectException>(() => database.Source.ConnectAsync(old, default));
         Assert.Matches($"purged the binlog after position '{old.Position}'.*{Reset}", failure.Message);
@@ -128,9 +145,11 @@ public sealed class PrivateServerTests(PrivateServers servers)
     public async Task Transaction_that_was_logged_while_gtid_mode_was_off_stops_the_capture()
     {
         var database = new TestDatabase(servers[MySqlFlavor.MySql], Table);
-        void RunWithoutGtids(string sql) => database.Run(
-            $"SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=OFF_PERMISSIVE; {sql}; "
-            + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON");
+        void RunWithoutGtids(string sql) =>
+            database.Run(
+                $"SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=OFF_PERMISSIVE; {sql}; "
+                    + "SET GLOBAL gtid_mode=ON_PERMISSIVE; SET GLOBAL gtid_mode=ON"
+            );
 
         // Skipped files without a transaction are harmless.
         var start = await database.Source.InitializeAsync(default);
@@ -155,7 +174,8 @@ public sealed class PrivateServerTests(PrivateServers servers)
 
         // A purge removes the evidence, so the capture can only warn.
         Polling.Until(() =>
-            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1);
+            database.Run($"PURGE BINARY LOGS TO '{database.Run("SHOW BINARY LOGS")[^1].Split('|')[0]}'; SHOW BINARY LOGS").Length == 1
+        );
         await using var late = await database.StreamAsync(streamed);
         Assert.Equal(["Insert t 3,excluded"], late.CatchUp());
         Assert.Contains("If gtid_mode was off", Assert.Single(late.Warnings));
@@ -167,10 +187,12 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var database = new TestDatabase(
             servers[MySqlFlavor.MySql],
             "CREATE TABLE t (id INT PRIMARY KEY, j JSON, INDEX ((id + 1)), INDEX ((CAST(j->'$' AS UNSIGNED ARRAY))));"
-            + "ALTER TABLE t ADD n INT UNSIGNED");
+                + "ALTER TABLE t ADD n INT UNSIGNED"
+        );
         Assert.Equal(
             ["Insert t 1,[2],4294967295", "Update t 1,[2],4294967295>1,[3],4294967295"],
-            await database.CaptureAsync("INSERT INTO t VALUES (1, '[2]', 4294967295); UPDATE t SET j = '[3]'"));
+            await database.CaptureAsync("INSERT INTO t VALUES (1, '[2]', 4294967295); UPDATE t SET j = '[3]'")
+        );
     }
 
     [Fact]
@@ -225,12 +247,18 @@ public sealed class PrivateServerTests(PrivateServers servers)
         var database = new TestDatabase(servers[flavor]);
         var primary = database.Server;
         using var replica = new MySqlServer(flavor);
-        replica.Query($"SET sql_log_bin=0; CREATE DATABASE {database.Name};" + (primary.IsMariaDb
-            ? $"SET GLOBAL gtid_slave_pos='{database.GetEnd()}'; CHANGE MASTER TO MASTER_HOST='127.0.0.1', MASTER_PORT={primary.Port}, "
-                + $"MASTER_USER='{MySqlServer.User}', MASTER_PASSWORD='{MySqlServer.Password}', MASTER_USE_GTID=slave_pos; START REPLICA"
-            : $"SET GLOBAL gtid_purged='{database.GetEnd()}'; CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', SOURCE_SSL=1, "
-                + $"SOURCE_PORT={primary.Port}, SOURCE_USER='{MySqlServer.User}', SOURCE_PASSWORD='{MySqlServer.Password}', "
-                + "SOURCE_AUTO_POSITION=1; START REPLICA"));
+        replica.Query(
+            $"SET sql_log_bin=0; CREATE DATABASE {database.Name};"
+                + (
+                    primary.IsMariaDb
+                        ? $"SET GLOBAL gtid_slave_pos='{database.GetEnd()}'; CHANGE MASTER TO MASTER_HOST='127.0.0.1', "
+                            + $"MASTER_PORT={primary.Port}, MASTER_USER='{MySqlServer.User}', "
+                            + $"MASTER_PASSWORD='{MySqlServer.Password}', MASTER_USE_GTID=slave_pos; START REPLICA"
+                        : $"SET GLOBAL gtid_purged='{database.GetEnd()}'; CHANGE REPLICATION SOURCE TO SOURCE_HOST='127.0.0.1', "
+                            + $"SOURCE_SSL=1, SOURCE_PORT={primary.Port}, SOURCE_USER='{MySqlServer.User}', "
+                            + $"SOURCE_PASSWORD='{MySqlServer.Password}', SOURCE_AUTO_POSITION=1; START REPLICA"
+                )
+        );
         SourceHost[] hosts = [new("127.0.0.1", primary.Port), new("127.0.0.1", replica.Port)];
         void UseHosts(params SourceHost[] list) =>
             database.Settings = database.Settings with { Source = database.Settings.Source with { Hosts = list } };
@@ -241,7 +269,8 @@ public sealed class PrivateServerTests(PrivateServers servers)
         await using var early = await database.StreamAsync(first);
 
         UseHosts(hosts);
-        SourceCheckpoint replicated, ahead;
+        SourceCheckpoint replicated,
+            ahead;
         await using (var stream = await database.StreamAsync())
         {
             stream.Run(Table + "INSERT INTO t VALUES (1, '')");

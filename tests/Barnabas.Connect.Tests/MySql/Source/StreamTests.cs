@@ -25,17 +25,24 @@ public sealed class StreamTests
         {
             Assert.Equal(
                 ["Insert t 1,a", "Insert t 2,Null", "Update t 1,a>1,b", "Delete t 2,Null", "Insert m 7,excluded"],
-                stream.Run("""
+                stream.Run(
+                    """
                     BEGIN; INSERT INTO t VALUES (1, 'a'), (2, NULL); INSERT INTO other VALUES (1); UPDATE t SET v='b' WHERE id=1; COMMIT;
                     DELETE FROM t WHERE id=2; INSERT INTO m VALUES (7, 'x'); INSERT INTO other VALUES (2)
-                    """));
+                    """
+                )
+            );
             Assert.Equal([3, 1, 1], stream.Changes.CountBy(change => change.Transaction).Select(count => count.Value));
             checkpoint = stream.Checkpoint;
         }
 
         database.Run("INSERT INTO t VALUES (3, 'c')");
         await using var resumed = await database.StreamAsync(
-            checkpoint with { Position = database.Source.ParsePosition($"{checkpoint.Position}") });
+            checkpoint with
+            {
+                Position = database.Source.ParsePosition($"{checkpoint.Position}"),
+            }
+        );
         Assert.Equal(["Insert t 3,c"], resumed.CatchUp());
     }
 
@@ -48,13 +55,16 @@ public sealed class StreamTests
         var force = flavor == MySqlFlavor.MariaDb ? "INSERT INTO other VALUES (1)" : "CREATE TEMPORARY TABLE IF NOT EXISTS x (id INT)";
         Assert.Equal(
             ["Insert t 1,a", "Insert t 2,a", "Insert t 5,a"],
-            await database.CaptureAsync($"""
+            await database.CaptureAsync(
+                $"""
                 BEGIN; INSERT INTO t VALUES (1, 'a'); SAVEPOINT `a b`; INSERT INTO t VALUES (2, 'a'); SAVEPOINT `A B`;
                 INSERT INTO t VALUES (3, 'a'); SAVEPOINT c; INSERT INTO t VALUES (4, 'a'); {force}; ROLLBACK TO `a b`;
                 INSERT INTO t VALUES (5, 'a'); COMMIT;
                 BEGIN; SAVEPOINT d; INSERT INTO t VALUES (6, 'a'); {force}; ROLLBACK TO d; COMMIT;
                 BEGIN; INSERT INTO t VALUES (7, 'a'); CREATE TEMPORARY TABLE y (id INT); ROLLBACK
-                """));
+                """
+            )
+        );
     }
 
     // https://github.com/zendesk/maxwell/issues/1711
@@ -62,11 +72,13 @@ public sealed class StreamTests
     public async Task Transaction_larger_than_the_buffer_is_delivered_without_its_undone_part()
     {
         var database = new TestDatabase(MySqlFlavor.MariaDb, "CREATE TABLE t (id INT PRIMARY KEY, secret TEXT)");
-        var lines = await database.CaptureAsync("""
+        var lines = await database.CaptureAsync(
+            """
             BEGIN; INSERT INTO t SELECT seq, REPEAT('x', 5000) FROM seq_1_to_1000; SAVEPOINT s;
             INSERT INTO t SELECT seq, REPEAT('x', 5000) FROM seq_5001_to_6000; CREATE TEMPORARY TABLE x (id INT); ROLLBACK TO s;
             INSERT INTO t VALUES (1001, ''); COMMIT
-            """);
+            """
+        );
         Assert.Equal(Enumerable.Range(1, 1001).Select(id => $"Insert t {id},excluded"), lines);
     }
 
@@ -77,18 +89,20 @@ public sealed class StreamTests
     {
         var database = new TestDatabase(flavor, "CREATE TABLE t (id INT PRIMARY KEY, v TINYINT(1), w VARCHAR(9))");
         var start = await database.Source.InitializeAsync(default);
-        database.Run("""
+        database.Run(
+            """
             INSERT INTO t VALUES (1, 1, 'a'); ALTER TABLE t ADD x INT AFTER id, DROP w; INSERT INTO t VALUES (2, 5, 0);
             ALTER TABLE t MODIFY v VARCHAR(3), MODIFY x BIGINT UNSIGNED; INSERT INTO t VALUES (3, 6, 'b')
-            """);
+            """
+        );
         await using var stream = await database.StreamAsync(start);
         Assert.Equal(["Insert t 1,1,a", "AlterTable t", "Insert t 2,5,0", "AlterTable t", "Insert t 3,6,b"], stream.CatchUp());
 
         // Only the stored details still know the display width.
         Assert.Equal(
             ["tinyint(1)", "tinyint(1)", "varchar(3)"],
-            stream.Changes.SelectMany(change => change.Table.Columns).Where(column => column.Name == "v")
-                .Select(column => column.TypeText));
+            stream.Changes.SelectMany(change => change.Table.Columns).Where(column => column.Name == "v").Select(column => column.TypeText)
+        );
     }
 
     [Fact]
@@ -114,12 +128,16 @@ public sealed class StreamTests
     // https://github.com/apache/flink-cdc/issues/69
     [Theory]
     [MemberData(nameof(Flavors))]
-    public async Task Table_swapped_in_by_rename_is_streamed_and_read_again(MySqlFlavor flavor) => Assert.Equal(
-        ["RenameTable t", "RenameTable t", "Snapshot t", "Insert t 2,3,4", "RenameTable u", "Truncate t", "Snapshot u"],
-        await new TestDatabase(flavor, Table).CaptureAsync("""
-            CREATE TABLE other_new (id INT PRIMARY KEY, a INT, b INT); INSERT INTO other_new VALUES (1, 1, 1);
-            RENAME TABLE t TO other_old, other_new TO t; INSERT INTO t VALUES (2, 3, 4); ALTER TABLE t RENAME u
-            """));
+    public async Task Table_swapped_in_by_rename_is_streamed_and_read_again(MySqlFlavor flavor) =>
+        Assert.Equal(
+            ["RenameTable t", "RenameTable t", "Snapshot t", "Insert t 2,3,4", "RenameTable u", "Truncate t", "Snapshot u"],
+            await new TestDatabase(flavor, Table).CaptureAsync(
+                """
+                CREATE TABLE other_new (id INT PRIMARY KEY, a INT, b INT); INSERT INTO other_new VALUES (1, 1, 1);
+                RENAME TABLE t TO other_old, other_new TO t; INSERT INTO t VALUES (2, 3, 4); ALTER TABLE t RENAME u
+                """
+            )
+        );
 
     [Theory]
     [MemberData(nameof(Flavors))]
@@ -128,17 +146,30 @@ public sealed class StreamTests
         var database = new TestDatabase(flavor, Table + "INSERT INTO t VALUES (1, 'a')");
         Assert.Equal(
             [
-                "CreateTable c", "Insert c 1,a", "CreateIndex t", "DropIndex t", "Truncate t", "CreateTable p", "AlterTable p",
+                "CreateTable c",
+                "Insert c 1,a",
+                "CreateIndex t",
+                "DropIndex t",
+                "Truncate t",
+                "CreateTable p",
+                "AlterTable p",
                 "Snapshot p",
-                "Truncate c", "DropTable c", "Truncate p", "Truncate t", "Other",
+                "Truncate c",
+                "DropTable c",
+                "Truncate p",
+                "Truncate t",
+                "Other",
             ],
-            await database.CaptureAsync($"""
+            await database.CaptureAsync(
+                $"""
                 CREATE TABLE c AS SELECT * FROM t; CREATE INDEX i ON t (v); DROP INDEX i ON t; /* app */ TRUNCATE t;
                 CREATE USER {database.Name} IDENTIFIED BY 'secret'; GRANT SELECT ON t TO {database.Name}; DROP USER {database.Name};
                 CREATE TABLE other (id INT); CREATE VIEW w AS SELECT 1; ANALYZE TABLE t;
                 CREATE TABLE p (id INT) PARTITION BY HASH (id) PARTITIONS 2; ALTER TABLE p TRUNCATE PARTITION p0;
                 DROP TABLE other, c; DROP DATABASE {database.Name}
-                """));
+                """
+            )
+        );
     }
 
     [Fact]
@@ -170,10 +201,14 @@ public sealed class StreamTests
     }
 
     [Fact]
-    public async Task MariaDb_hash_columns_and_sequences_are_not_delivered() => Assert.Equal(
-        ["Insert t 1,a"],
-        await new TestDatabase(MySqlFlavor.MariaDb, "CREATE TABLE t (id INT PRIMARY KEY, v TEXT, UNIQUE (v)); CREATE SEQUENCE s")
-            .CaptureAsync("INSERT INTO t VALUES (NEXTVAL(s), 'a')"));
+    public async Task MariaDb_hash_columns_and_sequences_are_not_delivered() =>
+        Assert.Equal(
+            ["Insert t 1,a"],
+            await new TestDatabase(
+                MySqlFlavor.MariaDb,
+                "CREATE TABLE t (id INT PRIMARY KEY, v TEXT, UNIQUE (v)); CREATE SEQUENCE s"
+            ).CaptureAsync("INSERT INTO t VALUES (NEXTVAL(s), 'a')")
+        );
 
     [Fact]
     public async Task System_versioned_table_stops_the_capture()

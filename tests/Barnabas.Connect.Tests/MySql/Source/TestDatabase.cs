@@ -11,9 +11,7 @@ namespace Barnabas.Connect.Tests.MySql.Source;
 internal sealed class TestDatabase
 {
     public TestDatabase(MySqlFlavor flavor, string setup = "")
-        : this(MySqlServer.GetShared(flavor), setup)
-    {
-    }
+        : this(MySqlServer.GetShared(flavor), setup) { }
 
     public TestDatabase(MySqlServer server, string setup = "")
     {
@@ -26,8 +24,10 @@ internal sealed class TestDatabase
             Tables = new TableFilter($@"{Name}\..*", $@"{Name}\.other.*", $@"{Name}\..*\.secret"),
             Source = new SourceSettings
             {
-                Kind = server.IsMariaDb ? SourceKind.MariaDb : SourceKind.MySql, Hosts = [new SourceHost("127.0.0.1", server.Port)],
-                User = MySqlServer.User, Password = MySqlServer.Password,
+                Kind = server.IsMariaDb ? SourceKind.MariaDb : SourceKind.MySql,
+                Hosts = [new SourceHost("127.0.0.1", server.Port)],
+                User = MySqlServer.User,
+                Password = MySqlServer.Password,
             },
         };
         Run(setup);
@@ -43,23 +43,35 @@ internal sealed class TestDatabase
     public MySqlSource Source => new(Settings) { HeartbeatInterval = Polling.Limit };
 
     /// <summary>Returns the canonical values of a row as text.</summary>
-    public static string Show(Table table, Row row) => string.Join(',', table.Columns.Select((column, i) => row.GetKind(i) switch
-    {
-        _ when column.IsExcluded => "excluded",
-        ValueKind.Integer => column.IsUnsigned ? $"{(ulong)row.GetInteger(i)}" : $"{row.GetInteger(i)}",
-        ValueKind.Double => $"{row.GetDouble(i):R}",
-        ValueKind.Bytes when column.Type is ColumnType.Binary or ColumnType.Geometry => Convert.ToHexString(row.GetBytes(i)),
-        ValueKind.Bytes => Encoding.UTF8.GetString(row.GetBytes(i)),
-        ValueKind.CivilTime when row.GetCivilTime(i) is var time => $"{time.Year}-{time.Month}-{time.Day}+{time.Microseconds}",
-        var kind => $"{kind}",
-    }));
+    public static string Show(Table table, Row row) =>
+        string.Join(
+            ',',
+            table.Columns.Select(
+                (column, i) =>
+                    row.GetKind(i) switch
+                    {
+                        _ when column.IsExcluded => "excluded",
+                        ValueKind.Integer => column.IsUnsigned ? $"{(ulong)row.GetInteger(i)}" : $"{row.GetInteger(i)}",
+                        ValueKind.Double => $"{row.GetDouble(i):R}",
+                        ValueKind.Bytes when column.Type is ColumnType.Binary or ColumnType.Geometry => Convert.ToHexString(
+                            row.GetBytes(i)
+                        ),
+                        ValueKind.Bytes => Encoding.UTF8.GetString(row.GetBytes(i)),
+                        ValueKind.CivilTime when row.GetCivilTime(i) is var time =>
+                            $"{time.Year}-{time.Month}-{time.Day}+{time.Microseconds}",
+                        var kind => $"{kind}",
+                    }
+            )
+        );
 
     public string[] Run(string sql) => sql == "" ? [] : Server.Query(sql, Name);
 
     public TableName GetName(string table) => new(Name, table);
 
-    public SourcePosition GetEnd(MySqlServer? server = null) => Source.ParsePosition(string.Concat(
-        (server ?? Server).Query(Server.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed")));
+    public SourcePosition GetEnd(MySqlServer? server = null) =>
+        Source.ParsePosition(
+            string.Concat((server ?? Server).Query(Server.IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@gtid_executed"))
+        );
 
     /// <summary>Starts to stream from a checkpoint, or from the end of the binlog.</summary>
     public async Task<RecordedStream> StreamAsync(SourceCheckpoint? checkpoint = null)

@@ -10,8 +10,25 @@ namespace Barnabas.Connect.Tests.MySql.Wire;
 public sealed class HandshakeTests
 {
     private static readonly byte[] Hello =
-        [10, .. "8.4.2\0"u8, 1, 0, 0, 0, .. "12345678\0"u8, 0xFF, 0xFF, 45, 2, 0, 0xFF, 0xFF, 21, .. new byte[10],
-            .. "123456789012\0x\0"u8];
+    [
+        10,
+        .. "8.4.2\0"u8,
+        1,
+        0,
+        0,
+        0,
+        .. "12345678\0"u8,
+        0xFF,
+        0xFF,
+        45,
+        2,
+        0,
+        0xFF,
+        0xFF,
+        21,
+        .. new byte[10],
+        .. "123456789012\0x\0"u8,
+    ];
 
     [Fact]
     [Trait("Category", "Slow")]
@@ -43,38 +60,59 @@ public sealed class HandshakeTests
         server.Query("SET sql_log_bin=0; CREATE USER uncached IDENTIFIED BY 'secret'");
         using var client = new TcpClient("127.0.0.1", server.Port);
         var channel = new PacketChannel(client.GetStream());
-        var options = new MySqlSessionOptions { Host = "db", Port = 3306, User = "uncached", Password = "secret" };
-        var error = Assert.Throws<MySqlSetupException>(() => new PasswordExchange(channel, options, isEncrypted: false, mayFetchKey: false)
-            .Run(Greeting.Parse(channel.Read().Span),
-                [.. BitConverter.GetBytes((uint)Capabilities.Required), 0, 0, 0, 1, 45, .. new byte[23]]));
+        var options = new MySqlSessionOptions
+        {
+            Host = "db",
+            Port = 3306,
+            User = "uncached",
+            Password = "secret",
+        };
+        var error = Assert.Throws<MySqlSetupException>(() =>
+            new PasswordExchange(channel, options, isEncrypted: false, mayFetchKey: false).Run(
+                Greeting.Parse(channel.Read().Span),
+                [.. BitConverter.GetBytes((uint)Capabilities.Required), 0, 0, 0, 1, 45, .. new byte[23]]
+            )
+        );
         Assert.Contains("source.allow.public.key.retrieval=true", error.Message);
     }
 
     [Fact]
-    public void Other_service_on_the_port_is_reported() => Assert.Contains(
-        "is not a supported MySQL or MariaDB server",
-        Assert.IsType<MySqlSetupException>(Connect([.. "SSH-2.0-OpenSSH_9.2\r\n"u8])).Message);
+    public void Other_service_on_the_port_is_reported() =>
+        Assert.Contains(
+            "is not a supported MySQL or MariaDB server",
+            Assert.IsType<MySqlSetupException>(Connect([.. "SSH-2.0-OpenSSH_9.2\r\n"u8])).Message
+        );
 
     [Fact]
-    public void Error_in_place_of_the_greeting_keeps_its_code() => Assert.True(
-        Connect(Frame(0, [0xFF, 0x10, 0x04, .. "Too many connections"u8])) is MySqlServerException { Code: 1040, IsTransient: true });
+    public void Error_in_place_of_the_greeting_keeps_its_code() =>
+        Assert.True(
+            Connect(Frame(0, [0xFF, 0x10, 0x04, .. "Too many connections"u8])) is MySqlServerException { Code: 1040, IsTransient: true }
+        );
 
     [Fact]
-    public void Packet_before_the_TLS_handshake_is_rejected() => Assert.EndsWith(
-        "unencrypted bytes follow the greeting", Connect([.. Frame(0, Hello), .. Frame(3, [0, 0, 0])], SourceTls.Require)?.Message);
+    public void Packet_before_the_TLS_handshake_is_rejected() =>
+        Assert.EndsWith(
+            "unencrypted bytes follow the greeting",
+            Connect([.. Frame(0, Hello), .. Frame(3, [0, 0, 0])], SourceTls.Require)?.Message
+        );
 
     [Fact]
-    public void Request_for_the_password_in_clear_text_is_rejected() => Assert.Contains(
-        "unsupported plug-in mysql_clear_password",
-        Connect([.. Frame(0, Hello), .. Frame(2, [0xFE, .. "mysql_clear_password\0"u8])])?.Message);
+    public void Request_for_the_password_in_clear_text_is_rejected() =>
+        Assert.Contains(
+            "unsupported plug-in mysql_clear_password",
+            Connect([.. Frame(0, Hello), .. Frame(2, [0xFE, .. "mysql_clear_password\0"u8])])?.Message
+        );
 
     [Fact]
     public void Packet_out_of_sequence_is_rejected() =>
         Assert.EndsWith("packet 7 arrived in place of packet 2", Connect([.. Frame(0, Hello), .. Frame(7, [0, 0, 0])])?.Message);
 
     [Fact]
-    public void Request_for_a_local_file_is_rejected() => Assert.Contains(
-        "sent an invalid response", Connect([.. Frame(0, Hello), .. Frame(2, [0, 0, 0]), .. Frame(1, [0xFB, .. "file"u8])])?.Message);
+    public void Request_for_a_local_file_is_rejected() =>
+        Assert.Contains(
+            "sent an invalid response",
+            Connect([.. Frame(0, Hello), .. Frame(2, [0, 0, 0]), .. Frame(1, [0xFB, .. "file"u8])])?.Message
+        );
 
     [Fact]
     public void Announced_length_allocates_nothing()
@@ -91,9 +129,15 @@ public sealed class HandshakeTests
         byte[] end = [0xFE, 0, 0, 0, 0];
         byte[] valid =
         [
-            .. Frame(0, Hello), .. Frame(2, [0xFE, .. "caching_sha2_password\0"u8, .. new byte[21]]), .. Frame(4, [1, 3]),
+            .. Frame(0, Hello),
+            .. Frame(2, [0xFE, .. "caching_sha2_password\0"u8, .. new byte[21]]),
+            .. Frame(4, [1, 3]),
             .. Frame(5, [0, 0, 0]),
-            .. Frame(1, [1]), .. Frame(2, [0, 0, 0, 0, 1, 65]), .. Frame(3, end), .. Frame(4, [1, 49]), .. Frame(5, [0xFB]),
+            .. Frame(1, [1]),
+            .. Frame(2, [0, 0, 0, 0, 1, 65]),
+            .. Frame(3, end),
+            .. Frame(4, [1, 49]),
+            .. Frame(5, [0xFB]),
             .. Frame(6, end),
         ];
         Assert.Null(Connect(valid));
@@ -115,12 +159,14 @@ public sealed class HandshakeTests
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         Socket? accepted = null;
-        var sender = new Thread(() => Record.Exception(() =>
-        {
-            accepted = listener.AcceptSocket();
-            accepted.Send(responses);
-            accepted.Shutdown(SocketShutdown.Send);
-        }));
+        var sender = new Thread(() =>
+            Record.Exception(() =>
+            {
+                accepted = listener.AcceptSocket();
+                accepted.Send(responses);
+                accepted.Shutdown(SocketShutdown.Send);
+            })
+        );
         sender.Start();
         var error = Record.Exception(() =>
         {

@@ -37,8 +37,9 @@ public sealed class SessionTests
 
         // The subquery fails only for the second row, after the server has sent the columns.
         const string Rows = "(SELECT 1 AS n UNION ALL SELECT 2)";
-        error = Assert.Throws<MySqlServerException>(
-            () => session.Query($"SELECT (SELECT b.n FROM {Rows} b WHERE b.n <= a.n) FROM {Rows} a"));
+        error = Assert.Throws<MySqlServerException>(() =>
+            session.Query($"SELECT (SELECT b.n FROM {Rows} b WHERE b.n <= a.n) FROM {Rows} a")
+        );
         Assert.Equal(1242, error.Code);
         Assert.Equal("1", session.QueryValue("SELECT 1"));
     }
@@ -118,7 +119,9 @@ public sealed class SessionTests
         using var impatient = server.OpenSession(tls: tls);
         impatient.ReadTimeout = TimeSpan.FromMilliseconds(50);
         Assert.Equal(
-            $"127.0.0.1:{server.Port} did not respond within 0.05 s", Assert.Throws<IOException>(() => impatient.Execute(wait)).Message);
+            $"127.0.0.1:{server.Port} did not respond within 0.05 s",
+            Assert.Throws<IOException>(() => impatient.Execute(wait)).Message
+        );
 
         using var cancellation = new CancellationTokenSource();
         using var cancelled = server.OpenSession(tls: tls, cancellationToken: cancellation.Token);
@@ -145,7 +148,10 @@ public sealed class SessionTests
     [InlineData(MySqlFlavor.MySql, "WITH caching_sha2_password BY '{0}'", "")]
     [InlineData(MySqlFlavor.MySql, "WITH mysql_native_password BY '{0}'", "")]
     public void Password_is_accepted_at_first_and_from_the_cache_and_a_wrong_one_is_denied(
-        MySqlFlavor flavor, string clause, string password)
+        MySqlFlavor flavor,
+        string clause,
+        string password
+    )
     {
         var server = MySqlServer.GetShared(flavor);
         foreach (var tls in new[] { SourceTls.Off, SourceTls.Require })
@@ -184,22 +190,28 @@ public sealed class SessionTests
             Assert.Equal(tls == SourceTls.Off, session.Query("SHOW STATUS LIKE 'Ssl_cipher'")[0][1] == "");
         }
 
-        foreach (var (tls, caFile) in new[]
-        {
-            (SourceTls.VerifyCa, otherCa), (SourceTls.VerifyFull, otherCa), (SourceTls.VerifyFull, null),
-        })
+        foreach (
+            var (tls, caFile) in new[] { (SourceTls.VerifyCa, otherCa), (SourceTls.VerifyFull, otherCa), (SourceTls.VerifyFull, null) }
+        )
         {
             var error = Assert.Throws<MySqlSetupException>(() => server.OpenSession(tls: tls, caFile: caFile));
             Assert.Contains("the server's certificate is not signed by a trusted CA; set source.tls.ca", error.Message);
         }
 
-        MySqlSession.Open(
-            new MySqlSessionOptions
-            {
-                Host = "localhost", Port = server.Port, User = MySqlServer.User, Password = MySqlServer.Password, CaFile = server.CaFile,
-                ConnectTimeout = Polling.Limit,
-            },
-            CancellationToken.None).Dispose();
+        MySqlSession
+            .Open(
+                new MySqlSessionOptions
+                {
+                    Host = "localhost",
+                    Port = server.Port,
+                    User = MySqlServer.User,
+                    Password = MySqlServer.Password,
+                    CaFile = server.CaFile,
+                    ConnectTimeout = Polling.Limit,
+                },
+                CancellationToken.None
+            )
+            .Dispose();
         var missing = Assert.Throws<MySqlSetupException>(() => server.OpenSession(tls: SourceTls.VerifyCa, caFile: otherCa + ".missing"));
         Assert.StartsWith("cannot load source.tls.ca", missing.Message);
     }

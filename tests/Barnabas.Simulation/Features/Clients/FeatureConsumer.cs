@@ -30,19 +30,35 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
         var (node, maxValueBytes) = (RandomNode, site.Plan.MaxValueBytes);
         var request = new FetchRequest
         {
-            ReplicaId = -1, IsolationLevel = (sbyte)(isReadCommitted ? 1 : 0), MaxWaitMs = Random.Next(200), MinBytes = 1,
-            MaxBytes = Random.Chance(0.8) ? 1 << 20 : Random.Next(10 * maxValueBytes), SessionEpoch = -1,
+            ReplicaId = -1,
+            IsolationLevel = (sbyte)(isReadCommitted ? 1 : 0),
+            MaxWaitMs = Random.Next(200),
+            MinBytes = 1,
+            MaxBytes = Random.Chance(0.8) ? 1 << 20 : Random.Next(10 * maxValueBytes),
+            SessionEpoch = -1,
         };
-        request.Topics.AddRange(World.Topics.Select(topic => new FetchRequest.FetchTopic
-        {
-            Topic = topic,
-            TopicId = site.GetTopicId(topic),
-            Partitions = [.. site.Logs.GetAll(topic).Select((ledger, partition) => new FetchRequest.FetchPartition
+        request.Topics.AddRange(
+            World.Topics.Select(topic => new FetchRequest.FetchTopic
             {
-                Partition = partition, FetchOffset = ChoosePosition(ledger), CurrentLeaderEpoch = -1,
-                PartitionMaxBytes = Random.Next(Random.Chance(0.7) ? 10 * maxValueBytes : 1 << 20),
-            })],
-        }));
+                Topic = topic,
+                TopicId = site.GetTopicId(topic),
+                Partitions =
+                [
+                    .. site
+                        .Logs.GetAll(topic)
+                        .Select(
+                            (ledger, partition) =>
+                                new FetchRequest.FetchPartition
+                                {
+                                    Partition = partition,
+                                    FetchOffset = ChoosePosition(ledger),
+                                    CurrentLeaderEpoch = -1,
+                                    PartitionMaxBytes = Random.Next(Random.Chance(0.7) ? 10 * maxValueBytes : 1 << 20),
+                                }
+                        ),
+                ],
+            })
+        );
         Send<FetchResponse>(node, request, reply =>
         {
             foreach (var topic in World.Checker.IsTopicTruncated ? [] : reply?.Responses ?? [])
@@ -68,16 +84,23 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
     private void Verify(PartitionLedger ledger, FetchResponse.PartitionData response, string source)
     {
         Invariant.ExpectedErrors.Require(
-            response.ErrorCode is ErrorCode.None or ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetOutOfRange or ErrorCode.UnknownTopicId
-                or ErrorCode.OffsetNotAvailable or ErrorCode.UnknownTopicOrPartition,
-            $"{source} of {ledger} at offset {_positions[ledger]}: {response.ErrorCode}");
+            response.ErrorCode
+                is ErrorCode.None
+                    or ErrorCode.NotLeaderOrFollower
+                    or ErrorCode.OffsetOutOfRange
+                    or ErrorCode.UnknownTopicId
+                    or ErrorCode.OffsetNotAvailable
+                    or ErrorCode.UnknownTopicOrPartition,
+            $"{source} of {ledger} at offset {_positions[ledger]}: {response.ErrorCode}"
+        );
         var aborted = response.AbortedTransactions?.ToList() ?? [];
         foreach (var bytes in CommittedLogModel.SplitBatches(response.Records ?? []))
         {
             var batch = LoggedBatch.Read(bytes, source)[0];
             Invariant.FetchResult.Require(
                 _positions[ledger] <= batch.LastOffset && batch.LastOffset < ledger.End,
-                $"{source} at offset {_positions[ledger]} has {batch}, but {ledger} ends at {ledger.End}");
+                $"{source} at offset {_positions[ledger]} has {batch}, but {ledger} ends at {ledger.End}"
+            );
             ledger.VerifyAbsent(_positions[ledger], batch.BaseOffset, source);
             ledger.Verify(bytes, batch, source);
             _positions[ledger] = batch.LastOffset + 1;
@@ -93,7 +116,8 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
                 var isShown = !aborted.Exists(IsListed);
                 Invariant.FetchResult.Require(
                     ledger.Find(batch.BaseOffset)!.Decision == isShown,
-                    $"{source} shows {batch} of {ledger} as {(isShown ? "committed" : "aborted")}");
+                    $"{source} shows {batch} of {ledger} as {(isShown ? "committed" : "aborted")}"
+                );
             }
         }
     }

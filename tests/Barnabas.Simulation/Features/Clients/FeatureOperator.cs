@@ -48,7 +48,8 @@ internal sealed class FeatureOperator(FeatureSite site, Randomness random) : Clu
         var leader = World.Hosts.FirstOrDefault(host => host.Node?.Find(site.GetTopicId(topic), partition)?.State.IsLeader == true);
         var request = new DeleteRecordsRequest
         {
-            TimeoutMs = 1_000, Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Offset = offset }] }],
+            TimeoutMs = 1_000,
+            Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Offset = offset }] }],
         };
         var isEffective = offset > ledger.DeletedEnd;
         ledger.RequestedStart = Math.Max(ledger.RequestedStart, offset);
@@ -82,7 +83,8 @@ internal sealed class FeatureOperator(FeatureSite site, Randomness random) : Clu
             World.Log($"moving {topic}-{partition} on node {node} to {path}: {error}");
             Invariant.ExpectedErrors.Require(
                 error is null or ErrorCode.None or ErrorCode.ReplicaNotAvailable or ErrorCode.UnknownTopicOrPartition,
-                $"moving {topic}-{partition} on node {node} to {path}: {error}");
+                $"moving {topic}-{partition} on node {node} to {path}: {error}"
+            );
             Backoff();
         });
     }

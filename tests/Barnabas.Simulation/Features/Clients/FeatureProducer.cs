@@ -26,9 +26,13 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
     private PartitionLedger Ledger => site.Logs.Get(_topic, Partition);
 
     /// <summary>Verifies that the markers match the outcomes that the coordinator has confirmed.</summary>
-    public void VerifyOutcomes() => _outcomes.ForEach(each => Invariant.TransactionAtomic.Require(
-        each.Batch.IsCommitted == each.IsCommitted,
-        $"{each.Batch.Batch} was reported as {(each.IsCommitted ? "committed" : "aborted")}, but the log disagrees"));
+    public void VerifyOutcomes() =>
+        _outcomes.ForEach(each =>
+            Invariant.TransactionAtomic.Require(
+                each.Batch.IsCommitted == each.IsCommitted,
+                $"{each.Batch.Batch} was reported as {(each.IsCommitted ? "committed" : "aborted")}, but the log disagrees"
+            )
+        );
 
     /// <inheritdoc/>
     protected override TextRecord[] CreateRecords()
@@ -57,15 +61,16 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
     }
 
     /// <inheritdoc/>
-    protected override bool MayBeRejected(ErrorCode error) => error switch
-    {
-        // Uncommitted records have filled the scheduler's memory.
-        ErrorCode.PolicyViolation => _topic == FeaturePlan.Schedule && IsTransactional,
+    protected override bool MayBeRejected(ErrorCode error) =>
+        error switch
+        {
+            // Uncommitted records have filled the scheduler's memory.
+            ErrorCode.PolicyViolation => _topic == FeaturePlan.Schedule && IsTransactional,
 
-        // The leader has replicated the log from after the producer's previous batch.
-        ErrorCode.OutOfOrderSequenceNumber => Ledger.DeletedEnd > 0,
-        _ => false,
-    };
+            // The leader has replicated the log from after the producer's previous batch.
+            ErrorCode.OutOfOrderSequenceNumber => Ledger.DeletedEnd > 0,
+            _ => false,
+        };
 
     /// <inheritdoc/>
     protected override void OnEnded(bool isCommitted)
@@ -86,13 +91,15 @@ internal sealed class FeatureProducer(FeatureSite site, string name, bool isTran
         var scheduled = site.ScheduledIds[Partition];
         if (scheduled.Count > 0 && Random.Chance(0.3))
         {
-            return new TextRecord(key, id).With(ScheduleHeaders.Id, scheduled[^(1 + Random.Next(Math.Min(scheduled.Count, 12)))])
+            return new TextRecord(key, id)
+                .With(ScheduleHeaders.Id, scheduled[^(1 + Random.Next(Math.Min(scheduled.Count, 12)))])
                 .With(ScheduleHeaders.Action, ScheduleHeaders.Cancel);
         }
 
         var delayMs = Random.Chance(0.15) ? LongDelayMs : Random.Next(8) * 500;
         site.Deliveries.OnSending(id, delayMs);
         return new TextRecord(key, id + new string('x', Random.Next(site.Plan.MaxValueBytes / 2)))
-            .With(ScheduleHeaders.Id, id).With(ScheduleHeaders.DelayMs, delayMs);
+            .With(ScheduleHeaders.Id, id)
+            .With(ScheduleHeaders.DelayMs, delayMs);
     }
 }

@@ -77,7 +77,9 @@ internal sealed class ClusterLedger(WholeClusterWorld cluster, FeaturePlan plan,
             if (added.Records is [var first, ..] && !DeliveryLedger.IsFromBroker(first))
             {
                 Invariant.NoDuplicates.Require(
-                    offsets.GetValueOrDefault(first.Value!, -1) < ledger.DeletedEnd, $"{ledger} commits {added.Batch} again");
+                    offsets.GetValueOrDefault(first.Value!, -1) < ledger.DeletedEnd,
+                    $"{ledger} commits {added.Batch} again"
+                );
                 offsets[first.Value!] = added.Batch.BaseOffset;
             }
         };

@@ -74,15 +74,18 @@ internal sealed class DeliveryLedger
     public string? FindUnreleased(int partition, bool isForced)
     {
         var schedule = _logs.Get(FeaturePlan.Schedule, partition);
-        var released = GetReleases(partition).Concat(isForced ? _origin!.GetReleases(partition) : [])
-            .Select(each => (each.Record.GetNumber(ScheduleHeaders.ScheduledOffset), each.Record.Value)).ToHashSet();
+        var released = GetReleases(partition)
+            .Concat(isForced ? _origin!.GetReleases(partition) : [])
+            .Select(each => (each.Record.GetNumber(ScheduleHeaders.ScheduledOffset), each.Record.Value))
+            .ToHashSet();
         var cancels = GetCancels(partition);
         var requestedStart = Math.Max(schedule.RequestedStart, Math.Min(schedule.Origin?.RequestedStart ?? 0, schedule.MirroredEnd));
         var start = Math.Max(requestedStart, isForced ? schedule.SkippedEnd : 0);
         return GetScheduled(partition)
             .Where(each => each.IsCommitted == true && each.Offset >= start && !released.Contains((each.Offset, each.Record.Value)))
             .Where(each => !cancels[GetId(each.Record)].Any(cancel => cancel.Offset > each.Offset))
-            .Select(each => $"{each.Record} at offset {each.Offset} of {schedule}").FirstOrDefault();
+            .Select(each => $"{each.Record} at offset {each.Offset} of {schedule}")
+            .FirstOrDefault();
     }
 
     /// <summary>Verifies the cluster's own releases, after all transactions have ended.</summary>
@@ -99,15 +102,19 @@ internal sealed class DeliveryLedger
             var from = release.GetNumber(ScheduleHeaders.ScheduledOffset)!.Value;
             Invariant.ReleasedOnce.Require(
                 scheduled.TryGetValue(from, out var original) && original.IsCommitted == true && original.Record.Value == release.Value,
-                $"{target} has {release} at offset {offset}, which {schedule} has not committed");
+                $"{target} has {release} at offset {offset}, which {schedule} has not committed"
+            );
 
             // A replica that starts after the first copy does not recognize the second.
             Invariant.ReleasedOnce.Require(
-                releasedAt.GetValueOrDefault(from, -1) < target.DeletedEnd, $"{target} has {release} again at offset {offset}");
+                releasedAt.GetValueOrDefault(from, -1) < target.DeletedEnd,
+                $"{target} has {release} again at offset {offset}"
+            );
             releasedAt[from] = offset;
             Invariant.CancelWins.Require(
                 !cancels[GetId(release)].Any(cancel => cancel.Offset > from && IsTimely(cancel.Record)),
-                $"{target} has {release}, which was cancelled before it was due");
+                $"{target} has {release}, which was cancelled before it was due"
+            );
 
             // A purge does not reach the copy of a record that the leader has carried beyond the purged offset.
             var purgedEnd = _purged.GetValueOrDefault((partition, from));
@@ -117,7 +124,9 @@ internal sealed class DeliveryLedger
             }
 
             Invariant.CancelWins.Require(
-                copies[release.Value].Max() >= purgedEnd, $"{target} has {release}, but {schedule} was purged to {purgedEnd} in time");
+                copies[release.Value].Max() >= purgedEnd,
+                $"{target} has {release}, but {schedule} was purged to {purgedEnd} in time"
+            );
         }
     }
 
@@ -134,11 +143,16 @@ internal sealed class DeliveryLedger
     private long GetRemainingMs(TextRecord record) =>
         GetEarliestDueMs(record) - Math.Max(HighestMs, _earliestDueMs.ContainsKey(GetId(record)) ? 0 : OriginHighestMs);
 
-    private IEnumerable<LedgerRecord> GetScheduled(int partition) => _logs.Get(FeaturePlan.Schedule, partition).Records
-        .Where(each => !IsFromBroker(each.Record) && each.Record[ScheduleHeaders.Action] is null);
+    private IEnumerable<LedgerRecord> GetScheduled(int partition) =>
+        _logs
+            .Get(FeaturePlan.Schedule, partition)
+            .Records.Where(each => !IsFromBroker(each.Record) && each.Record[ScheduleHeaders.Action] is null);
 
-    private ILookup<string, LedgerRecord> GetCancels(int partition) => _logs.Get(FeaturePlan.Schedule, partition).Records
-        .Where(each => each.IsCommitted == true && each.Record[ScheduleHeaders.Action] is not null).ToLookup(each => GetId(each.Record));
+    private ILookup<string, LedgerRecord> GetCancels(int partition) =>
+        _logs
+            .Get(FeaturePlan.Schedule, partition)
+            .Records.Where(each => each.IsCommitted == true && each.Record[ScheduleHeaders.Action] is not null)
+            .ToLookup(each => GetId(each.Record));
 
     private IEnumerable<LedgerRecord> GetReleases(int partition) =>
         _logs.Get(WholeClusterWorld.Topic, partition).Records.Where(each => IsRelease(each.Record));

@@ -48,8 +48,10 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
     /// <summary>The features that have been active on the partition.</summary>
     public Feature Used { get; set; }
 
-    public IEnumerable<LedgerRecord> Records => _batches.SelectMany(
-        each => each.Records.Select((record, index) => new LedgerRecord(each.Batch.Offsets[index], record, each.IsCommitted)));
+    public IEnumerable<LedgerRecord> Records =>
+        _batches.SelectMany(each =>
+            each.Records.Select((record, index) => new LedgerRecord(each.Batch.Offsets[index], record, each.IsCommitted))
+        );
 
     /// <summary>Returns the batch that spans an offset, or null.</summary>
     public LedgerBatch? Find(long offset) => _batches.ElementAtOrDefault(FindIndex(offset));
@@ -71,7 +73,9 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
 
         var permitted = Math.Max(RequestedStart, Math.Min(origin?.DeletedEnd ?? 0, MirroredEnd));
         Invariant.DeletionRequested.Require(
-            HasRetention || offset <= permitted, $"{source} starts {name} at {offset}, but only {permitted} was requested");
+            HasRetention || offset <= permitted,
+            $"{source} starts {name} at {offset}, but only {permitted} was requested"
+        );
         Used |= offset > permitted ? Feature.Retention : Feature.None;
         SkippedEnd = _hasShownBatch || origin is null ? SkippedEnd : Math.Max(offset, SkippedEnd);
         DeletedEnd = offset;
@@ -101,8 +105,11 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
         var known = Find(batch.BaseOffset)!;
         var expected = known.Batch with { LeaderEpoch = known.LeaderEpoch ??= batch.LeaderEpoch };
         var isSame = bytes.AsSpan(LocalHeaderBytes).SequenceEqual(known.Bytes.AsSpan(LocalHeaderBytes));
-        GetInvariant(batch.BaseOffset).Require(
-            (isSame || isCompacted) && batch.IsCompactedFrom(expected), $"{source} has {batch} in {name}, but {expected} is committed");
+        GetInvariant(batch.BaseOffset)
+            .Require(
+                (isSame || isCompacted) && batch.IsCompactedFrom(expected),
+                $"{source} has {batch} in {name}, but {expected} is committed"
+            );
         foreach (var offset in isSame ? [] : expected.Offsets.Except(batch.Offsets))
         {
             VerifyRemoved(offset, source);
@@ -155,7 +162,9 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
 
         var found = offset < 0 ? _batches.FindLast(IsSame) : Find(offset);
         Invariant.AcknowledgedRecordsPresent.Require(
-            found is not null && IsSame(found), $"{records[0]} was acknowledged at offset {offset} of {name}, which has {found?.Batch}");
+            found is not null && IsSame(found),
+            $"{records[0]} was acknowledged at offset {offset} of {name}, which has {found?.Batch}"
+        );
         return found!;
     }
 
@@ -177,7 +186,9 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
         }
 
         (isCompacted ? Invariant.CompactionKeepsLatest : GetInvariant(offset)).Require(
-            MayBeGone(offset), $"{source} lacks offset {offset} of {name}, which is committed in {Find(offset)!.Batch}");
+            MayBeGone(offset),
+            $"{source} lacks offset {offset} of {name}, which is committed in {Find(offset)!.Batch}"
+        );
         Used |= offset >= Math.Max(DeletedEnd, SkippedEnd) ? Feature.Compaction : Feature.None;
     }
 
@@ -190,8 +201,12 @@ internal sealed class PartitionLedger(string name, bool isCompacted, PartitionLe
         }
 
         var index = Array.IndexOf(batch.Offsets, offset);
-        return index < 0 || batch.IsControl || known.Decision == false || batch.Values[index] == LoggedBatch.Tombstone
-            || _latest.GetValueOrDefault(batch.Keys[index]) > offset || _neverMirrored.Contains(offset);
+        return index < 0
+            || batch.IsControl
+            || known.Decision == false
+            || batch.Values[index] == LoggedBatch.Tombstone
+            || _latest.GetValueOrDefault(batch.Keys[index]) > offset
+            || _neverMirrored.Contains(offset);
     }
 
     private void FollowOrigin(long end)

@@ -24,7 +24,8 @@ internal sealed class ReplicaShadow(PartitionLedger ledger, string source)
         // One turn can both commit records and delete their segment.
         if (view.Generation == _generation)
         {
-            _copies.FindAll(copy => copy.Segment.BaseOffset < view.FirstSegmentOffset)
+            _copies
+                .FindAll(copy => copy.Segment.BaseOffset < view.FirstSegmentOffset)
                 .ForEach(copy => VerifyBatches(copy, view.FirstSegmentOffset));
         }
 

@@ -19,7 +19,8 @@ public sealed class AclTextTests
     public void Acl_that_can_never_match_causes_a_warning(string name, bool isPrefix, string host, string principal, string? expected)
     {
         var warning = AclText.FindIneffectiveReason(
-            new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host });
+            new Acl(AclResource.Topic, name, principal, AclOperation.Read) { IsPrefix = isPrefix, Host = host }
+        );
         Assert.Equal(expected is null, warning is null);
         Assert.Contains(expected ?? "", warning ?? "");
     }
@@ -27,8 +28,10 @@ public sealed class AclTextTests
     [Fact]
     public void Operation_that_does_not_apply_to_the_resource_causes_a_warning()
     {
-        Assert.Equal("Write does not apply to the resource type Cluster",
-            AclText.FindIneffectiveReason(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write)));
+        Assert.Equal(
+            "Write does not apply to the resource type Cluster",
+            AclText.FindIneffectiveReason(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.Write))
+        );
         Assert.Null(AclText.FindIneffectiveReason(new Acl(AclResource.Cluster, Acl.ClusterName, "User:alice", AclOperation.All)));
     }
 

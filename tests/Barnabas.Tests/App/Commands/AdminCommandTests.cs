@@ -18,8 +18,9 @@ public sealed class AdminCommandTests(CommandShell shell)
         await using var admin = shell.CreateAdmin();
         Assert.Equal(1, (await shell.CallAsync($"topic create {topic}")).Code);
         await shell.SucceedAsync($"topic create {topic} {added} --if-not-exists -p 2 -c retention.ms=1 -c retention.ms=9999999");
-        Assert.Contains(
-            await admin.Configs.DescribeAsync(ConfigResource.Topic(added)), entry => entry is { Name: "retention.ms", Value: "9999999" });
+        Assert.Contains(await admin.Configs.DescribeAsync(ConfigResource.Topic(added)), entry =>
+            entry is { Name: "retention.ms", Value: "9999999" }
+        );
         await shell.SucceedAsync($"topic alter {topic} --partitions 2");
         await shell.SucceedAsync($"topic add-partitions {topic} -n 1");
         Assert.Equal(3, (await admin.Topics.DescribeAsync(topic)).Partitions.Count);
@@ -52,15 +53,21 @@ public sealed class AdminCommandTests(CommandShell shell)
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 5);
         await shell.SucceedAsync($"topic alter {topic} -c retention.ms=9999999");
         await shell.SucceedAsync($"group seek {topic} --topic {topic} --to start --execute");
-        var result = await shell.RunAsync($"""
+        var result = await shell.RunAsync(
+            $"""
             barnabas topic describe {topic} | tail -1
             barnabas group lag {topic} | tail -1
             barnabas topic describe {topic} -o jsonl | tail -1
-            """);
+            """
+        );
         Assert.Equal(
-            [$"{topic}  retention.ms  9999999", "Total lag: 5",
-                """{"partition":1,"leader":1,"replicas":[1],"inSync":[1],"start":0,"end":2}"""],
-            result.Lines);
+            [
+                $"{topic}  retention.ms  9999999",
+                "Total lag: 5",
+                """{"partition":1,"leader":1,"replicas":[1],"inSync":[1],"start":0,"end":2}""",
+            ],
+            result.Lines
+        );
     }
 
     [Theory]
@@ -101,8 +108,9 @@ public sealed class AdminCommandTests(CommandShell shell)
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 20);
         foreach (var saved in ProduceInputTests.GetEncodedVariants(text.Replace("T", topic)))
         {
-            var result =
-                await shell.CallAsync($"kafka-consumer-groups --reset-offsets --group {topic} --export --from-file {shell.Save(saved)}");
+            var result = await shell.CallAsync(
+                $"kafka-consumer-groups --reset-offsets --group {topic} --export --from-file {shell.Save(saved)}"
+            );
             Assert.Equal([$"{topic},0,7", $"{topic},1,3"], result.Lines.Select(line => line.TrimEnd()));
         }
     }
@@ -141,15 +149,18 @@ public sealed class AdminCommandTests(CommandShell shell)
     [Trait("Category", "Slow")]
     public async Task Lockout_needs_force_and_denials_name_principal_operation_and_resource()
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["listeners"] = "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:" + Ports.Take() + ",CONTROLLER://127.0.0.1:0",
-                ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512", ["super.users"] = "User:ANONYMOUS;User:admin",
-                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["listeners"] = "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:" + Ports.Take() + ",CONTROLLER://127.0.0.1:0",
+                    ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                    ["super.users"] = "User:ANONYMOUS;User:admin",
+                    ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                },
+            }
+        );
         await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });
         var listeners = (await admin.Configs.DescribeAsync(ConfigResource.Broker(1))).Single(entry => entry.Name == "listeners").Value!;
         var sasl = listeners.Split(',')[1].Split("://")[1];
@@ -159,16 +170,22 @@ public sealed class AdminCommandTests(CommandShell shell)
         await AddUserAsync("bob");
         Assert.Contains("the user that runs this command", (await RunAsync("admin", "user remove admin")).Errors);
         Assert.Contains(
-            "add --force", (await RunAsync("admin", "kafka-configs --alter --user admin --delete-config SCRAM-SHA-512")).Errors);
+            "add --force",
+            (await RunAsync("admin", "kafka-configs --alter --user admin --delete-config SCRAM-SHA-512")).Errors
+        );
 
-        foreach (var (line, needed) in new[]
-        {
-            ($"produce orders {shell.Save("x")}", "Write 'topic:orders'"), ("consume orders -e", "Read 'topic:orders'"),
-            ("topic create other", "Create 'topic:other'"), ("group lag billing", "Describe 'group:billing'"),
-            ("acl list", "Describe 'cluster'"),
-            ("config set topic orders retention.ms=1", "AlterConfigs 'topic:orders'"),
-            ("kafka-console-consumer --topic orders", "Read 'topic:orders'"),
-        })
+        foreach (
+            var (line, needed) in new[]
+            {
+                ($"produce orders {shell.Save("x")}", "Write 'topic:orders'"),
+                ("consume orders -e", "Read 'topic:orders'"),
+                ("topic create other", "Create 'topic:other'"),
+                ("group lag billing", "Describe 'group:billing'"),
+                ("acl list", "Describe 'cluster'"),
+                ("config set topic orders retention.ms=1", "AlterConfigs 'topic:orders'"),
+                ("kafka-console-consumer --topic orders", "Read 'topic:orders'"),
+            }
+        )
         {
             Assert.Contains($"barnabas acl explain 'User:bob' {needed}", (await RunAsync("bob", line)).Errors);
         }
@@ -183,11 +200,17 @@ public sealed class AdminCommandTests(CommandShell shell)
             await Polling.Until(() => code == 0, async Task () => code = (await RunAsync(user, "topic list")).Code);
         }
 
-        Task<ShellResult> RunAsync(string? user, string line) => InProcessCommands.RunAsync(
-        [
-            .. line.Split(' '), "--bootstrap-server", user is null ? broker.BootstrapServers : sasl, "--command-config",
-            shell.Save(user is null ? ""
-                : $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret"),
-        ]);
+        Task<ShellResult> RunAsync(string? user, string line) =>
+            InProcessCommands.RunAsync([
+                .. line.Split(' '),
+                "--bootstrap-server",
+                user is null ? broker.BootstrapServers : sasl,
+                "--command-config",
+                shell.Save(
+                    user is null
+                        ? ""
+                        : $"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username={user}\nsasl.password=secret"
+                ),
+            ]);
     }
 }

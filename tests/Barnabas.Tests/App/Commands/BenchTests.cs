@@ -25,13 +25,16 @@ public sealed class BenchTests(CommandShell shell)
     [PeerFact(Need.Linux)]
     public async Task Interrupted_bench_deletes_its_topic()
     {
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             "$PROGRAM" bench --seconds 60 2> progress &
             until grep -q producing progress; do sleep 0.05; done
             kill -TERM $!
             wait $! || echo $?
             barnabas topic list
-            """, "/bin/bash");
+            """,
+            "/bin/bash"
+        );
         Assert.Equal("130", result.Lines[0]);
         Assert.DoesNotContain("barnabas-bench", result.Output);
     }

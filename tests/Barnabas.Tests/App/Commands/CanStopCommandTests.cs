@@ -28,7 +28,9 @@ public sealed class CanStopCommandTests
         Assert.Equal(["0", "yes"], Check("2"));
         string[] twoStopped =
         [
-            "1", "no", "  kept-0 would have 1 of the 2 in-sync replicas that it needs",
+            "1",
+            "no",
+            "  kept-0 would have 1 of the 2 in-sync replicas that it needs",
             "  kept-1 would have 1 of the 2 in-sync replicas that it needs",
             "  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: 1, 2",
         ];
@@ -36,8 +38,11 @@ public sealed class CanStopCommandTests
 
         EmbeddedBrokerTests.CreateTopic(client, "alone", partitions: 1);
         using var metadataClient = new WireClient(cluster.GetPort(1));
-        var leaderId = metadataClient.Call<MetadataResponse>(
-            new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12).Topics[0].Partitions[0].LeaderId;
+        var leaderId = metadataClient
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "alone" }] }, 12)
+            .Topics[0]
+            .Partitions[0]
+            .LeaderId;
         Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Check($"{leaderId}"));
 
         // A node that is already down can be stopped, but then no second node can.
@@ -46,7 +51,10 @@ public sealed class CanStopCommandTests
         Assert.Equal(["0", "yes"], Polling.Retry(() => Check($"{down}"), result => result[0] != "0"));
         string[] afterFailure =
         [
-            "1", "no", twoStopped[2], twoStopped[3],
+            "1",
+            "no",
+            twoStopped[2],
+            twoStopped[3],
             $"  the controller quorum would lose its majority: of the voters 1, 2, 3, these would be down: {Math.Min(down, next)}, "
                 + $"{Math.Max(down, next)}",
         ];

@@ -9,21 +9,34 @@ public sealed class CertCommandTests(CommandShell shell)
     [PeerFact(Need.Linux)]
     public async Task One_CA_signs_node_and_user_certificates_and_keys_are_private()
     {
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             barnabas cert node localhost kafka.example.org 10.0.0.7 --folder certificates --days 7
             barnabas cert user alice --folder certificates
             barnabas cert user alice --folder certificates && exit 1
             barnabas cert user alice --folder certificates --replace
             stat -c '%a %n' certificates/*
-            """);
-        Assert.Equal(["600 certificates/alice.pem", "600 certificates/authority.key", "644 certificates/authority.pem",
-            "600 certificates/localhost.pem"], result.Lines);
+            """
+        );
+        Assert.Equal(
+            [
+                "600 certificates/alice.pem",
+                "600 certificates/authority.key",
+                "644 certificates/authority.pem",
+                "600 certificates/localhost.pem",
+            ],
+            result.Lines
+        );
         Assert.Contains("alice.pem already exists; use --replace", result.Errors);
         using var authority = X509CertificateLoader.LoadCertificateFromFile(GetPath("authority.pem"));
         using var node = X509Certificate2.CreateFromPemFile(GetPath("localhost.pem"));
         using var alice = X509Certificate2.CreateFromPemFile(GetPath("alice.pem"));
-        Assert.True(node.MatchesHostname("localhost") && node.MatchesHostname("kafka.example.org") && node.MatchesHostname("10.0.0.7")
-            && node.MatchesHostname("127.0.0.1"));
+        Assert.True(
+            node.MatchesHostname("localhost")
+                && node.MatchesHostname("kafka.example.org")
+                && node.MatchesHostname("10.0.0.7")
+                && node.MatchesHostname("127.0.0.1")
+        );
         Assert.Equal(("CN=alice", DateTime.UtcNow.AddDays(7).Date), (alice.Subject, node.NotAfter.ToUniversalTime().Date));
         foreach (var certificate in (X509Certificate2[])[node, alice])
         {
@@ -44,7 +57,8 @@ public sealed class CertCommandTests(CommandShell shell)
     [PeerFact(Need.Linux)]
     public async Task Cert_show_prints_the_mapped_principal()
     {
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             barnabas cert user Alice --folder shown --days 7
             cd shown
             echo 'ssl.principal.mapping.rules=RULE:^CN=([^,]+)$/$1/L,DEFAULT' > all.properties
@@ -53,7 +67,8 @@ public sealed class CertCommandTests(CommandShell shell)
             barnabas cert show Alice.pem --brokers "$KAFKA_BOOTSTRAP_SERVERS" -o jsonl
             barnabas cert show Alice.pem --rules one.properties && exit 1
             barnabas cert show Alice.pem --rules one.properties --listener SSL && exit 1
-            """ + "\ntrue");
+            """ + "\ntrue"
+        );
         var until = DateTime.UtcNow.AddDays(7).ToString("yyyy-MM-dd", System.Globalization.CultureInfo.InvariantCulture);
         Assert.Equal(["User:alice", "User:CN=Alice"], result.Lines.Select(line => line.Split('"')[3]));
         Assert.All(result.Lines, line => Assert.Contains($"\"subject\":\"CN=Alice\",\"signedBy\":\"CN=Authority ", line));

@@ -23,14 +23,16 @@ public sealed class ClientSettingsTests(CommandShell shell)
         await using var admin = new Admin(new AdminOptions { BootstrapServers = other.BootstrapServers });
         var topic = await shell.CreateTopicAsync();
         await admin.Topics.CreateAsync(new NewTopic(topic));
-        var result = await shell.RunAsync($"""
+        var result = await shell.RunAsync(
+            $"""
             echo bootstrap.servers={other.BootstrapServers} | barnabas topic delete {topic} --command-config /dev/stdin
             barnabas topic delete {topic} --execute -X bootstrap.servers={other.BootstrapServers} \
                 --command-config {shell.Save($"bootstrap.servers={shell.ClosedAddress}")}
             export KAFKA_BOOTSTRAP_SERVERS=$CLOSED
             barnabas health --command-config {shell.Save($"bootstrap.servers={other.BootstrapServers}")}
             barnabas cluster can-stop 1 -X bootstrap.servers={other.BootstrapServers} || test $? = 1
-            """);
+            """
+        );
         Assert.True(result.Code == 0, result.Errors);
         Assert.Contains($"at {other.BootstrapServers} (from /dev/stdin, line 1)", result.Errors);
         Assert.Contains($"Cluster {(await admin.Cluster.DescribeAsync()).Id} at {other.BootstrapServers} (from -X", result.Errors);
@@ -43,9 +45,11 @@ public sealed class ClientSettingsTests(CommandShell shell)
     [InlineData(null, "bootstrap.server=a:1", "line 1: the key bootstrap.server is unknown")]
     [InlineData(null, "\"bootstrap.servers=a:1\"", "line 1: the key \"bootstrap.servers is unknown")]
     [InlineData(null, "#\nbootstrap.servers=\"a:1\"", "line 2: '\"a:1\"' is not a list of brokers")]
-    public void Invalid_address_never_falls_back_to_another_cluster(string? flag, string? file, string error) => Assert.Contains(
-        error, Assert.Throws<ArgumentException>(() => new ClientSettings(flag, file is null ? null : shell.Save(file), [], default))
-            .Message);
+    public void Invalid_address_never_falls_back_to_another_cluster(string? flag, string? file, string error) =>
+        Assert.Contains(
+            error,
+            Assert.Throws<ArgumentException>(() => new ClientSettings(flag, file is null ? null : shell.Save(file), [], default)).Message
+        );
 
     [Fact]
     public void Properties_file_gives_the_same_settings_however_it_was_saved()
@@ -62,11 +66,13 @@ public sealed class ClientSettingsTests(CommandShell shell)
     [Fact]
     public void Properties_file_may_use_config_providers()
     {
-        var file = shell.Save($$"""
+        var file = shell.Save(
+            $$"""
             config.providers=file
             config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
             client.id=${file:{{shell.Save("id=resolved").Replace('\\', '/')}}:id}
-            """);
+            """
+        );
         Assert.Equal("resolved", new ClientSettings("a:1", file, [], default).Configure(new AdminOptions()).ClientId);
     }
 
@@ -93,8 +99,15 @@ public sealed class ClientSettingsTests(CommandShell shell)
         string[] tls = ["-b", $"{silent.LocalEndPoint}", "-X", "security.protocol=SSL"];
         Assert.Equal(20_000, new ClientSettings(tls[1], null, [tls[3]], default).Configure(new AdminOptions()).ConnectTimeoutMs);
         var health = Task.Run(() => InProcessCommands.Run(["health", .. tls]).Errors);
-        var result = await InProcessCommands.RunAsync(
-            ["topic", "list", .. tls, "-X", "socket.connection.setup.timeout.ms=1000", "-X", "default.api.timeout.ms=4000"]);
+        var result = await InProcessCommands.RunAsync([
+            "topic",
+            "list",
+            .. tls,
+            "-X",
+            "socket.connection.setup.timeout.ms=1000",
+            "-X",
+            "default.api.timeout.ms=4000",
+        ]);
         Assert.Contains("the TLS handshake did not finish", result.Errors);
         Assert.Contains("the TLS handshake did not finish", await health);
     }
@@ -109,22 +122,38 @@ public sealed class ClientSettingsTests(CommandShell shell)
         var kinds = (ClientKinds)kind;
         string[] values =
         [
-            "4321", "1", "0", "true", "false", "x", "earliest", "read_uncommitted", "consumer", "roundrobin", "lz4", "random", "SSL",
+            "4321",
+            "1",
+            "0",
+            "true",
+            "false",
+            "x",
+            "earliest",
+            "read_uncommitted",
+            "consumer",
+            "roundrobin",
+            "lz4",
+            "random",
+            "SSL",
             "PLAIN",
         ];
         var table = typeof(AdminOptions).Assembly.GetType("Barnabas.Client.Options.ClientKeyTable")!;
         var keys = ((ClientOptions[])[new AdminOptions(), new ProducerOptions(), new ConsumerOptions()])
             .Select(options => GetFields(options.GetType()).Single(field => field.FieldType == table).GetValue(null)!)
-            .SelectMany(
-                known => ((IDictionary)GetFields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>())
-            .Append("no.such.key").Distinct().ToList();
+            .SelectMany(known =>
+                ((IDictionary)GetFields(table).Single(field => field.Name == "_keys").GetValue(known)!).Keys.Cast<string>()
+            )
+            .Append("no.such.key")
+            .Distinct()
+            .ToList();
         Assert.True(keys.Count > 100);
 
         // A key that accepts only one value describes the client's fixed behavior, so it does not count as ignored.
         var unchanged = Describe([])!;
-        var ignored =
-            keys.Where(key => values.Select(value => Describe([$"{key}={value}"])).OfType<string>().ToList() is [_, _, ..] accepted
-            && accepted.TrueForAll(state => state == unchanged));
+        var ignored = keys.Where(key =>
+            values.Select(value => Describe([$"{key}={value}"])).OfType<string>().ToList() is [_, _, ..] accepted
+            && accepted.TrueForAll(state => state == unchanged)
+        );
         Assert.Empty(ignored);
 
         string? Describe(string[] arguments)
@@ -132,10 +161,18 @@ public sealed class ClientSettingsTests(CommandShell shell)
             try
             {
                 var settings = ClientSettings.ReadStrictly("a:1", null, arguments, kinds);
-                ClientOptions options = kind switch { 0 => new AdminOptions(), 1 => new ProducerOptions(), _ => new ConsumerOptions() };
-                return string.Join('\n', ((object[])[settings.Configure(new AdminOptions()), settings.Configure(options), options.Security])
-                    .SelectMany(each => GetFields(each.GetType()).Where(field => !field.IsStatic).Select(field => field.GetValue(each)))
-                    .Select(value => value is IEnumerable list ? string.Join(',', list.Cast<object>()) : $"{value}"));
+                ClientOptions options = kind switch
+                {
+                    0 => new AdminOptions(),
+                    1 => new ProducerOptions(),
+                    _ => new ConsumerOptions(),
+                };
+                return string.Join(
+                    '\n',
+                    ((object[])[settings.Configure(new AdminOptions()), settings.Configure(options), options.Security])
+                        .SelectMany(each => GetFields(each.GetType()).Where(field => !field.IsStatic).Select(field => field.GetValue(each)))
+                        .Select(value => value is IEnumerable list ? string.Join(',', list.Cast<object>()) : $"{value}")
+                );
             }
             catch (ArgumentException)
             {
@@ -143,8 +180,8 @@ public sealed class ClientSettingsTests(CommandShell shell)
             }
         }
 
-        static IEnumerable<FieldInfo> GetFields(Type? type) => type is null ? []
-            : type.GetTypeInfo().DeclaredFields.Concat(GetFields(type.BaseType));
+        static IEnumerable<FieldInfo> GetFields(Type? type) =>
+            type is null ? [] : type.GetTypeInfo().DeclaredFields.Concat(GetFields(type.BaseType));
     }
 
     [Theory]

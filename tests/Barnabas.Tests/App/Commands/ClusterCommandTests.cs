@@ -38,7 +38,8 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         await _cluster.ExpectAsync("reassign t -r 2 --execute", "reassigned 6 partitions");
         await _cluster.ExpectAsync("info -o jsonl", "\"node\":3,\"roles\":\"broker,controller\",\"state\":\"up\"");
         await _cluster.WaitAsync("t", partitions =>
-            partitions.SelectMany(each => each.Replicas).CountBy(id => id).All(each => each.Value == 4));
+            partitions.SelectMany(each => each.Replicas).CountBy(id => id).All(each => each.Value == 4)
+        );
         await AssertRecordsAsync(6);
     }
 
@@ -90,14 +91,21 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         await _cluster.CreateTopicAsync("t", "1,1");
         var path = Path.Join(_cluster.Nodes.DataDirectory, "plan.json");
         const string first = """{"topic":"t","partition":0,"replicas":[2,3]}""";
-        foreach (var (entries, error) in new[]
-        {
-            ($"{first},{first}", "entry 2: t-0 is listed twice"), ($"{first},", "line 2, column"),
-            (first.Replace("3", "2"), "a broker twice"),
-            (first.Replace("2,3", ""), "is empty"), (first.Replace("0", "\"0\""), "must be a number"), ("7", "expected an object"),
-            (first.Replace("}", ",\"replicas\":[1]}"), "Duplicate"), (first.Replace("}", ",\"log_dirs\":[\"any\"]}"), "for each replica"),
-            (first.Replace("\"t\"", "\"\\ud800\""), "needs text"), (first.Replace("3", "9"), "no broker 9"),
-        })
+        foreach (
+            var (entries, error) in new[]
+            {
+                ($"{first},{first}", "entry 2: t-0 is listed twice"),
+                ($"{first},", "line 2, column"),
+                (first.Replace("3", "2"), "a broker twice"),
+                (first.Replace("2,3", ""), "is empty"),
+                (first.Replace("0", "\"0\""), "must be a number"),
+                ("7", "expected an object"),
+                (first.Replace("}", ",\"replicas\":[1]}"), "Duplicate"),
+                (first.Replace("}", ",\"log_dirs\":[\"any\"]}"), "for each replica"),
+                (first.Replace("\"t\"", "\"\\ud800\""), "needs text"),
+                (first.Replace("3", "9"), "no broker 9"),
+            }
+        )
         {
             File.WriteAllText(path, $"{{\"version\":1,\n\"partitions\":[{entries}]}}");
             await _cluster.ExpectAsync($"reassign --file {path} --execute", error, code: 1);
@@ -215,6 +223,9 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.All(ends.Values, end => Assert.Equal(RecordsPerPartition, end));
     }
 
-    private Task SetAsync(ConfigResource resource, string setting) => Admin.Configs.SetAsync(
-        resource, new Dictionary<string, string?> { [setting.Split(' ', '=')[1]] = setting.Split('=').ElementAtOrDefault(1) });
+    private Task SetAsync(ConfigResource resource, string setting) =>
+        Admin.Configs.SetAsync(
+            resource,
+            new Dictionary<string, string?> { [setting.Split(' ', '=')[1]] = setting.Split('=').ElementAtOrDefault(1) }
+        );
 }

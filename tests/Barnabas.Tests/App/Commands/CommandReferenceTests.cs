@@ -28,20 +28,24 @@ public sealed class CommandReferenceTests
     }
 
     [Fact]
-    public void Every_visible_command_argument_and_option_has_a_description() => Assert.Empty(
-        from entry in GetCommands(CommandLine.CreateRoot(), "")
-        from symbol in entry.Command.Children.Prepend(entry.Command)
-        where !symbol.Hidden && string.IsNullOrWhiteSpace(symbol.Description)
-        select $"{entry.Path}: {symbol.Name}");
+    public void Every_visible_command_argument_and_option_has_a_description() =>
+        Assert.Empty(
+            from entry in GetCommands(CommandLine.CreateRoot(), "")
+            from symbol in entry.Command.Children.Prepend(entry.Command)
+            where !symbol.Hidden && string.IsNullOrWhiteSpace(symbol.Description)
+            select $"{entry.Path}: {symbol.Name}"
+        );
 
     private static IEnumerable<(string Path, Command Command)> GetCommands(Command parent, string prefix) =>
-        parent.Subcommands.Where(command => !command.Hidden)
+        parent
+            .Subcommands.Where(command => !command.Hidden)
             .SelectMany(command => GetCommands(command, $"{prefix}{command.Name} ").Prepend((prefix + command.Name, command)));
 
     private static string Generate()
     {
         var root = CommandLine.CreateRoot();
-        var page = new StringBuilder($"""
+        var page = new StringBuilder(
+            $"""
             # Commands and flags
 
             This page lists every `barnabas` command with its arguments, options and defaults. `barnabas COMMAND --help` prints the same text.
@@ -52,7 +56,8 @@ public sealed class CommandReferenceTests
             | Command | Purpose |
             |---|---|
 
-            """);
+            """
+        );
         foreach (var command in root.Subcommands.Where(command => !command.Hidden))
         {
             page.Append($"| [`{command.Name}`](#{command.Name}) | {Escape(command.Description)} |\n");
@@ -76,7 +81,12 @@ public sealed class CommandReferenceTests
     {
         var options = command.Options.Where(option => !option.Hidden).ToList();
         string[] words =
-            ["barnabas", path, .. command.Arguments.Select(FormatArgument), .. options.Count > 0 ? ["[options]"] : (string[])[]];
+        [
+            "barnabas",
+            path,
+            .. command.Arguments.Select(FormatArgument),
+            .. options.Count > 0 ? ["[options]"] : (string[])[],
+        ];
         page.Append($"\nUsage: `{string.Join(' ', words)}`\n");
         AppendTable(page, command.Arguments, options.Where(option => !IsConnectionOption(option)));
         page.Append(options.Exists(IsConnectionOption) ? "\nAccepts the [connection options](#connection-options).\n" : "");
@@ -84,8 +94,10 @@ public sealed class CommandReferenceTests
 
     private static void AppendTable(StringBuilder page, IEnumerable<Argument> arguments, IEnumerable<Option> options)
     {
-        var rows = arguments.Select(argument => $"| `{argument.Name}` | {Escape(argument.Description)} |\n")
-            .Concat(options.Select(option => $"| {FormatNames(option)} | {Describe(option)} |\n")).ToList();
+        var rows = arguments
+            .Select(argument => $"| `{argument.Name}` | {Escape(argument.Description)} |\n")
+            .Concat(options.Select(option => $"| {FormatNames(option)} | {Describe(option)} |\n"))
+            .ToList();
         page.Append(rows.Count > 0 ? $"\n| Name | Description |\n|---|---|\n{string.Concat(rows)}" : "");
     }
 
@@ -99,14 +111,24 @@ public sealed class CommandReferenceTests
 
     private static string FormatNames(Option option)
     {
-        var value = option.ValueType == typeof(bool) ? ""
-            : " " + (option.HelpName ?? string.Join("\\|", option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty)));
+        var value =
+            option.ValueType == typeof(bool)
+                ? ""
+                : " "
+                    + (
+                        option.HelpName ?? string.Join("\\|", option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty))
+                    );
         return string.Join(", ", option.Aliases.Select(alias => $"`{alias}`").Prepend($"`{option.Name}{value}`"));
     }
 
-    private static string Describe(Option option) => Escape(option.Description) + (option.Required ? ". Required" : "")
-        + (option.ValueType != typeof(bool) && option.HasDefaultValue && $"{option.GetDefaultValue()}" is { Length: > 0 } value
-            ? $". Default: {Escape(value)}" : "");
+    private static string Describe(Option option) =>
+        Escape(option.Description)
+        + (option.Required ? ". Required" : "")
+        + (
+            option.ValueType != typeof(bool) && option.HasDefaultValue && $"{option.GetDefaultValue()}" is { Length: > 0 } value
+                ? $". Default: {Escape(value)}"
+                : ""
+        );
 
     private static string Escape(string? text) =>
         string.Concat((text ?? "").Select(c => c is '\\' or '|' or '*' or '<' ? $"\\{c}" : $"{c}"));

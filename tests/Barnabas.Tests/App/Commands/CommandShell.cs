@@ -28,11 +28,14 @@ public sealed class CommandShell : IAsyncLifetime
     public EmbeddedBroker Broker { get; private set; } = null!;
 
     /// <inheritdoc/>
-    public async ValueTask InitializeAsync() => Broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-    {
-        // Allows a test to create a hanging transaction that no coordinator knows.
-        Config = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
-    });
+    public async ValueTask InitializeAsync() =>
+        Broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
+            {
+                // Allows a test to create a hanging transaction that no coordinator knows.
+                Config = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
+            }
+        );
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -47,7 +50,9 @@ public sealed class CommandShell : IAsyncLifetime
     {
         var info = new ProcessStartInfo(shell, ["-e", "-c", "barnabas() { \"$PROGRAM\" \"$@\"; }\n" + script])
         {
-            RedirectStandardOutput = true, RedirectStandardError = true, WorkingDirectory = Folder,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = Folder,
         };
         info.Environment["PROGRAM"] = ProgramTests.Program;
         info.Environment["KAFKA_BOOTSTRAP_SERVERS"] = Broker.BootstrapServers;

@@ -17,7 +17,8 @@ public sealed class CommandTests : IAsyncLifetime
     [PeerFact(Need.Linux)]
     public async Task Topic_produce_consume_and_group_commands_work_together()
     {
-        var (code, output, errors) = await _shell.RunAsync("""
+        var (code, output, errors) = await _shell.RunAsync(
+            """
             barnabas topic create orders --partitions 3
             printf 'k1\tone\nk2\ttwo\n' | barnabas produce orders -f '%k\t%v'
             barnabas consume orders --from start -n 2 -o jsonl > saved.jsonl
@@ -28,12 +29,15 @@ public sealed class CommandTests : IAsyncLifetime
             barnabas consume copies --from start --exit -o '%k=%v' | sort
             barnabas group lag billing -o jsonl | grep -o '"lag":[01]' | sort
             barnabas topic delete copies
-            """);
+            """
+        );
         Assert.True(code == 0, errors);
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Single(lines[..3], line => line.Contains("\"lag\":1", StringComparison.Ordinal));
-        Assert.Equal(["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS",
-            "copies           1        2"], lines[3..]);
+        Assert.Equal(
+            ["k1=one", "k2=two", "\"lag\":0", "\"lag\":1", "\"lag\":1", "TOPIC   PARTITIONS  RECORDS", "copies           1        2"],
+            lines[3..]
+        );
         Assert.Contains("Nothing was changed. Add --execute to apply this plan.", errors);
     }
 
@@ -49,7 +53,13 @@ public sealed class CommandTests : IAsyncLifetime
         await using var admin = new Admin(new AdminOptions { BootstrapServers = _shell.Broker.BootstrapServers });
         await admin.Topics.CreateAsync(new NewTopic("others"));
         await using var member = new Consumer<string, string>(
-            new ConsumerOptions { BootstrapServers = _shell.Broker.BootstrapServers, GroupId = "billing", HeartbeatIntervalMs = 100 });
+            new ConsumerOptions
+            {
+                BootstrapServers = _shell.Broker.BootstrapServers,
+                GroupId = "billing",
+                HeartbeatIntervalMs = 100,
+            }
+        );
         member.Subscribe("others");
         var reading = member.HandleAsync((_, _) => default, concurrency: 1);
         Polling.Until(() => member.Assignment.Count > 0);

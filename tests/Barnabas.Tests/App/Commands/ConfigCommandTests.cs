@@ -10,7 +10,8 @@ public sealed class ConfigCommandTests(CommandShell shell)
     [Trait("Category", "Basic")]
     public async Task Config_is_set_unset_and_shown_with_its_source()
     {
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             barnabas topic create stock --config retention.ms=5000000
             barnabas config set topic stock retention.ms=3600000 cleanup.policy=compact
             barnabas config get topic stock retention.ms segment.bytes -o jsonl
@@ -19,7 +20,8 @@ public sealed class ConfigCommandTests(CommandShell shell)
             barnabas config set broker all log.cleaner.threads=2
             barnabas config get broker 1 log.cleaner.threads node.id -o jsonl
             barnabas config unset broker all log.cleaner.threads
-            """);
+            """
+        );
         Assert.Equal(
             [
                 "SETTING         FROM     TO",
@@ -38,7 +40,8 @@ public sealed class ConfigCommandTests(CommandShell shell)
                 "SETTING              FROM  TO",
                 "log.cleaner.threads  2     (the default)",
             ],
-            result.Lines);
+            result.Lines
+        );
     }
 
     [PeerTheory(Need.Linux)]

@@ -11,7 +11,9 @@ public sealed class ConsoleLineReaderTests
         var reader = new ConsoleLineReader(new Dictionary<string, string> { ["parse.headers"] = "true", ["ignore.error"] = "true" });
         Assert.Equal(
             [("a", "1"), ("bare", null)],
-            reader.Read("a:1,bare,\tvalue"u8, 1).Headers
-                .Select(each => (each.Key, each.Value is null ? null : Encoding.UTF8.GetString(each.Value))));
+            reader
+                .Read("a:1,bare,\tvalue"u8, 1)
+                .Headers.Select(each => (each.Key, each.Value is null ? null : Encoding.UTF8.GetString(each.Value)))
+        );
     }
 }

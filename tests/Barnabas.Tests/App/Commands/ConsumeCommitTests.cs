@@ -16,7 +16,8 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     [Trait("Category", "Slow")]
     public async Task Output_failure_at_any_byte_never_commits_an_unwritten_record()
     {
-        const int Records = 12, TotalBytes = (10 * 2) + (2 * 3);
+        const int Records = 12,
+            TotalBytes = (10 * 2) + (2 * 3);
         var topic = await shell.CreateTopicAsync(partitions: 2, Records);
         await Parallel.ForAsync(0, 2 * TotalBytes, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (index, _) =>
         {
@@ -53,7 +54,10 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     [InlineData("consume $T -g $T --from start -e", ">/dev/full", 1)]
     [InlineData("consume $T -g $T --from start -e", ">&-", 1)]
     [InlineData(
-        "kafka-console-consumer --bootstrap-server $KAFKA_BOOTSTRAP_SERVERS --topic $T --group $T --from-beginning", "| head -2", 141)]
+        "kafka-console-consumer --bootstrap-server $KAFKA_BOOTSTRAP_SERVERS --topic $T --group $T --from-beginning",
+        "| head -2",
+        141
+    )]
     public async Task Failed_standard_output_ends_the_command_and_keeps_the_records(string command, string redirection, int code)
     {
         var topic = await shell.CreateTopicAsync(records: 30_000);
@@ -95,10 +99,15 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     public async Task Exit_ends_when_another_member_owns_the_remaining_partitions()
     {
         var topic = await shell.CreateTopicAsync(partitions: 2, records: 10);
-        await using var member = new Consumer<string, string>(new ConsumerOptions
-        {
-            BootstrapServers = shell.Broker.BootstrapServers, GroupId = topic, HeartbeatIntervalMs = 100, EnableAutoCommit = false,
-        });
+        await using var member = new Consumer<string, string>(
+            new ConsumerOptions
+            {
+                BootstrapServers = shell.Broker.BootstrapServers,
+                GroupId = topic,
+                HeartbeatIntervalMs = 100,
+                EnableAutoCommit = false,
+            }
+        );
         member.Subscribe(topic);
         var reading = member.HandleAsync((_, _) => default, concurrency: 1);
         Polling.Until(() => member.Assignment.Count > 0);
@@ -114,8 +123,13 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     {
         var topic = await shell.CreateTopicAsync();
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic,
-                TransactionTimeoutMs = 600_000 });
+            new ProducerOptions
+            {
+                BootstrapServers = shell.Broker.BootstrapServers,
+                TransactionalId = topic,
+                TransactionTimeoutMs = 600_000,
+            }
+        );
         foreach (var value in (string[])["a", "b", "aborted", "c", "aborted", "d"])
         {
             await using var transaction = await producer.BeginTransactionAsync();
@@ -125,18 +139,21 @@ public sealed class ConsumeCommitTests(CommandShell shell)
 
         await using var open = await producer.BeginTransactionAsync();
         await producer.SendAsync(topic, "k", "open");
-        var result = await shell.RunAsync($"""
+        var result = await shell.RunAsync(
+            $"""
             barnabas consume {topic} --from start -e -D ' '; echo
             barnabas consume {topic} --from -3 -e -D ' '; echo
             barnabas consume {topic} --from -2 -e -D ' ' -X isolation.level=read_uncommitted
-            """);
+            """
+        );
         Assert.Equal(["a b c d ", "b c d ", "d open "], result.Lines);
         Assert.Contains("stopping at offset 12, where an open transaction begins", result.Errors);
 
         // This is the recovery procedure that the manual describes.
         var copy = await shell.CreateTopicAsync();
         result = await shell.RunAsync(
-            $"barnabas log dump {shell.Broker.DataDirectory}/{topic}-0 -o jsonl | barnabas produce {copy} -i jsonl");
+            $"barnabas log dump {shell.Broker.DataDirectory}/{topic}-0 -o jsonl | barnabas produce {copy} -i jsonl"
+        );
         Assert.Contains("skipped 2 records of aborted transactions; skipped 1 record of transactions without", result.Errors);
         Assert.Equal(["k=a", "k=b", "k=c", "k=d"], await shell.ReadAllAsync(copy));
     }
@@ -147,14 +164,17 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     {
         var (firstTopic, secondTopic) = (await shell.CreateTopicAsync(), await shell.CreateTopicAsync(records: 1));
         var now = DateTimeOffset.UtcNow;
-        var lines = new[] { ("old", -72), ("mid", -48), ("new", 0) }
-            .Select(each => $$"""{"value":"{{each.Item1}}","ts":{{now.AddHours(each.Item2).ToUnixTimeMilliseconds()}}}""");
+        var lines = new[] { ("old", -72), ("mid", -48), ("new", 0) }.Select(each =>
+            $$"""{"value":"{{each.Item1}}","ts":{{now.AddHours(each.Item2).ToUnixTimeMilliseconds()}}}"""
+        );
         await shell.SucceedAsync($"produce {firstTopic} -i jsonl {shell.Save(string.Join('\n', lines))}");
-        var result = await shell.RunAsync($"""
+        var result = await shell.RunAsync(
+            $"""
             barnabas consume {firstTopic} {secondTopic} --from-beginning -e | sort | xargs
             barnabas consume -r '{firstTopic[..20]}.*' --from -60h --until -1d -o hex
             barnabas consume {firstTopic} --from @{now.AddHours(-50).ToUnixTimeMilliseconds()} -e --no-newline
-            """);
+            """
+        );
         Assert.Equal(["0 mid new old", "6d6964", "midnew"], result.Lines);
     }
 
@@ -164,17 +184,23 @@ public sealed class ConsumeCommitTests(CommandShell shell)
     private async Task PrintAsync(string topic, string group, Stream stream, long[]? ends = null)
     {
         await using var admin = shell.CreateAdmin();
-        await using var consumer = new Consumer<byte[]?, byte[]?>(new ConsumerOptions
-        {
-            BootstrapServers = shell.Broker.BootstrapServers, GroupId = group, OffsetReset = OffsetReset.Earliest, MaxFetchWaitMs = 10,
-        });
+        await using var consumer = new Consumer<byte[]?, byte[]?>(
+            new ConsumerOptions
+            {
+                BootstrapServers = shell.Broker.BootstrapServers,
+                GroupId = group,
+                OffsetReset = OffsetReset.Earliest,
+                MaxFetchWaitMs = 10,
+            }
+        );
         TopicPartition[] partitions = [new(topic, 0), new(topic, 1)];
         var limits = ends is null ? await admin.Topics.GetEndOffsetsAsync(partitions) : partitions.Zip(ends).ToDictionary();
         consumer.Subscribe(topic);
         using var output = new RecordOutput(stream, isTerminal: false);
         await new RecordPrinter(consumer, (in record, lines) => lines.Write<byte>([.. record.Value!, (byte)'\n']), output)
         {
-            Commits = true, Ends = new BoundedReader(consumer, admin, limits, group),
+            Commits = true,
+            Ends = new BoundedReader(consumer, admin, limits, group),
         }.RunAsync(default);
     }
 

@@ -11,14 +11,16 @@ public sealed class DecommissionCheckTests
     [Fact]
     public async Task Decommission_is_rejected_if_the_principal_cannot_see_every_topic()
     {
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-                ["allow.everyone.if.no.acl.found"] = "true",
-            },
-        });
+                Config = new Dictionary<string, string>
+                {
+                    ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                    ["allow.everyone.if.no.acl.found"] = "true",
+                },
+            }
+        );
         await using var admin = new Admin(new AdminOptions { BootstrapServers = broker.BootstrapServers });
         await admin.Topics.CreateAsync(new NewTopic("secret"));
         await admin.Acls.AddAsync([new Acl(AclResource.Topic, "secret", "User:alice", AclOperation.Describe)]);

@@ -43,18 +43,25 @@ public sealed class HealthAccessTests
     {
         var (authority, port) = (new TestCertificateAuthority(), Ports.Take());
         await using var node = TestNode.With(
-            ["data"], $"listeners=SSL://127.0.0.1:{port},CONTROLLER://127.0.0.1:0", $"advertised.listeners=SSL://127.0.0.1:{port}",
-            "inter.broker.listener.name=SSL", "ssl.keystore.type=PEM", "barnabas.http.listen=0");
+            ["data"],
+            $"listeners=SSL://127.0.0.1:{port},CONTROLLER://127.0.0.1:0",
+            $"advertised.listeners=SSL://127.0.0.1:{port}",
+            "inter.broker.listener.name=SSL",
+            "ssl.keystore.type=PEM",
+            "barnabas.http.listen=0"
+        );
         await File.WriteAllTextAsync(node.At("node.pem"), authority.IssueKeystore(new() { Host = "127.0.0.1" }));
         await File.WriteAllTextAsync(node.At("ca.pem"), authority.Pem);
         node.Settings.Add($"ssl.keystore.location={node.At("node.pem")}");
         await node.Start();
 
-        string[] plain = ["-b", $"127.0.0.1:{port}"], tls = [.. plain, "-X", "security.protocol=SSL"];
+        string[] plain = ["-b", $"127.0.0.1:{port}"],
+            tls = [.. plain, "-X", "security.protocol=SSL"];
         await ExpectAsync(plain, "requires TLS: set security.protocol=SSL");
         using var http = new HttpClient();
-        await OperatedCluster.UntilAsync(async () => Regex.IsMatch(
-            await http.GetStringAsync($"http://{node.HttpEndPoint}/metrics"), "\nbarnabas_tls_handshakes_failed_total [1-9]"));
+        await OperatedCluster.UntilAsync(async () =>
+            Regex.IsMatch(await http.GetStringAsync($"http://{node.HttpEndPoint}/metrics"), "\nbarnabas_tls_handshakes_failed_total [1-9]")
+        );
 
         var key = Regex.Match(await ExpectAsync(tls, "not signed by a trusted CA"), @"set (\S+) to the file").Groups[1].Value;
         var repaired = await InProcessCommands.RunAsync(["doctor", .. tls, "-X", $"{key}={node.At("ca.pem")}"]);
@@ -63,7 +70,9 @@ public sealed class HealthAccessTests
         static async Task<string> ExpectAsync(string[] connection, string cause)
         {
             var results = await Task.WhenAll(
-                InProcessCommands.RunAsync(["doctor", .. connection]), InProcessCommands.RunAsync(["cluster", "info", .. connection]));
+                InProcessCommands.RunAsync(["doctor", .. connection]),
+                InProcessCommands.RunAsync(["cluster", "info", .. connection])
+            );
             Assert.All(results, result => Assert.True(result.Code == 1 && result.Errors.Contains(cause), result.Errors));
             return results[0].Errors;
         }

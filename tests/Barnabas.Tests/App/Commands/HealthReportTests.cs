@@ -17,17 +17,20 @@ namespace Barnabas.Tests.App.Commands;
 [Trait("Category", "Slow")]
 public sealed class HealthReportTests : IAsyncLifetime
 {
-    private const string Controller = "kafka_controller_kafkacontroller_", Replicas = "kafka_server_replicamanager_";
+    private const string Controller = "kafka_controller_kafkacontroller_",
+        Replicas = "kafka_server_replicamanager_";
 
     private static readonly Dictionary<string, Failure> Failures = new()
     {
         ["broker down"] = new(test => test.StopAsync(3), "broker 3 is down", "start it", test => test.StartAllAsync())
         {
-            Info = "down", Metric = (Replicas + "underreplicatedpartitions", Broken: 1, Healthy: 0),
+            Info = "down",
+            Metric = (Replicas + "underreplicatedpartitions", Broken: 1, Healthy: 0),
         },
         ["broker gone"] = new(test => test.StopAsync(3), "broker 3 is down", "permanently gone", test => test.FollowAdviceAsync())
         {
-            Info = "1 under-replicated", Metric = (Replicas + "underreplicatedpartitions", Broken: 1, Healthy: 0),
+            Info = "1 under-replicated",
+            Metric = (Replicas + "underreplicatedpartitions", Broken: 1, Healthy: 0),
         },
         ["ISR too small"] = new(
             async test =>
@@ -35,41 +38,64 @@ public sealed class HealthReportTests : IAsyncLifetime
                 await test.RunAsync("config set topic wide min.insync.replicas=3");
                 await test.StopAsync(3);
             },
-            "writes with acks=all fail", "start the brokers that are down", test => test.StartAllAsync())
+            "writes with acks=all fail",
+            "start the brokers that are down",
+            test => test.StartAllAsync()
+        )
         {
-            Info = "1 under-replicated", Metric = (Replicas + "underminisrpartitioncount", Broken: 1, Healthy: 0),
+            Info = "1 under-replicated",
+            Metric = (Replicas + "underminisrpartitioncount", Broken: 1, Healthy: 0),
         },
         ["partition offline"] = new(test => test.StopAsync(2), "lone-0 has no leader", "start broker 2", test => test.StartAllAsync())
         {
-            Info = "1 offline", Metric = (Controller + "offlinepartitionscount", Broken: 1, Healthy: 0),
+            Info = "1 offline",
+            Metric = (Controller + "offlinepartitionscount", Broken: 1, Healthy: 0),
         },
         ["replica lost"] = new(test => test.LoseSecondDiskAsync(), "lone-0 has no leader", "--unclean", test => test.FollowAdviceAsync())
         {
-            Info = "1 offline", Metric = (Controller + "offlinepartitionscount", Broken: 1, Healthy: 0),
+            Info = "1 offline",
+            Metric = (Controller + "offlinepartitionscount", Broken: 1, Healthy: 0),
         },
         ["quorum lost"] = new(
-            test => test.LoseQuorumAsync(), "there is no active controller", "start the controllers", test => test.StartAllAsync())
+            test => test.LoseQuorumAsync(),
+            "there is no active controller",
+            "start the controllers",
+            test => test.StartAllAsync()
+        )
         {
-            Info = "their state is unknown", Metric = (Controller + "activecontrollercount", Broken: 0, Healthy: 1),
+            Info = "their state is unknown",
+            Metric = (Controller + "activecontrollercount", Broken: 0, Healthy: 1),
         },
         ["vote lost"] = new(
-            test => test.WipeAsync(), "has lost its metadata directory", "quorum remove 3", test => test.FollowAdviceAsync())
+            test => test.WipeAsync(),
+            "has lost its metadata directory",
+            "quorum remove 3",
+            test => test.FollowAdviceAsync()
+        )
         {
             Metric = ("barnabas_quorum_unavailable_voters", Broken: 1, Healthy: 0),
         },
         ["disk failed"] = new(test => test.FailDiskAsync(), "of broker 2 is offline", "restart the broker", test => test.RepairDiskAsync())
         {
-            Info = "disk offline", Metric = ("kafka_log_logmanager_offlinelogdirectorycount", Broken: 1, Healthy: 0),
+            Info = "disk offline",
+            Metric = ("kafka_log_logmanager_offlinelogdirectorycount", Broken: 1, Healthy: 0),
         },
         ["disk full"] = new(
-            test => test.SetFreeSpaceAsync(1 << 20), "of broker 2 has 1 MiB free", "add disk space",
-            test => test.SetFreeSpaceAsync(1L << 50))
+            test => test.SetFreeSpaceAsync(1 << 20),
+            "of broker 2 has 1 MiB free",
+            "add disk space",
+            test => test.SetFreeSpaceAsync(1L << 50)
+        )
         {
-            Info = "2 MiB", Metric = ("barnabas_log_full_directories", Broken: 2, Healthy: 0),
+            Info = "2 MiB",
+            Metric = ("barnabas_log_full_directories", Broken: 2, Healthy: 0),
         },
         ["throttle left"] = new(
-            test => test.RunAsync("config set topic wide follower.replication.throttled.replicas=*"), "wide has throttled replicas",
-            "remove the throttle", test => test.FollowAdviceAsync())
+            test => test.RunAsync("config set topic wide follower.replication.throttled.replicas=*"),
+            "wide has throttled replicas",
+            "remove the throttle",
+            test => test.FollowAdviceAsync()
+        )
         {
             Metric = ("barnabas_idle_throttled_topics", Broken: 1, Healthy: 0),
         },
@@ -79,37 +105,56 @@ public sealed class HealthReportTests : IAsyncLifetime
                 await test.RunAsync("topic alter wide -p 2");
                 await test.RunAsync("cluster reassign wide -p 1 --to 1 --execute");
             },
-            "wide has an uneven replication factor", "add the missing replicas", test => test.FollowAdviceAsync())
+            "wide has an uneven replication factor",
+            "add the missing replicas",
+            test => test.FollowAdviceAsync()
+        )
         {
             Metric = ("kafka_topic_partition_replicas", Broken: 5, Healthy: 7),
         },
         ["startup failed"] = new(test => test.ChangeNodeIdAsync(), "broker 3 is down", "start it", test => test.RestoreNodeIdAsync())
         {
-            Info = "down", Metric = ("kafka_brokers", Broken: 2, Healthy: 3),
+            Info = "down",
+            Metric = ("kafka_brokers", Broken: 2, Healthy: 3),
         },
         ["replica failed"] = new(
-            test => test.FailRecoveryAsync(), "lone-0 is offline on broker 2", "Then start it again", test => test.RepairDiskAsync())
+            test => test.FailRecoveryAsync(),
+            "lone-0 is offline on broker 2",
+            "Then start it again",
+            test => test.RepairDiskAsync()
+        )
         {
             Metric = ("barnabas_contained_failures_total", Broken: 1, Healthy: 0),
         },
         ["mirror source down"] = new(
-            test => test.StopSourceAsync(), "mirror dr does not advance", "mirror status dr", test => test._source!.RestartAsync(1))
+            test => test.StopSourceAsync(),
+            "mirror dr does not advance",
+            "mirror status dr",
+            test => test._source!.RestartAsync(1)
+        )
         {
             Metric = ("barnabas_mirror_retrying", Broken: 1, Healthy: 0),
         },
         ["record parked"] = new(
-            test => test.ParkAsync(), "later has 1 parked record", "After repairing the target",
+            test => test.ParkAsync(),
+            "later has 1 parked record",
+            "After repairing the target",
             async test =>
             {
                 await test.ConfigureAsync("wide", "cleanup.policy", "delete");
                 await test.FollowAdviceAsync();
-            })
+            }
+        )
         {
-            Metric = ("barnabas_schedule_parked", Broken: 1, Healthy: 0), IsInOverview = false,
+            Metric = ("barnabas_schedule_parked", Broken: 1, Healthy: 0),
+            IsInOverview = false,
         },
         ["dead letter rejected"] = new(
-            test => test.RejectDeadLetterAsync(), "dead letters of share group g for lone-0 are waiting", "repair that topic",
-            test => test.ConfigureAsync("dlq.lone", "max.message.bytes", "10000"))
+            test => test.RejectDeadLetterAsync(),
+            "dead letters of share group g for lone-0 are waiting",
+            "repair that topic",
+            test => test.ConfigureAsync("dlq.lone", "max.message.bytes", "10000")
+        )
         {
             Metric = ("barnabas_share_lag", Broken: 1, Healthy: 0),
         },
@@ -117,7 +162,8 @@ public sealed class HealthReportTests : IAsyncLifetime
 
     private MonitoredCluster _cluster = null!;
     private EmbeddedCluster? _source;
-    private string _finding = "", _startupError = "";
+    private string _finding = "",
+        _startupError = "";
 
     public static TheoryData<string> Names => [.. Failures.Keys];
 
@@ -125,8 +171,24 @@ public sealed class HealthReportTests : IAsyncLifetime
     {
         _cluster = await MonitoredCluster.StartAsync();
         Array.ForEach([1, 2, 3], node => _cluster.GetDisk(node).Free = _ => 1L << 50);
-        await _cluster.Admin.Topics.CreateAsync(new NewTopic("wide") { ReplicaAssignment = [[1, 2, 3]] });
-        await _cluster.Admin.Topics.CreateAsync(new NewTopic("lone") { ReplicaAssignment = [[2]] });
+        await _cluster.Admin.Topics.CreateAsync(
+            new NewTopic("wide")
+            {
+                ReplicaAssignment =
+                [
+                    [1, 2, 3],
+                ],
+            }
+        );
+        await _cluster.Admin.Topics.CreateAsync(
+            new NewTopic("lone")
+            {
+                ReplicaAssignment =
+                [
+                    [2],
+                ],
+            }
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -225,7 +287,8 @@ public sealed class HealthReportTests : IAsyncLifetime
         var results = await Task.WhenAll(
             Task.Run(() => InProcessCommands.Run("health", "-b", address)),
             Task.Run(() => InProcessCommands.Run("cluster", "can-stop", $"{leader}", "-b", address)),
-            Task.Run(() => InProcessCommands.Run("topic", "list", "-b", address)));
+            Task.Run(() => InProcessCommands.Run("topic", "list", "-b", address))
+        );
         Assert.All(results, result => Assert.Contains("no active controller", result.Errors));
         Assert.Matches("\"withoutLeader\": null,\\s+\"notInSync\": null", (await lists)[0]);
         Assert.Contains("\"inSync\": null", (await lists)[1]);
@@ -247,8 +310,10 @@ public sealed class HealthReportTests : IAsyncLifetime
         var (path, lone) = (_cluster.Nodes[1].At("second"), new TopicPartition("lone", 0));
         await _cluster.Admin.Replicas.MoveToLogDirAsync(2, path, [lone]);
         await _cluster.Admin.Replicas.MoveToLogDirAsync(2, _cluster.Nodes[1].At("first"), [new("wide", 0)]);
-        await UntilAsync(async () => (await _cluster.Admin.Replicas.ListLogDirsAsync()).Single(dir => dir.Path == path).Replicas
-            is [{ IsFuture: false } only] && only.Partition == lone);
+        await UntilAsync(async () =>
+            (await _cluster.Admin.Replicas.ListLogDirsAsync()).Single(dir => dir.Path == path).Replicas is [{ IsFuture: false } only]
+            && only.Partition == lone
+        );
         return path;
     }
 
@@ -271,7 +336,13 @@ public sealed class HealthReportTests : IAsyncLifetime
             }
         };
         await using var producer = new Producer<byte[]?, byte[]>(
-            new ProducerOptions { BootstrapServers = _cluster.Brokers, DeliveryTimeoutMs = 2000, RequestTimeoutMs = 1000 });
+            new ProducerOptions
+            {
+                BootstrapServers = _cluster.Brokers,
+                DeliveryTimeoutMs = 2000,
+                RequestTimeoutMs = 1000,
+            }
+        );
         await Assert.ThrowsAnyAsync<BarnabasException>(async () => await producer.SendAsync(new("lone", null, [1])));
     }
 
@@ -356,7 +427,8 @@ public sealed class HealthReportTests : IAsyncLifetime
         foreach (var broker in Enumerable.Range(1, 3))
         {
             await UntilAsync(async () =>
-                (await _cluster.Admin.Configs.GetTopicValuesAsync([topic], [key], default, broker)).ContainsValue(value));
+                (await _cluster.Admin.Configs.GetTopicValuesAsync([topic], [key], default, broker)).ContainsValue(value)
+            );
         }
     }
 
@@ -372,7 +444,11 @@ public sealed class HealthReportTests : IAsyncLifetime
     /// <param name="Remedy">A text of the advice.</param>
     /// <param name="RepairAsync">Follows the advice.</param>
     private sealed record Failure(
-        Func<HealthReportTests, Task> BreakAsync, string Cause, string Remedy, Func<HealthReportTests, Task> RepairAsync)
+        Func<HealthReportTests, Task> BreakAsync,
+        string Cause,
+        string Remedy,
+        Func<HealthReportTests, Task> RepairAsync
+    )
     {
         /// <summary>A text that <c>cluster info</c> must show, if it covers the failure.</summary>
         public string Info { get; init; } = "";

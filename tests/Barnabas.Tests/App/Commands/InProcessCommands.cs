@@ -17,8 +17,8 @@ internal static class InProcessCommands
     static InProcessCommands() => Console.SetError(new RoutingWriter(Console.Error));
 
     /// <summary>Runs a command against the shell's broker. The line is split at spaces.</summary>
-    public static Task<ShellResult> CallAsync(this CommandShell shell, string line, params string[] extraArguments) => RunAsync(
-        [.. line.Split(' '), .. extraArguments, "--bootstrap-server", shell.Broker.BootstrapServers]);
+    public static Task<ShellResult> CallAsync(this CommandShell shell, string line, params string[] extraArguments) =>
+        RunAsync([.. line.Split(' '), .. extraArguments, "--bootstrap-server", shell.Broker.BootstrapServers]);
 
     /// <summary>Runs a command that must succeed, and returns what it wrote to standard error.</summary>
     public static async Task<string> SucceedAsync(this CommandShell shell, string line, params string[] extraArguments)
@@ -34,8 +34,11 @@ internal static class InProcessCommands
         var errors = Errors.Value = new StringBuilder();
         using var output = new StringWriter { NewLine = "\n" };
         using var timeout = new CancellationTokenSource(Timeout);
-        var code = await (KafkaScriptRunner.Find(args[0]) is { } tool ? tool.RunAsync(args[1..], output, timeout.Token)
-            : CommandLine.RunAsync(args, output, timeout.Token));
+        var code = await (
+            KafkaScriptRunner.Find(args[0]) is { } tool
+                ? tool.RunAsync(args[1..], output, timeout.Token)
+                : CommandLine.RunAsync(args, output, timeout.Token)
+        );
         return new ShellResult(code, output.ToString(), errors.ToString());
     }
 
@@ -78,8 +81,13 @@ internal static class InProcessCommands
     {
         await using var admin = shell.CreateAdmin();
         await using var consumer = new Consumer<byte[]?, byte[]?>(
-            new ConsumerOptions { BootstrapServers = shell.Broker.BootstrapServers, OffsetReset = OffsetReset.Earliest,
-                MaxFetchWaitMs = 10 });
+            new ConsumerOptions
+            {
+                BootstrapServers = shell.Broker.BootstrapServers,
+                OffsetReset = OffsetReset.Earliest,
+                MaxFetchWaitMs = 10,
+            }
+        );
         TopicInfo info = await admin.Topics.DescribeAsync(topic);
         TopicPartition[] partitions = [.. info.Partitions.Select(each => new TopicPartition(topic, each.Partition))];
         consumer.Assign(partitions);
@@ -91,8 +99,12 @@ internal static class InProcessCommands
             records.Add((record.Partition.Partition, $"{Format(record.Key)}={Format(record.Value)}{string.Concat(headers)}"));
         }
 
-        return [.. records.OrderBy(record => record.Partition)
-            .Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text)];
+        return
+        [
+            .. records
+                .OrderBy(record => record.Partition)
+                .Select(record => withPartition ? $"{record.Partition} {record.Text}" : record.Text),
+        ];
     }
 
     private static string Format(byte[]? bytes) => bytes is null ? "null" : Terminal.Escape(bytes);

@@ -6,7 +6,8 @@ namespace Barnabas.Tests.App.Commands;
 [Trait("Category", "Slow")]
 public sealed class InternalTopicGuardTests : IAsyncLifetime
 {
-    private const string Offsets = "__consumer_offsets", Consequence = "lose their committed offsets";
+    private const string Offsets = "__consumer_offsets",
+        Consequence = "lose their committed offsets";
 
     private TestConsole _console = null!;
 
@@ -23,10 +24,15 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
     {
         string[] lines =
         [
-            $"topic add-partitions {Offsets} -n 1", $"topic alter {Offsets} -p 2", $"topic alter {Offsets} -c cleanup.policy=delete",
-            $"config set topic {Offsets} cleanup.policy=compact,delete", $"config unset topic {Offsets} cleanup.policy",
-            $"topic delete {Offsets} --execute", $"kafka-topics --alter --topic {Offsets} --partitions 2",
-            $"kafka-topics --delete --topic {Offsets}", $"kafka-configs --alter --topic {Offsets} --add-config cleanup.policy=delete",
+            $"topic add-partitions {Offsets} -n 1",
+            $"topic alter {Offsets} -p 2",
+            $"topic alter {Offsets} -c cleanup.policy=delete",
+            $"config set topic {Offsets} cleanup.policy=compact,delete",
+            $"config unset topic {Offsets} cleanup.policy",
+            $"topic delete {Offsets} --execute",
+            $"kafka-topics --alter --topic {Offsets} --partitions 2",
+            $"kafka-topics --delete --topic {Offsets}",
+            $"kafka-configs --alter --topic {Offsets} --add-config cleanup.policy=delete",
         ];
         foreach (var line in lines)
         {
@@ -43,10 +49,13 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
     [Fact]
     public async Task Internal_topic_is_never_created_with_settings_that_delete_its_state()
     {
-        const string Transactions = "__transaction_state", Shares = "__share_group_state";
+        const string Transactions = "__transaction_state",
+            Shares = "__share_group_state";
         string[] lines =
         [
-            $"topic create {Transactions}", $"topic create {Shares} -c cleanup.policy=delete", $"kafka-topics --create --topic {Shares}",
+            $"topic create {Transactions}",
+            $"topic create {Shares} -c cleanup.policy=delete",
+            $"kafka-topics --create --topic {Shares}",
         ];
         foreach (var line in lines)
         {
@@ -64,9 +73,9 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
     public async Task Internal_topic_that_a_client_creates_is_compacted()
     {
         await _console.Admin.Topics.CreateAsync(new NewTopic("__transaction_state"));
-        Assert.Contains(
-            await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic("__transaction_state")),
-            entry => entry is { Name: "cleanup.policy", Value: "compact" });
+        Assert.Contains(await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic("__transaction_state")), entry =>
+            entry is { Name: "cleanup.policy", Value: "compact" }
+        );
     }
 
     [Fact]
@@ -91,7 +100,9 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
         var review = await browser.SubmitAsync($"set-topic-config?topic={Offsets}&key=cleanup.policy", "Review", ("value", "delete"));
         Assert.Contains(Consequence, review.Text);
         await browser.Http.PostAsync(
-            $"add-partitions?topic={Offsets}", new FormUrlEncodedContent([new("total", "2"), new("execute", "1")]));
+            $"add-partitions?topic={Offsets}",
+            new FormUrlEncodedContent([new("total", "2"), new("execute", "1")])
+        );
         await AssertUnchangedAsync();
     }
 
@@ -110,9 +121,9 @@ public sealed class InternalTopicGuardTests : IAsyncLifetime
     private async Task AssertUnchangedAsync()
     {
         Assert.Single((await _console.Admin.Topics.DescribeAsync(Offsets)).Partitions);
-        Assert.Contains(
-            await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic(Offsets)),
-            entry => entry is { Name: "cleanup.policy", Value: "compact" });
+        Assert.Contains(await _console.Admin.Configs.DescribeAsync(ConfigResource.Topic(Offsets)), entry =>
+            entry is { Name: "cleanup.policy", Value: "compact" }
+        );
     }
 
     private Task<ShellResult> RunAsync(string line) =>

@@ -13,7 +13,8 @@ public sealed class LogCommandTests(CommandShell shell)
     public async Task Dumped_records_can_be_produced_again()
     {
         var data = shell.Broker.DataDirectory;
-        var result = await shell.RunAsync($"""
+        var result = await shell.RunAsync(
+            $"""
             barnabas topic create lines --partitions 1
             barnabas topic create again --partitions 1
             printf 'k\t\033[31m%0100d\n' 7 | barnabas produce lines -f '%k\t%v' -X compression.type=lz4
@@ -21,7 +22,8 @@ public sealed class LogCommandTests(CommandShell shell)
             barnabas log dump {data}/lines-0 -o jsonl | barnabas produce again -i jsonl
             barnabas consume again --from start --exit -o '%k=%v'
             barnabas log dump {data}/lines-0/partition.metadata | head -2 | tail -1
-            """);
+            """
+        );
         Assert.Equal(
             [
                 $"{data}/lines-0/00000000000000000000.log",
@@ -30,7 +32,8 @@ public sealed class LogCommandTests(CommandShell shell)
                 "k=\u001b[31m" + Value,
                 "version: 0",
             ],
-            result.Lines);
+            result.Lines
+        );
     }
 
     [PeerTheory(Need.Linux)]

@@ -37,11 +37,19 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await _cluster.ExpectAsync("decommission 2 --drain --execute", "node 2: drained");
         await _cluster.ExpectAsync("rebalance --execute", "receives no replicas");
         Assert.All((await Admin.Topics.ListAsync()).SelectMany(topic => topic.Partitions), each => Assert.DoesNotContain(3, each.Replicas));
-        var manual = new NewTopic("manual") { ReplicaAssignment = [[3]] };
+        var manual = new NewTopic("manual")
+        {
+            ReplicaAssignment =
+            [
+                [3],
+            ],
+        };
         Assert.Contains("cordoned", (await Assert.ThrowsAsync<AdminException>(() => Admin.Topics.CreateAsync(manual))).Message);
         var move = new Dictionary<TopicPartition, IReadOnlyList<int>?> { [new("t", 0)] = [3] };
         Assert.Equal(
-            ErrorCode.InvalidReplicaAssignment, (await Assert.ThrowsAsync<AdminException>(() => Admin.Replicas.ReassignAsync(move))).Error);
+            ErrorCode.InvalidReplicaAssignment,
+            (await Assert.ThrowsAsync<AdminException>(() => Admin.Replicas.ReassignAsync(move))).Error
+        );
 
         await PrintedCommands.ApplyAllAsync(drained, Brokers);
         await _cluster.ExpectAsync("reassign t -p 0 --to 3 --execute", "reassigned 1 partition");
@@ -60,11 +68,16 @@ public sealed class MaintenanceTests : IAsyncLifetime
         Assert.Contains(reversal, (await InProcessCommands.RunAsync(["doctor", "-b", Brokers])).Output);
         await PrintedCommands.ApplyAllAsync(reversal, Brokers);
         await WaitForCordonAsync(path);
-        Assert.DoesNotContain(
-            await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)), entry => entry.Name == DecommissionKeys.PreviousCordon);
+        Assert.DoesNotContain(await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)), entry =>
+            entry.Name == DecommissionKeys.PreviousCordon
+        );
 
-        Task WaitForCordonAsync(string value) => UntilAsync(async () => (await Admin.Configs.DescribeAsync(ConfigResource.Broker(3)))
-            .Any(entry => entry.Name == "cordoned.log.dirs" && entry.Value == value));
+        Task WaitForCordonAsync(string value) =>
+            UntilAsync(async () =>
+                (await Admin.Configs.DescribeAsync(ConfigResource.Broker(3))).Any(entry =>
+                    entry.Name == "cordoned.log.dirs" && entry.Value == value
+                )
+            );
     }
 
     [Fact]
@@ -115,8 +128,15 @@ public sealed class MaintenanceTests : IAsyncLifetime
         await using var console = new SeparateConsole(Brokers);
         string[] shown =
         [
-            (await InProcessCommands.RunAsync(
-                ["kafka-topics", "--describe", "--under-replicated-partitions", "--bootstrap-server", Brokers])).Output,
+            (
+                await InProcessCommands.RunAsync([
+                    "kafka-topics",
+                    "--describe",
+                    "--under-replicated-partitions",
+                    "--bootstrap-server",
+                    Brokers,
+                ])
+            ).Output,
             string.Concat((await DiagnoseAsync()).Where(each => each.Contains("under-replicated") || each.Contains("throttle"))),
             string.Concat((await console.Browser.GetAsync("topics")).Rows.Select(row => row[1]).Except(["in sync"])),
         ];
@@ -136,11 +156,18 @@ public sealed class MaintenanceTests : IAsyncLifetime
     {
         await _cluster.CreateTopicAsync("t", "1:2");
         await Admin.Configs.SetAsync(
-            ConfigResource.Broker(2), new Dictionary<string, string?> { ["follower.replication.throttled.rate"] = rate });
+            ConfigResource.Broker(2),
+            new Dictionary<string, string?> { ["follower.replication.throttled.rate"] = rate }
+        );
         await Admin.Configs.SetAsync(
-            ConfigResource.Topic("t"), new Dictionary<string, string?> { ["leader.replication.throttled.replicas"] = replicas });
+            ConfigResource.Topic("t"),
+            new Dictionary<string, string?> { ["leader.replication.throttled.replicas"] = replicas }
+        );
         await _cluster.AssertThrottlesAsync(
-            "t", $"2 follower.replication.throttled.rate={rate}", $"t leader.replication.throttled.replicas={replicas}");
+            "t",
+            $"2 follower.replication.throttled.rate={rate}",
+            $"t leader.replication.throttled.replicas={replicas}"
+        );
         await PrintedCommands.ApplyAllAsync(await FindAsync("throttle", count: 2), Brokers);
         await _cluster.AssertThrottlesAsync("t");
     }
@@ -177,7 +204,14 @@ public sealed class MaintenanceTests : IAsyncLifetime
     {
         var path = Path.Join(_cluster.Nodes.DataDirectory, "plan.json");
         File.WriteAllText(path, $$"""{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":{{replicas}}}]}""");
-        return InProcessCommands.RunAsync(
-            ["kafka-reassign-partitions", "--execute", "--reassignment-json-file", path, "--bootstrap-server", Brokers, .. options]);
+        return InProcessCommands.RunAsync([
+            "kafka-reassign-partitions",
+            "--execute",
+            "--reassignment-json-file",
+            path,
+            "--bootstrap-server",
+            Brokers,
+            .. options,
+        ]);
     }
 }

@@ -14,20 +14,22 @@ public sealed class MigrateCheckTests(CommandShell shell)
     private const string Node = "process.roles=broker,controller\nnode.id=1\ncontroller.listener.names=CONTROLLER\n";
     private const string Loopback = Node + "listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n";
 
-    private const string Blocked = Node + """
-        listeners=PLAINTEXT://:9092,OPEN://kafka-1.example:9094,SASL_SSL://:9095,CONTROLLER://127.0.0.1:9093
-        listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OPEN:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
-        sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512
-        listener.name.sasl_ssl.scram-sha-512.sasl.server.callback.handler.class=com.example.Users
-        ssl.keystore.location=/missing/node.p12
-        ssl.keystore.password=open-sesame
-        open-sesame-continued
-        authorizer.class.name=com.example.Authorizer
-        create.topic.policy.class.name=com.example.Policy
-        group.consumer.assignors=uniform,com.example.Assignor
-        remote.log.storage.system.enable=true
-        num.io.threads=8
-        """;
+    private const string Blocked =
+        Node
+        + """
+            listeners=PLAINTEXT://:9092,OPEN://kafka-1.example:9094,SASL_SSL://:9095,CONTROLLER://127.0.0.1:9093
+            listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OPEN:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+            sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512
+            listener.name.sasl_ssl.scram-sha-512.sasl.server.callback.handler.class=com.example.Users
+            ssl.keystore.location=/missing/node.p12
+            ssl.keystore.password=open-sesame
+            open-sesame-continued
+            authorizer.class.name=com.example.Authorizer
+            create.topic.policy.class.name=com.example.Policy
+            group.consumer.assignors=uniform,com.example.Assignor
+            remote.log.storage.system.enable=true
+            num.io.threads=8
+            """;
 
     [Fact]
     public async Task All_blockers_are_reported_in_one_run_without_secrets()
@@ -36,8 +38,14 @@ public sealed class MigrateCheckTests(CommandShell shell)
         var result = await shell.CallAsync($"migrate check {file} -o json");
         string[] expected =
         [
-            "listener PLAINTEXT has no host", "listener OPEN on kafka-1.example:9094", "GSSAPI (Kerberos)", "com.example.Users",
-            "com.example.Authorizer", "create.topic.policy.class.name", "group.consumer.assignors", "remote.log.storage.system.enable",
+            "listener PLAINTEXT has no host",
+            "listener OPEN on kafka-1.example:9094",
+            "GSSAPI (Kerberos)",
+            "com.example.Users",
+            "com.example.Authorizer",
+            "create.topic.policy.class.name",
+            "group.consumer.assignors",
+            "remote.log.storage.system.enable",
         ];
         var blockers = GetFindings(result, "blocker");
         Assert.All(expected, text => Assert.Single(blockers, blocker => blocker.Contains(text, StringComparison.Ordinal)));
@@ -108,8 +116,15 @@ public sealed class MigrateCheckTests(CommandShell shell)
         await using var node = StoredConfigTests.Format(StoredConfigTests.Tiered("orders", "true"));
         await node.Start();
         Array.ForEach(["orders", "plain"], topic => node.CreateTopic(topic));
-        var result = await InProcessCommands.RunAsync(
-            ["migrate", "check", shell.Save($"{Loopback}log.dirs={node.Data}"), "-b", $"127.0.0.1:{node.Port}", "-o", "json"]);
+        var result = await InProcessCommands.RunAsync([
+            "migrate",
+            "check",
+            shell.Save($"{Loopback}log.dirs={node.Data}"),
+            "-b",
+            $"127.0.0.1:{node.Port}",
+            "-o",
+            "json",
+        ]);
         Assert.Contains("remote.storage.enable=true: orders. ", Assert.Single(GetFindings(result, "blocker")));
         Assert.Empty(GetFindings(result, "skipped"));
     }
@@ -128,7 +143,12 @@ public sealed class MigrateCheckTests(CommandShell shell)
     private static List<string> GetFindings(ShellResult result, string severity)
     {
         using var json = JsonDocument.Parse(result.Output);
-        return [.. json.RootElement.EnumerateArray().Where(row => row.GetProperty("severity").GetString() == severity)
-            .Select(row => row.GetProperty("finding").GetString()!)];
+        return
+        [
+            .. json
+                .RootElement.EnumerateArray()
+                .Where(row => row.GetProperty("severity").GetString() == severity)
+                .Select(row => row.GetProperty("finding").GetString()!),
+        ];
     }
 }

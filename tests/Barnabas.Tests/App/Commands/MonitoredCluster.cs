@@ -17,16 +17,29 @@ internal sealed class MonitoredCluster : IAsyncDisposable
     {
         int[] controllers = [Ports.Take(), Ports.Take(), Ports.Take()];
         int[] bound = [.. controllers.Select((_, index) => proxies?[index].TargetPort ?? Ports.Take())];
-        int[] clients = [.. proxies?.Select(proxy => proxy.Port) ?? bound], peers = [Ports.Take(), Ports.Take(), Ports.Take()];
-        Nodes = [.. Enumerable.Range(0, 3).Select(index => TestNode.With(
-            ["first", "second"], $"node.id={index + 1}",
-            $"listeners=CLIENT://127.0.0.1:{bound[index]},PLAINTEXT://127.0.0.1:{peers[index]},"
-                + $"CONTROLLER://127.0.0.1:{controllers[index]}",
-            $"advertised.listeners=CLIENT://127.0.0.1:{clients[index]},PLAINTEXT://127.0.0.1:{peers[index]}",
-            "listener.security.protocol.map=CLIENT:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
-            $"controller.quorum.bootstrap.servers={string.Join(',', controllers.Select(port => $"127.0.0.1:{port}"))}",
-            "barnabas.http.listen=0", "broker.session.timeout.ms=60000", "offsets.topic.num.partitions=3",
-            "transaction.state.log.num.partitions=3", "share.coordinator.state.topic.num.partitions=3"))];
+        int[] clients = [.. proxies?.Select(proxy => proxy.Port) ?? bound],
+            peers = [Ports.Take(), Ports.Take(), Ports.Take()];
+        Nodes =
+        [
+            .. Enumerable
+                .Range(0, 3)
+                .Select(index =>
+                    TestNode.With(
+                        ["first", "second"],
+                        $"node.id={index + 1}",
+                        $"listeners=CLIENT://127.0.0.1:{bound[index]},PLAINTEXT://127.0.0.1:{peers[index]},"
+                            + $"CONTROLLER://127.0.0.1:{controllers[index]}",
+                        $"advertised.listeners=CLIENT://127.0.0.1:{clients[index]},PLAINTEXT://127.0.0.1:{peers[index]}",
+                        "listener.security.protocol.map=CLIENT:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+                        $"controller.quorum.bootstrap.servers={string.Join(',', controllers.Select(port => $"127.0.0.1:{port}"))}",
+                        "barnabas.http.listen=0",
+                        "broker.session.timeout.ms=60000",
+                        "offsets.topic.num.partitions=3",
+                        "transaction.state.log.num.partitions=3",
+                        "share.coordinator.state.topic.num.partitions=3"
+                    )
+                ),
+        ];
         foreach (var node in Nodes)
         {
             (node.OpensController, node.Disk) = (true, new FaultyDisk(new FileDisk()));
@@ -63,13 +76,14 @@ internal sealed class MonitoredCluster : IAsyncDisposable
     public async Task<List<(string Labels, double Value)>> ScrapeAsync(string metric)
     {
         var pages = await Task.WhenAll(
-            Nodes.Where(node => node.IsUp).Select(async node => await (await GetAsync(node, "metrics")).Content.ReadAsStringAsync()));
+            Nodes.Where(node => node.IsUp).Select(async node => await (await GetAsync(node, "metrics")).Content.ReadAsStringAsync())
+        );
         return
         [
             .. from line in pages.SelectMany(page => page.Split('\n'))
-               where line.StartsWith(metric, StringComparison.Ordinal) && line[metric.Length] is ' ' or '{'
-               let space = line.LastIndexOf(' ')
-               select (line[metric.Length..space], double.Parse(line[space..], CultureInfo.InvariantCulture)),
+            where line.StartsWith(metric, StringComparison.Ordinal) && line[metric.Length] is ' ' or '{'
+            let space = line.LastIndexOf(' ')
+            select (line[metric.Length..space], double.Parse(line[space..], CultureInfo.InvariantCulture)),
         ];
     }
 

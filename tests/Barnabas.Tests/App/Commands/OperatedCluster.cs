@@ -23,7 +23,9 @@ internal sealed class OperatedCluster(EmbeddedCluster nodes) : IAsyncDisposable
         // With one batch per fetch, a low throttle holds a move for minutes. The long session keeps a stalled host from fencing a broker.
         var config = new Dictionary<string, string>(settings)
         {
-            ["replica.fetch.max.bytes"] = "1", ["min.insync.replicas"] = "1", ["broker.session.timeout.ms"] = "60000",
+            ["replica.fetch.max.bytes"] = "1",
+            ["min.insync.replicas"] = "1",
+            ["broker.session.timeout.ms"] = "60000",
             ["auto.leader.rebalance.enable"] = "false",
         };
         return new(await EmbeddedCluster.StartAsync(options: new EmbeddedClusterOptions { Config = config }));
@@ -53,7 +55,8 @@ internal sealed class OperatedCluster(EmbeddedCluster nodes) : IAsyncDisposable
         {
             await Polling.Until(
                 () => result?.Code == code && (result.Output + result.Errors).Contains(expected, StringComparison.Ordinal),
-                async () => result = await RunAsync(line));
+                async () => result = await RunAsync(line)
+            );
         }
         catch (Exception)
         {
@@ -68,8 +71,10 @@ internal sealed class OperatedCluster(EmbeddedCluster nodes) : IAsyncDisposable
         CommandLine.RunAsync(GetArguments(line), TextWriter.Null, interrupt);
 
     /// <summary>Waits until every running broker reports these replicas for a topic.</summary>
-    public Task AssertReplicasAsync(string topic, string assignment) => WaitAsync(topic, partitions =>
-        string.Join(',', partitions.Select(partition => string.Join(':', partition.Replicas))) == assignment);
+    public Task AssertReplicasAsync(string topic, string assignment) =>
+        WaitAsync(topic, partitions =>
+            string.Join(',', partitions.Select(partition => string.Join(':', partition.Replicas))) == assignment
+        );
 
     /// <summary>Waits until the partitions of a topic meet a condition on every running broker.</summary>
     public async Task WaitAsync(string topic, Predicate<IReadOnlyList<PartitionInfo>> condition)
@@ -82,29 +87,37 @@ internal sealed class OperatedCluster(EmbeddedCluster nodes) : IAsyncDisposable
     }
 
     /// <summary>Waits until the throttle settings of a topic and of the running brokers are exactly these.</summary>
-    public Task AssertThrottlesAsync(string topic, params string[] expected) => UntilAsync(async () =>
-    {
-        var found = new List<string>();
-        foreach (var resource in Enumerable.Range(1, 3).Except(Stopped).Select(ConfigResource.Broker).Append(ConfigResource.Topic(topic)))
+    public Task AssertThrottlesAsync(string topic, params string[] expected) =>
+        UntilAsync(async () =>
         {
-            found.AddRange((await Admin.Configs.DescribeAsync(resource))
-                .Where(entry => entry.Source is ConfigSource.Broker or ConfigSource.Topic && entry.Name.Contains("throttled"))
-                .Select(entry => $"{resource.Name} {entry.Name}={entry.Value}"));
-        }
+            var found = new List<string>();
+            foreach (
+                var resource in Enumerable.Range(1, 3).Except(Stopped).Select(ConfigResource.Broker).Append(ConfigResource.Topic(topic))
+            )
+            {
+                found.AddRange(
+                    (await Admin.Configs.DescribeAsync(resource))
+                        .Where(entry => entry.Source is ConfigSource.Broker or ConfigSource.Topic && entry.Name.Contains("throttled"))
+                        .Select(entry => $"{resource.Name} {entry.Name}={entry.Value}")
+                );
+            }
 
-        return found.SequenceEqual(expected);
-    });
+            return found.SequenceEqual(expected);
+        });
 
     public Task StopAsync(int node) => Stopped.Add(node) ? nodes.StopAsync(node) : Task.CompletedTask;
 
     public static async Task UntilAsync(Func<Task<bool>> condition)
     {
         var isMet = await condition();
-        await Polling.Until(() => isMet, async () =>
-        {
-            await Task.Delay(20);
-            isMet = await condition();
-        });
+        await Polling.Until(
+            () => isMet,
+            async () =>
+            {
+                await Task.Delay(20);
+                isMet = await condition();
+            }
+        );
     }
 
     public async ValueTask DisposeAsync()

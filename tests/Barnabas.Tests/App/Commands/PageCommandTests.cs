@@ -35,8 +35,12 @@ public sealed partial class PageCommandTests : IAsyncLifetime
             where file.Path.EndsWith(".md", StringComparison.Ordinal)
             from line in Snippets.In(file.Path, "").Concat(Snippets.In(file.Path, "sh")).SelectMany(Snippets.Commands)
             from call in Call().Matches(line)
-            select (file.Path, Line: line,
-                Fault: CommandLine.FindUsageError([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))]))).ToList();
+            select (
+                file.Path,
+                Line: line,
+                Fault: CommandLine.FindUsageError([.. call.Groups["word"].Captures.Select(word => word.Value.Trim('\''))])
+            )
+        ).ToList();
         Assert.NotEmpty(calls);
         Sources.AssertNone("The program does not take these:", calls.Where(call => call.Fault is not null).Select(call => call.ToString()));
     }

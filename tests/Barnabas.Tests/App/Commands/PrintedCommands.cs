@@ -7,10 +7,11 @@ internal static class PrintedCommands
 {
     /// <summary>Returns the arguments of each command that a text quotes.</summary>
     public static List<string[]> Find(string text) =>
-    [
-        .. Regex.Matches(text, "'barnabas ((?: '[^' ]+'|[^'])+)'")
-            .Select(match => match.Groups[1].Value.Split(' ').Select(word => word.Trim('\'')).ToArray()),
-    ];
+        [
+            .. Regex
+                .Matches(text, "'barnabas ((?: '[^' ]+'|[^'])+)'")
+                .Select(match => match.Groups[1].Value.Split(' ').Select(word => word.Trim('\'')).ToArray()),
+        ];
 
     /// <summary>Runs a command, and runs it again with <c>--execute</c> if it only prints a plan.</summary>
     public static async Task<ShellResult> ApplyAsync(string[] command, string brokers)
@@ -18,7 +19,8 @@ internal static class PrintedCommands
         string[] line = command.Contains("--brokers") ? command : AddOptions(command, "--brokers", brokers);
         var result = await InProcessCommands.RunAsync(line);
         return result.Errors.Contains("Add --execute", StringComparison.Ordinal)
-            ? await InProcessCommands.RunAsync(AddOptions(line, "--execute")) : result;
+            ? await InProcessCommands.RunAsync(AddOptions(line, "--execute"))
+            : result;
     }
 
     /// <summary>Runs every command that a text quotes. Each must succeed.</summary>

@@ -58,8 +58,11 @@ public sealed class ProduceInputTests(CommandShell shell)
     [InlineData(@"-D \0;", "a\nb\0;c", @"null=a\x0ab|null=c")]
     [InlineData("-X transactional.id=produce-input", "a\nb\n", "null=a|null=b")]
     [InlineData("-i jsonl", """{"value":"v","headers":[{"key":"h","value":"1"}],"timestamp":1591012800000}""", "null=v h:1")]
-    [InlineData("-i jsonl", """{"tstype":"create","ts":-1,"broker":1,"headers":["h","1","n",null],"key":null,"payload":"v"}""",
-        "null=v h:1 n:null")]
+    [InlineData(
+        "-i jsonl",
+        """{"tstype":"create","ts":-1,"broker":1,"headers":["h","1","n",null],"key":null,"payload":"v"}""",
+        "null=v h:1 n:null"
+    )]
     [Trait("Category", "Slow")]
     public async Task Options_control_how_input_is_split_into_records(string options, string latin1, string records)
     {

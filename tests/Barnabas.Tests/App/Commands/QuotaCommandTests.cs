@@ -9,7 +9,8 @@ public sealed class QuotaCommandTests(CommandShell shell)
     [PeerFact(Need.Linux)]
     public async Task Quotas_are_set_listed_and_removed()
     {
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             barnabas quota set --user alice producer_byte_rate=1000000 consumer_byte_rate=2000000
             barnabas quota set --user alice --client app producer_byte_rate=500000
             barnabas quota set --client-defaults request_percentage=12.5
@@ -23,7 +24,8 @@ public sealed class QuotaCommandTests(CommandShell shell)
             barnabas quota remove --client-defaults
             barnabas quota remove --ip 127.0.0.9
             barnabas quota list
-            """);
+            """
+        );
         Assert.Equal(
             [
                 "QUOTA               FROM       TO",
@@ -56,7 +58,8 @@ public sealed class QuotaCommandTests(CommandShell shell)
                 "connection_creation_rate     5  -",
                 "USER  CLIENT  IP  QUOTA  VALUE",
             ],
-            result.Lines);
+            result.Lines
+        );
     }
 
     [PeerTheory(Need.Linux)]

@@ -17,21 +17,38 @@ public sealed class RecordTextTests
         {
             var bytes = new byte[random.Next(12)];
             random.NextBytes(bytes);
-            return random.Next(4) switch { 0 => null, 1 => bytes, 2 => Encoding.UTF8.GetBytes("tä\n\"\\\u0001🦜"), _ => [] };
+            return random.Next(4) switch
+            {
+                0 => null,
+                1 => bytes,
+                2 => Encoding.UTF8.GetBytes("tä\n\"\\\u0001🦜"),
+                _ => [],
+            };
         }
 
         for (var i = 0; i < 1000; i++)
         {
             var headers = Enumerable.Range(0, random.Next(3)).Select(_ => KeyValuePair.Create("n\u0000ö", RandomBytes())).ToList();
             var record = new PlainRecord(
-                "t", i, i, random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000), RandomBytes(), RandomBytes(), headers);
+                "t",
+                i,
+                i,
+                random.Next(2) == 0 ? -1 : random.NextInt64(4_000_000_000_000),
+                RandomBytes(),
+                RandomBytes(),
+                headers
+            );
             var line = Capture(output => RecordJson.Write(record, output));
             Assert.Equal(line.Length - 1, line.IndexOf('\n'));
             var read = JsonRecordParser.Parse(Encoding.UTF8.GetBytes(line)).Record;
             Assert.Equal(
-                (ToHex(record.Key), ToHex(record.Value), record.TimestampMs), (ToHex(read.Key), ToHex(read.Value), read.TimestampMs));
-            Assert.Equal(headers.Select(header => (header.Key, ToHex(header.Value))),
-                read.Headers.Select(header => (header.Key, ToHex(header.Value))));
+                (ToHex(record.Key), ToHex(record.Value), record.TimestampMs),
+                (ToHex(read.Key), ToHex(read.Value), read.TimestampMs)
+            );
+            Assert.Equal(
+                headers.Select(header => (header.Key, ToHex(header.Value))),
+                read.Headers.Select(header => (header.Key, ToHex(header.Value)))
+            );
         }
     }
 
@@ -45,7 +62,9 @@ public sealed class RecordTextTests
         Assert.True(RecordTemplate.TryParse(template, out var parsed, out var problem), problem);
         Assert.True(parsed.TryRead(Encoding.UTF8.GetBytes(line), out var record, out problem), problem);
         Assert.Equal(
-            (key, value), (record.Key is { } found ? Encoding.UTF8.GetString(found) : null, Encoding.UTF8.GetString(record.Value!)));
+            (key, value),
+            (record.Key is { } found ? Encoding.UTF8.GetString(found) : null, Encoding.UTF8.GetString(record.Value!))
+        );
         Assert.Equal(line + "\n", Capture(output => parsed.Write(record, output)));
     }
 
@@ -61,8 +80,10 @@ public sealed class RecordTextTests
 
     [Fact]
     public void Terminal_output_escapes_control_characters() =>
-        Assert.Equal("a\\x1b[2J\\x07\\xc2\\x9b\\xff ü\\xe2\\x80\\xae\tb\n", Capture(output =>
-            Terminal.Write([.. "a\u001b[2J\u0007\u009b"u8, 0xff, .. " ü\u202e\tb\n"u8], output)));
+        Assert.Equal(
+            "a\\x1b[2J\\x07\\xc2\\x9b\\xff ü\\xe2\\x80\\xae\tb\n",
+            Capture(output => Terminal.Write([.. "a\u001b[2J\u0007\u009b"u8, 0xff, .. " ü\u202e\tb\n"u8], output))
+        );
 
     [Fact]
     public async Task Line_reader_preserves_every_byte()
@@ -75,7 +96,15 @@ public sealed class RecordTextTests
             lines.Add(line.ToArray());
         }
 
-        Assert.Equal([[1, 0, (byte)'\r'], [], [0xff, .. new byte[200_000]], [5]], lines);
+        Assert.Equal(
+            [
+                [1, 0, (byte)'\r'],
+                [],
+                [0xff, .. new byte[200_000]],
+                [5],
+            ],
+            lines
+        );
     }
 
     private static string? ToHex(byte[]? bytes) => bytes is null ? null : Convert.ToHexString(bytes);

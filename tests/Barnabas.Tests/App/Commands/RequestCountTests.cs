@@ -14,7 +14,8 @@ public sealed class RequestCountTests : IAsyncLifetime
     private const int MaxRequests = 70;
 
     private static readonly bool IsLong = Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1";
-    private static readonly int PartitionCount = IsLong ? 5000 : 100, GroupCount = IsLong ? 1000 : 100;
+    private static readonly int PartitionCount = IsLong ? 5000 : 100,
+        GroupCount = IsLong ? 1000 : 100;
 
     private readonly CountingProxy[] _proxies = [new(), new(), new()];
     private readonly string[] _groups = [.. Enumerable.Range(0, GroupCount).Select(number => $"g{number}")];
@@ -26,18 +27,27 @@ public sealed class RequestCountTests : IAsyncLifetime
         _cluster = await MonitoredCluster.StartAsync(_proxies);
         await _cluster.Admin.Topics.CreateAsync(new NewTopic("big", PartitionCount, 3));
         await using var producer = new Producer<byte[]?, byte[]>(new ProducerOptions { BootstrapServers = _cluster.Brokers });
-        await Task.WhenAll(Enumerable.Range(0, PartitionCount).Select(
-            number => producer.SendAsync(new("big", null, Encoding.UTF8.GetBytes($"v{number}")) { Partition = number }).AsTask()));
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, PartitionCount)
+                .Select(number =>
+                    producer.SendAsync(new("big", null, Encoding.UTF8.GetBytes($"v{number}")) { Partition = number }).AsTask()
+                )
+        );
         foreach (var (number, group) in _groups.Index())
         {
             await _cluster.Admin.Groups.SetOffsetsAsync(
-                group, new Dictionary<TopicPartition, GroupOffset> { [new("big", number)] = new(0) });
+                group,
+                new Dictionary<TopicPartition, GroupOffset> { [new("big", number)] = new(0) }
+            );
         }
 
         foreach (var number in Enumerable.Range(0, GroupCount))
         {
             await _cluster.Admin.ShareGroups.SetOffsetsAsync(
-                $"s{number}", new Dictionary<TopicPartition, long> { [new("big", number)] = 0 });
+                $"s{number}",
+                new Dictionary<TopicPartition, long> { [new("big", number)] = 0 }
+            );
         }
     }
 
@@ -56,15 +66,39 @@ public sealed class RequestCountTests : IAsyncLifetime
         File.WriteAllText(offsets, $$"""{"version":1,"partitions":[{{string.Join(',', entries)}}]}""");
         string[] reads =
         [
-            "doctor", "cluster info", "cluster can-stop 1", "cluster rebalance", "cluster reassign", "cluster elect", "cluster quorum",
-            "cluster reassign big -r 2", "cluster reassign --wait", "topic list", "topic describe big", "topic delete big",
-            "topic trim big --before -1h", "config get topic big", "group list", "group describe g1", "group lag g1", "group lag s1",
-            "group seek g0 --topic big --to start --execute", "txn list", "txn abort --topic big", "schedule list",
-            "kafka-topics --describe", "kafka-get-offsets --topic big", "kafka-log-dirs --describe",
-            "kafka-configs --describe --entity-type groups", "kafka-configs --describe --entity-type topics",
-            "kafka-leader-election --election-type preferred --all-topic-partitions", "kafka-reassign-partitions --list",
-            "kafka-consumer-groups --list", "kafka-consumer-groups --describe --all-groups --verbose",
-            "kafka-consumer-groups --describe --all-groups --members", "kafka-consumer-groups --describe --all-groups --state",
+            "doctor",
+            "cluster info",
+            "cluster can-stop 1",
+            "cluster rebalance",
+            "cluster reassign",
+            "cluster elect",
+            "cluster quorum",
+            "cluster reassign big -r 2",
+            "cluster reassign --wait",
+            "topic list",
+            "topic describe big",
+            "topic delete big",
+            "topic trim big --before -1h",
+            "config get topic big",
+            "group list",
+            "group describe g1",
+            "group lag g1",
+            "group lag s1",
+            "group seek g0 --topic big --to start --execute",
+            "txn list",
+            "txn abort --topic big",
+            "schedule list",
+            "kafka-topics --describe",
+            "kafka-get-offsets --topic big",
+            "kafka-log-dirs --describe",
+            "kafka-configs --describe --entity-type groups",
+            "kafka-configs --describe --entity-type topics",
+            "kafka-leader-election --election-type preferred --all-topic-partitions",
+            "kafka-reassign-partitions --list",
+            "kafka-consumer-groups --list",
+            "kafka-consumer-groups --describe --all-groups --verbose",
+            "kafka-consumer-groups --describe --all-groups --members",
+            "kafka-consumer-groups --describe --all-groups --state",
             "kafka-consumer-groups --reset-offsets --all-groups --all-topics --to-latest --dry-run",
             $"kafka-delete-records --offset-json-file {offsets}",
         ];
@@ -75,9 +109,22 @@ public sealed class RequestCountTests : IAsyncLifetime
 
         string[] pages =
         [
-            "", "topics", "topic?topic=big", "topic-groups?topic=big", "groups", "groups?q=s", "group?group=g0", "group?group=s0",
-            "cluster", "broker?broker=1", "reassignments", "transactions", "record?topic=big&partition=0&offset=0", "search?topic=big",
-            "search?topic=big&from=oldest&filter=absent", "export?topic=big",
+            "",
+            "topics",
+            "topic?topic=big",
+            "topic-groups?topic=big",
+            "groups",
+            "groups?q=s",
+            "group?group=g0",
+            "group?group=s0",
+            "cluster",
+            "broker?broker=1",
+            "reassignments",
+            "transactions",
+            "record?topic=big&partition=0&offset=0",
+            "search?topic=big",
+            "search?topic=big&from=oldest&filter=absent",
+            "export?topic=big",
         ];
         foreach (var page in pages)
         {
@@ -94,9 +141,12 @@ public sealed class RequestCountTests : IAsyncLifetime
         await RunAsync("topic purge big --execute");
         TopicPartition[] partitions = [.. Enumerable.Range(0, PartitionCount).Select(number => new TopicPartition("big", number))];
         Assert.All((await _cluster.Admin.Topics.GetBeginningOffsetsAsync(partitions)).Values, start => Assert.Equal(1, start));
-        await CountAsync("purge-topic", async () => Assert.Contains(
-            "Deleted the records",
-            (await console.Browser.SubmitAsync("purge-topic?topic=big", "Delete records", ("confirmation", "big"))).Text));
+        await CountAsync("purge-topic", async () =>
+            Assert.Contains(
+                "Deleted the records",
+                (await console.Browser.SubmitAsync("purge-topic?topic=big", "Delete records", ("confirmation", "big"))).Text
+            )
+        );
         await RunAsync($"group delete {string.Join(' ', _groups)}");
         await RunAsync("kafka-consumer-groups --delete --all-groups");
         Assert.DoesNotContain(await _cluster.Admin.Groups.ListAsync(), group => group.Kind != GroupKind.Share);
@@ -105,11 +155,13 @@ public sealed class RequestCountTests : IAsyncLifetime
 
     // The doctor may find a problem of the host.
     private Task RunAsync(string line) => CountAsync(line, async () =>
-    {
-        var result = await _cluster.RunAsync(line);
-        Assert.True(
-            result.Code == 0 || (line == "doctor" && !result.Output.Contains("unknown")), $"{line}: {result.Errors}{result.Output}");
-    });
+        {
+            var result = await _cluster.RunAsync(line);
+            Assert.True(
+                result.Code == 0 || (line == "doctor" && !result.Output.Contains("unknown")),
+                $"{line}: {result.Errors}{result.Output}"
+            );
+        });
 
     private async Task CountAsync(string name, Func<Task> operation)
     {

@@ -26,20 +26,25 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     public async Task Mistakes_fail_with_advice_and_create_no_topic()
     {
         var input = _shell.Save("x");
-        foreach (var (line, message) in new[]
-        {
-            ("schedule create a --target ordres", "--target ordres: there is no such topic; did you mean 'orders'?"),
-            ("schedule create a --target orders --check-topic orders.check", "did you mean 'orders.checks'?"),
-            ("schedule create a --target b --delay 30", "--delay 30: expected a duration"),
-            ("schedule create a --target a", "need different, non-empty names"),
-            ("schedule list orders", "'orders' is an ordinary topic, not a schedule topic; did you mean 'orders.later'?"),
-            ("schedule list orders.latr", "did you mean 'orders.later'?"),
-            ("schedule list unrelated", "create it with 'barnabas schedule create unrelated --target TOPIC'"),
-            ("schedule list --state held", "--state selects records, so it needs a schedule topic"),
-            ("schedule cancel orders.checks x --execute", "is an ordinary topic"),
-            ($"produce orders.later {input} -H barnabas.delay.ms=30m", "INVALID_RECORD (record 0 of 1: barnabas.delay.ms must be a number"),
-            ($"produce orders {input} -H barnabas.delay.ms=5", "is the target of a schedule topic"),
-        })
+        foreach (
+            var (line, message) in new[]
+            {
+                ("schedule create a --target ordres", "--target ordres: there is no such topic; did you mean 'orders'?"),
+                ("schedule create a --target orders --check-topic orders.check", "did you mean 'orders.checks'?"),
+                ("schedule create a --target b --delay 30", "--delay 30: expected a duration"),
+                ("schedule create a --target a", "need different, non-empty names"),
+                ("schedule list orders", "'orders' is an ordinary topic, not a schedule topic; did you mean 'orders.later'?"),
+                ("schedule list orders.latr", "did you mean 'orders.later'?"),
+                ("schedule list unrelated", "create it with 'barnabas schedule create unrelated --target TOPIC'"),
+                ("schedule list --state held", "--state selects records, so it needs a schedule topic"),
+                ("schedule cancel orders.checks x --execute", "is an ordinary topic"),
+                (
+                    $"produce orders.later {input} -H barnabas.delay.ms=30m",
+                    "INVALID_RECORD (record 0 of 1: barnabas.delay.ms must be a number"
+                ),
+                ($"produce orders {input} -H barnabas.delay.ms=5", "is the target of a schedule topic"),
+            }
+        )
         {
             var result = await _shell.CallAsync(line);
             Assert.Equal(1, result.Code);
@@ -66,7 +71,9 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         await using var admin = _shell.CreateAdmin();
         List<ScheduledRecord> left = [];
         await Polling.Until(
-            () => left.Count == 1, async Task () => left = await admin.Schedules.ListRecordsAsync("orders.later").ToListAsync());
+            () => left.Count == 1,
+            async Task () => left = await admin.Schedules.ListRecordsAsync("orders.later").ToListAsync()
+        );
         Assert.Equal("d"u8.ToArray(), left[0].Name);
         Assert.StartsWith("2 c=", Assert.Single(await _shell.ReadAllAsync("orders", withPartition: true)));
     }
@@ -98,13 +105,15 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     {
         await _shell.SucceedAsync("config set broker all min.insync.replicas=2");
         await _shell.SucceedAsync(
-            "config set topic orders min.insync.replicas=1 unclean.leader.election.enable=true barnabas.flush.on.ack=true");
+            "config set topic orders min.insync.replicas=1 unclean.leader.election.enable=true barnabas.flush.on.ack=true"
+        );
         await _shell.SucceedAsync("schedule create orders.later --target orders");
         await using var admin = _shell.CreateAdmin();
         var settings = await admin.Configs.DescribeAsync(ConfigResource.Topic("orders.later"));
         Assert.Superset(
             new HashSet<string> { "min.insync.replicas=2", "unclean.leader.election.enable=false", "barnabas.flush.on.ack=true" },
-            settings.Select(each => $"{each.Name}={each.Value}").ToHashSet());
+            settings.Select(each => $"{each.Name}={each.Value}").ToHashSet()
+        );
     }
 
     [Theory]
@@ -133,9 +142,13 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         Assert.Contains("it matched 1 record", output);
         await WaitForParkedAsync();
 
-        Task WaitForParkedAsync(params string[] names) => OperatedCluster.UntilAsync(async () =>
-            (await admin.Schedules.ListRecordsAsync("orders.later", new() { State = ScheduledRecordState.Parked }).ToListAsync())
-                .Select(record => Encoding.UTF8.GetString(record.Name!)).Order().SequenceEqual(names));
+        Task WaitForParkedAsync(params string[] names) =>
+            OperatedCluster.UntilAsync(async () =>
+                (await admin.Schedules.ListRecordsAsync("orders.later", new() { State = ScheduledRecordState.Parked }).ToListAsync())
+                    .Select(record => Encoding.UTF8.GetString(record.Name!))
+                    .Order()
+                    .SequenceEqual(names)
+            );
     }
 
     [Fact]
@@ -164,7 +177,8 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
             var count = -1;
             return Polling.Until(
                 () => count == expected,
-                async Task () => count = await admin.Schedules.ListRecordsAsync("orders.later", new() { State = state }).CountAsync());
+                async Task () => count = await admin.Schedules.ListRecordsAsync("orders.later", new() { State = state }).CountAsync()
+            );
         }
     }
 
@@ -173,16 +187,22 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     public async Task Export_is_lossless_and_an_import_keeps_due_times_and_states()
     {
         await _shell.SucceedAsync("schedule create copy --target orders --check-topic orders.checks");
-        await _shell.SucceedAsync($"produce orders.later -i jsonl --keep-partitions {_shell.Save("""
+        await _shell.SucceedAsync(
+            $"produce orders.later -i jsonl --keep-partitions {_shell.Save("""
             {"partition":0,"keyBase64":"/wA=","valueBase64":"gA==","headers":[{"name":"h","valueBase64":"/g=="},{"name":"h","value":null}]}
             {"partition":1,"key":"\u001b[31m","value":"a\nb","headers":{"barnabas.action":"hold","barnabas.delay.level":"18"}}
             {"partition":2,"key":"007","value":null,"headers":{"barnabas.delay.ms":"10000000"}}
-            """)}");
-        var lines = (await _shell.RunAsync("""
-            barnabas schedule list orders.later -o jsonl | barnabas produce copy -i jsonl --keep-partitions
-            barnabas schedule list orders.later
-            barnabas schedule list copy -o json
-            """)).Lines;
+            """)}"
+        );
+        var lines = (
+            await _shell.RunAsync(
+                """
+                barnabas schedule list orders.later -o jsonl | barnabas produce copy -i jsonl --keep-partitions
+                barnabas schedule list orders.later
+                barnabas schedule list copy -o json
+                """
+            )
+        ).Lines;
         Assert.Matches(@"Z  waiting  \\xff\\x00 +0 +0 +0  \\x80$", lines[1]);
         Assert.Matches(@"Z  held     \\x1b\[31m +1 +0 +\d  a\\x0ab$", lines[2]);
         Assert.Matches("Z  waiting  007 +2 +0 +0  -$", lines[3]);
@@ -192,9 +212,14 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         await using var admin = _shell.CreateAdmin();
         Assert.Equal(await DescribeAsync("orders.later"), await DescribeAsync("copy"));
 
-        ValueTask<List<string>> DescribeAsync(string topic) => admin.Schedules.ListRecordsAsync(topic).Select(record =>
-            $"{record.Partition.Partition} {record.DueTime:O} {record.State} {Hex(record.Key)} {Hex(record.Value)} "
-            + string.Join(',', record.Headers.Where(header => header.Key == "h").Select(header => Hex(header.Value)))).ToListAsync();
+        ValueTask<List<string>> DescribeAsync(string topic) =>
+            admin
+                .Schedules.ListRecordsAsync(topic)
+                .Select(record =>
+                    $"{record.Partition.Partition} {record.DueTime:O} {record.State} {Hex(record.Key)} {Hex(record.Value)} "
+                    + string.Join(',', record.Headers.Where(header => header.Key == "h").Select(header => Hex(header.Value)))
+                )
+                .ToListAsync();
 
         static string Hex(byte[]? bytes) => bytes is null ? "null" : Convert.ToHexString(bytes);
     }
@@ -204,12 +229,14 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     public async Task Long_listing_is_limited_by_count_and_ends_quietly_at_a_closed_pipe()
     {
         await _shell.SucceedAsync($"produce orders.later -p 0 {_shell.Save(string.Join('\n', Enumerable.Range(0, 10_001)))}");
-        var result = await _shell.RunAsync("""
+        var result = await _shell.RunAsync(
+            """
             barnabas schedule list orders.later -n 2 -o jsonl | wc -l
             barnabas schedule list orders.later | grep -c waiting
             { barnabas schedule list orders.later -o jsonl || echo $? > code; } | head -1 | wc -l
             cat code
-            """);
+            """
+        );
         Assert.Equal(["2", "10001", "1", "141"], result.Lines);
         Assert.Empty(result.Errors);
     }
@@ -222,12 +249,18 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         await using var admin = _shell.CreateAdmin();
         var isWaiting = true;
         await Polling.Until(
-            () => !isWaiting, async Task () => isWaiting = await admin.Schedules.ListRecordsAsync("orders.later").AnyAsync());
-        var lines = (await _shell.RunAsync($"""
-            cp -r {_shell.Broker.DataDirectory}/orders.later-0 .
-            barnabas log verify orders.later-0
-            barnabas log dump orders.later-0 -o jsonl
-            """)).Lines;
+            () => !isWaiting,
+            async Task () => isWaiting = await admin.Schedules.ListRecordsAsync("orders.later").AnyAsync()
+        );
+        var lines = (
+            await _shell.RunAsync(
+                $"""
+                cp -r {_shell.Broker.DataDirectory}/orders.later-0 .
+                barnabas log verify orders.later-0
+                barnabas log dump orders.later-0 -o jsonl
+                """
+            )
+        ).Lines;
         Assert.StartsWith("""{"topic":"orders.later","partition":0,"offset":0,""", lines[0]);
         Assert.Matches("""journal":"Release","to":"target",.*"originalOffsets":\[0\]}$""", lines[1]);
         Assert.EndsWith("""journal":"Done","outcome":"Sent"}""", lines[2]);
@@ -240,22 +273,32 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
     public async Task Listing_needs_only_Read_and_denials_name_the_permissions()
     {
         var sasl = $"127.0.0.1:{Ports.Take()}";
-        await using var broker = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions
-        {
-            Config = new Dictionary<string, string>
+        await using var broker = await EmbeddedBroker.StartAsync(
+            new EmbeddedBrokerOptions
             {
-                ["listeners"] = $"PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://{sasl},CONTROLLER://127.0.0.1:0",
-                ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512", ["super.users"] = "User:ANONYMOUS",
-                ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-            },
-        });
-        var (input, bob) = (_shell.Save("v"),
-            _shell.Save("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret"));
-        foreach (var line in new[]
-        {
-            "schedule create later --target now --delay 1h", $"produce later {input} -k a", $"produce plain {input}",
-            "acl add User:bob Read,Write topic:later", "acl add User:bob Read topic:plain",
-        })
+                Config = new Dictionary<string, string>
+                {
+                    ["listeners"] = $"PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://{sasl},CONTROLLER://127.0.0.1:0",
+                    ["sasl.enabled.mechanisms"] = "SCRAM-SHA-512",
+                    ["super.users"] = "User:ANONYMOUS",
+                    ["authorizer.class.name"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+                },
+            }
+        );
+        var (input, bob) = (
+            _shell.Save("v"),
+            _shell.Save("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\nsasl.username=bob\nsasl.password=secret")
+        );
+        foreach (
+            var line in new[]
+            {
+                "schedule create later --target now --delay 1h",
+                $"produce later {input} -k a",
+                $"produce plain {input}",
+                "acl add User:bob Read,Write topic:later",
+                "acl add User:bob Read topic:plain",
+            }
+        )
         {
             var result = await InProcessCommands.RunAsync([.. line.Split(' '), "-b", broker.BootstrapServers]);
             Assert.True(result.Code == 0, result.Errors);
@@ -276,15 +319,14 @@ public sealed class ScheduleCommandTests : IAsyncLifetime
         Assert.Contains("Write permission on its target", (await RunAsBobAsync("schedule cancel later a --execute")).Errors);
         Assert.Contains("needs Create on topic:other", (await RunAsBobAsync("schedule create other --target plain")).Errors);
 
-        await admin.Acls.AddAsync(
-        [
+        await admin.Acls.AddAsync([
             new(AclResource.Topic, "later", "User:bob", AclOperation.DescribeConfigs),
             new(AclResource.Topic, "now", "User:bob", AclOperation.Describe),
         ]);
         await OperatedCluster.UntilAsync(async () => (await reader.Topics.ListAsync()).Any(topic => topic.Name == "now"));
-        Assert.Contains(
-            await new ScheduleDiagnosis(reader, default).RunAsync(),
-            finding => finding.IsUnknown && finding.Message.Contains("needs DescribeConfigs on topic:now", StringComparison.Ordinal));
+        Assert.Contains(await new ScheduleDiagnosis(reader, default).RunAsync(), finding =>
+            finding.IsUnknown && finding.Message.Contains("needs DescribeConfigs on topic:now", StringComparison.Ordinal)
+        );
 
         Task<ShellResult> RunAsBobAsync(string line) =>
             InProcessCommands.RunAsync([.. line.Split(' '), "-b", sasl, "--command-config", bob]);

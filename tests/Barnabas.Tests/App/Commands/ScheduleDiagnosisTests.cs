@@ -35,17 +35,21 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
         Assert.Empty(await DiagnoseAsync());
         await SendAsync("barnabas.delay.ms", "1000");
         Assert.Matches(
-            @"^the releases of later-1 are \d+ days overdue, because their leader, broker 1, ", Assert.Single(await DiagnoseAsync()));
+            @"^the releases of later-1 are \d+ days overdue, because their leader, broker 1, ",
+            Assert.Single(await DiagnoseAsync())
+        );
 
         await DeleteAsync("orders");
         Assert.EndsWith(
             "overdue, because the target orders does not exist: run 'barnabas topic create orders --partitions 2'",
-            Assert.Single(await DiagnoseAsync()));
+            Assert.Single(await DiagnoseAsync())
+        );
 
         await _admin.Topics.CreateAsync(new NewTopic("orders", 1));
         Assert.Matches(
             "^the releases of later-1 are .* only 1 of 2 partitions: run 'barnabas topic alter orders --partitions 2'$",
-            Assert.Single(await DiagnoseAsync()));
+            Assert.Single(await DiagnoseAsync())
+        );
     }
 
     [Fact]
@@ -56,7 +60,8 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
         Assert.Equal(1, result.Code);
         Assert.StartsWith(
             "the checks of later-0, later-1 are blocked, because the check topic checks does not exist",
-            Assert.Single(await DiagnoseAsync()));
+            Assert.Single(await DiagnoseAsync())
+        );
     }
 
     [Fact]
@@ -66,13 +71,18 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
         Assert.StartsWith("the checks of later-1 are ", Assert.Single(await DiagnoseAsync()));
 
         var isParked = false;
-        await Polling.Until(() => isParked, async () =>
-        {
-            _time.Advance(TimeSpan.FromSeconds(5));
-            isParked = await _admin.Schedules.ListRecordsAsync("later", new() { State = ScheduledRecordState.Parked }).AnyAsync();
-        });
+        await Polling.Until(
+            () => isParked,
+            async () =>
+            {
+                _time.Advance(TimeSpan.FromSeconds(5));
+                isParked = await _admin.Schedules.ListRecordsAsync("later", new() { State = ScheduledRecordState.Parked }).AnyAsync();
+            }
+        );
         Assert.Matches(
-            "^later has 1 parked record, .* 'barnabas schedule list later --state parked'", Assert.Single(await DiagnoseAsync()));
+            "^later has 1 parked record, .* 'barnabas schedule list later --state parked'",
+            Assert.Single(await DiagnoseAsync())
+        );
     }
 
     [Fact]
@@ -97,9 +107,12 @@ public sealed class ScheduleDiagnosisTests : IAsyncLifetime
     private async Task SendAsync(string header, string value)
     {
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _broker.BootstrapServers });
-        await producer.SendAsync(new ProduceRecord<string, string>("later", "key", "value")
-        {
-            Partition = 1, Headers = [new(header, Encoding.UTF8.GetBytes(value))],
-        });
+        await producer.SendAsync(
+            new ProduceRecord<string, string>("later", "key", "value")
+            {
+                Partition = 1,
+                Headers = [new(header, Encoding.UTF8.GetBytes(value))],
+            }
+        );
     }
 }

@@ -16,18 +16,21 @@ public sealed class TransactionCommandTests(CommandShell shell)
     {
         await shell.RunAsync("barnabas topic create paid");
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "till" });
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "till" }
+        );
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync("paid", "k", "v");
 
-        var result = await shell.RunAsync("""
+        var result = await shell.RunAsync(
+            """
             barnabas txn list -o jsonl | grep till
             barnabas txn describe till -o jsonl
             barnabas txn abort till
             barnabas txn list -o jsonl | grep -o 'till.*Ongoing'
             barnabas txn abort till --execute > done
             barnabas topic describe paid > seen
-            """);
+            """
+        );
         Assert.Matches("""^{"transaction":"till","state":"Ongoing","producer":\d+,"openSince":"20.*Z","partitions":1}$""", result.Lines[0]);
         Assert.Matches("""^{"topic":"paid","partition":0,"firstOffset":0,"lastWritten":"20.*Z"}$""", result.Lines[1]);
         Assert.Matches("^paid +0 +0 +20", result.Lines[3]);
@@ -38,7 +41,9 @@ public sealed class TransactionCommandTests(CommandShell shell)
         Assert.Equal((1, ""), (again.Code, again.Output));
         Assert.Contains("till has no open transaction", again.Errors);
         Assert.Contains(
-            "there is no transactional ID 'tilll'; did you mean 'till'?", (await shell.RunAsync("barnabas txn describe tilll")).Errors);
+            "there is no transactional ID 'tilll'; did you mean 'till'?",
+            (await shell.RunAsync("barnabas txn describe tilll")).Errors
+        );
     }
 
     [PeerFact(Need.Linux)]
@@ -46,20 +51,32 @@ public sealed class TransactionCommandTests(CommandShell shell)
     {
         await shell.RunAsync("barnabas topic create lost");
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "known" });
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = "known" }
+        );
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync("lost", "k", "by right");
         using (var client = new WireClient(shell.Broker.Port))
         {
             var batch = PartitionServer.Batch(
-                new BatchOptions { ProducerId = 4711, ProducerEpoch = 3, BaseSequence = 0, IsTransactional = true }, "stray");
+                new BatchOptions
+                {
+                    ProducerId = 4711,
+                    ProducerEpoch = 3,
+                    BaseSequence = 0,
+                    IsTransactional = true,
+                },
+                "stray"
+            );
             var response = client.Call<ProduceResponse>(
                 new ProduceRequest
                 {
-                    TransactionalId = "stray", Acks = -1, TimeoutMs = 30_000,
+                    TransactionalId = "stray",
+                    Acks = -1,
+                    TimeoutMs = 30_000,
                     TopicData = [new() { Name = "lost", PartitionData = [new() { Index = 0, Records = batch }] }],
                 },
-                9);
+                9
+            );
             Assert.Equal(ErrorCode.None, response.Responses[0].PartitionResponses[0].ErrorCode);
         }
 

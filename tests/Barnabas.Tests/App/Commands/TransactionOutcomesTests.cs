@@ -16,7 +16,8 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
     {
         var topic = await shell.CreateTopicAsync();
         await using var producer = new Producer<string, string>(
-            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic });
+            new ProducerOptions { BootstrapServers = shell.Broker.BootstrapServers, TransactionalId = topic }
+        );
         foreach (var commits in (bool[])[false, true, true])
         {
             await using var transaction = await producer.BeginTransactionAsync();
@@ -28,13 +29,16 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
         var path = Path.Join(shell.Broker.DataDirectory, $"{topic}-0", "00000000000000000000.log");
         using var file = new BatchFile(new FileDisk().Open(path, FileOpen.Read));
         using var stream = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-        var batches = Enumerable.Range(0, 4).Select(_ =>
-        {
-            Assert.True(file.MoveNext());
-            var bytes = new byte[file.NextPosition - file.Position];
-            stream.ReadExactly(bytes);
-            return (file.Header, Bytes: bytes);
-        }).ToList();
+        var batches = Enumerable
+            .Range(0, 4)
+            .Select(_ =>
+            {
+                Assert.True(file.MoveNext());
+                var bytes = new byte[file.NextPosition - file.Position];
+                stream.ReadExactly(bytes);
+                return (file.Header, Bytes: bytes);
+            })
+            .ToList();
         Assert.Equal((RecordJson.Aborted, null), FindOutcomes());
         batches[1].Bytes[^1] ^= 1;
         Assert.Equal((RecordJson.Unresolved, null), FindOutcomes());
@@ -42,7 +46,9 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
         (string?, string?) FindOutcomes()
         {
             var outcomes = new TransactionOutcomes(
-                batches.Select(batch => new FileDisk().Open(shell.Save(batch.Bytes), FileOpen.Read)), default);
+                batches.Select(batch => new FileDisk().Open(shell.Save(batch.Bytes), FileOpen.Read)),
+                default
+            );
             return (outcomes.Find(batches[0].Header), outcomes.Find(batches[2].Header));
         }
     }

@@ -44,7 +44,9 @@ public sealed class LocalClusterStarterTests : IDisposable
             {
                 using var client = new TestClient(address);
                 var topic = Polling.Retry(
-                    () => GetTopic(client), found => found.Partitions.Count == 0 || found.Partitions[0].IsrNodes.Count < 3);
+                    () => GetTopic(client),
+                    found => found.Partitions.Count == 0 || found.Partitions[0].IsrNodes.Count < 3
+                );
                 Assert.Equal((1, 3), (topic.Partitions.Count, topic.Partitions[0].ReplicaNodes.Count));
             }
 
@@ -75,8 +77,11 @@ public sealed class LocalClusterStarterTests : IDisposable
         var victim = GetChildren(process).First(id => File.ReadAllText($"/proc/{id}/cmdline").Contains("node.id=2\0"));
         SendSignal("KILL", victim);
         Assert.Equal(
-            "warn", (await WaitForMessage(process, "node 2 exited on signal 9; restarting it in 1 s while the other nodes keep running"))
-            .GetProperty("level").GetString());
+            "warn",
+            (await WaitForMessage(process, "node 2 exited on signal 9; restarting it in 1 s while the other nodes keep running"))
+                .GetProperty("level")
+                .GetString()
+        );
         await WaitForMessage(process, "node 2 is ready again");
 
         // A node that is terminated individually does not wait for the other nodes.
@@ -123,8 +128,8 @@ public sealed class LocalClusterStarterTests : IDisposable
     }
 
     // The first request creates the topic, because automatic topic creation is enabled.
-    private static MetadataResponse.MetadataResponseTopic GetTopic(TestClient client) => client.Call<MetadataResponse>(
-        new MetadataRequest { Topics = [new() { Name = "t" }], AllowAutoTopicCreation = true }, 12).Topics[0];
+    private static MetadataResponse.MetadataResponseTopic GetTopic(TestClient client) =>
+        client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }], AllowAutoTopicCreation = true }, 12).Topics[0];
 
     private static IPEndPoint[] GetClientAddresses(JsonElement ready) =>
         [.. ready.GetProperty("clients").EnumerateArray().Select(address => IPEndPoint.Parse(address.GetString()!))];

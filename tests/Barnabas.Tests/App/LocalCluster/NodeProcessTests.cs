@@ -31,9 +31,11 @@ public sealed class NodeProcessTests
     [PeerFact(Need.Linux)]
     public async Task Node_log_is_forwarded_with_the_node_id()
     {
-        var (node, output) = CreateNode("""
+        var (node, output) = CreateNode(
+            """
             echo '{"level":"warn","source":"storage","message":"the disk is slow","fault":"it waits"}'; echo 'no json'; exit 1
-            """);
+            """
+        );
         await node.RunAsync().WaitAsync(TimeSpan.FromSeconds(60));
         Assert.Contains("warn  node 2, storage: the disk is slow: it waits\n", output());
         Assert.Contains("warn  node 2, output: no json\n", output());
@@ -56,11 +58,14 @@ public sealed class NodeProcessTests
         var output = new MemoryStream();
         var launch = new ProcessStartInfo("/bin/sh", ["-c", script])
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         var node = new LocalClusterNode(2, new HostAndPort("127.0.0.1", 1), 2, new Dictionary<string, string>());
         var log = new OperatorLog(output, isJson: false, LogLevel.Info);
-        return (new NodeProcess(node, launch, log) { RestartDelay = TimeSpan.FromMilliseconds(1) },
-            () => System.Text.Encoding.UTF8.GetString(output.ToArray()));
+        return (new NodeProcess(node, launch, log) { RestartDelay = TimeSpan.FromMilliseconds(1) }, () =>
+            System.Text.Encoding.UTF8.GetString(output.ToArray())
+        );
     }
 }

@@ -35,8 +35,7 @@ public sealed class ServiceManagerTests : IDisposable
         do
         {
             line = (await program.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!;
-        }
-        while (!line.Contains("cannot send READY=1 to the service manager", StringComparison.Ordinal));
+        } while (!line.Contains("cannot send READY=1 to the service manager", StringComparison.Ordinal));
         using var kill = Programs.Start("kill", ["-TERM", program.Id.ToString()]);
         await program.WaitForExitAsync().WaitAsync(Timeout);
         Assert.Equal(0, program.ExitCode);

@@ -9,10 +9,23 @@ public sealed class StartOptionsTests
     public void All_options_can_be_combined()
     {
         var start = Parse(
-            "server.properties", "--data", "d", "--listen=127.0.0.1:1", "--config", "a=b=c", "--config=e=f", "--config=g=", "--verbose",
-            "--quiet", "--insecure-allow-public", "--strict");
-        Assert.Equal(("server.properties", "d", "127.0.0.1:1", true, true, true, true),
-            (start.File, start.Data, start.Listen, start.Verbose, start.Quiet, start.AllowPublic, start.IsStrict));
+            "server.properties",
+            "--data",
+            "d",
+            "--listen=127.0.0.1:1",
+            "--config",
+            "a=b=c",
+            "--config=e=f",
+            "--config=g=",
+            "--verbose",
+            "--quiet",
+            "--insecure-allow-public",
+            "--strict"
+        );
+        Assert.Equal(
+            ("server.properties", "d", "127.0.0.1:1", true, true, true, true),
+            (start.File, start.Data, start.Listen, start.Verbose, start.Quiet, start.AllowPublic, start.IsStrict)
+        );
         Assert.Equal([new("a", "b=c"), new("e", "f"), new("g", "")], start.Settings!);
     }
 
@@ -48,8 +61,19 @@ public sealed class StartOptionsTests
     public void Arguments_round_trip_to_a_node_of_a_local_cluster()
     {
         var start = Parse(
-            "--config", "a=b=c", "a file", "--verbose", "--quiet", "--insecure-allow-public", "--strict", "--data=d", "--listen", "1",
-            "--nodes", "3");
+            "--config",
+            "a=b=c",
+            "a file",
+            "--verbose",
+            "--quiet",
+            "--insecure-allow-public",
+            "--strict",
+            "--data=d",
+            "--listen",
+            "1",
+            "--nodes",
+            "3"
+        );
         Assert.Equal(3, start.Nodes);
         var member = Parse([StartArguments.MemberOption, .. start.ToCommandLine()]);
         Assert.Equal(start.Settings!, member.Settings!);
@@ -92,8 +116,10 @@ public sealed class StartOptionsTests
     [InlineData("start has no option --lisen; did you mean --listen?", "--lisen")]
     [InlineData("start has no option -data; did you mean --data?", "-data", "d")]
     [InlineData("start has no option --override; did you mean --config?", "--override", "a=b")]
-    [InlineData("start has no option --log.retention.ms; set a configuration key with --config log.retention.ms=VALUE",
-        "--log.retention.ms=5")]
+    [InlineData(
+        "start has no option --log.retention.ms; set a configuration key with --config log.retention.ms=VALUE",
+        "--log.retention.ms=5"
+    )]
     [InlineData("start has no option --bogus; the options are --data, --listen", "--bogus")]
     [InlineData("start takes one properties file, but got one.properties and two.properties", "one.properties", "two.properties")]
     [InlineData("an argument is empty; check for an unset shell variable", "")]

@@ -15,7 +15,8 @@ public sealed class StartupErrorsTests
         Assert.Equal(
             "cannot listen on 127.0.0.1:9092: the port is in use; stop the process that uses the port, "
                 + "or choose another with --listen HOST:PORT",
-            StartupErrors.Explain(inUse));
+            StartupErrors.Explain(inUse)
+        );
         Assert.Contains("the disk is full", StartupErrors.Explain(new IOException("write x", 28)));
         Assert.Contains("write permission", StartupErrors.Explain(new IOException("mkdir x", 13)));
         Assert.Contains("read-only", StartupErrors.Explain(new IOException("mkdir x", 30)));

@@ -24,11 +24,11 @@ public sealed class StopSignalTests : IDisposable
     [Trait("Category", "Slow")]
     public async Task Running_broker_shuts_down_cleanly(string signals)
     {
-        using var process =
-            Run(DefaultSignalCommand[0], [.. DefaultSignalCommand[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]);
-        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal))
-        {
-        }
+        using var process = Run(
+            DefaultSignalCommand[0],
+            [.. DefaultSignalCommand[1..], "start", "--listen", "127.0.0.1:0", "--data", Data]
+        );
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal)) { }
 
         // A closed terminal also stops accepting output.
         process.StandardOutput.Close();
@@ -42,9 +42,7 @@ public sealed class StopSignalTests : IDisposable
     public async Task SIGHUP_is_ignored_under_nohup()
     {
         using var process = Run("nohup", ProgramTests.Program, "start", "--listen", "127.0.0.1:0", "--data", Data);
-        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal))
-        {
-        }
+        while (!(await process.StandardOutput.ReadLineAsync().WaitAsync(Timeout))!.Contains("\"ready\"", StringComparison.Ordinal)) { }
 
         Assert.False(HandlesSignal($"{process.Id}", signal: 1));
         SendSignal("HUP", process.Id);
@@ -103,8 +101,19 @@ public sealed class StopSignalTests : IDisposable
         for (var delayMs = 0; delayMs < 200; delayMs += 20)
         {
             using var container = Run(
-                "unshare", "--pid", "--fork", "--kill-child", "env", "BARNABAS_BUILD=managed", _folder.At("barnabas"),
-                "start", "--listen", "127.0.0.1:0", "--data", Data);
+                "unshare",
+                "--pid",
+                "--fork",
+                "--kill-child",
+                "env",
+                "BARNABAS_BUILD=managed",
+                _folder.At("barnabas"),
+                "start",
+                "--listen",
+                "127.0.0.1:0",
+                "--data",
+                Data
+            );
             try
             {
                 var first = "";
@@ -121,9 +130,15 @@ public sealed class StopSignalTests : IDisposable
         }
     }
 
-    private static Process Run(string program, params string[] arguments) => Programs.Start(
-        new ProcessStartInfo(
-            program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true })!;
+    private static Process Run(string program, params string[] arguments) =>
+        Programs.Start(
+            new ProcessStartInfo(program, arguments)
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+                RedirectStandardInput = true,
+            }
+        )!;
 
     private static bool HandlesSignal(string process, int signal)
     {

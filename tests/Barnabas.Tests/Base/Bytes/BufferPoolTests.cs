@@ -82,20 +82,23 @@ public sealed class BufferPoolTests
     {
         var pool = new BufferPool(256, 8);
         var conflicts = 0;
-        var threads = Enumerable.Range(1, 4).Select(mark => new Thread(() =>
-        {
-            for (var i = 0; i < 50_000; i++)
+        var threads = Enumerable
+            .Range(1, 4)
+            .Select(mark => new Thread(() =>
             {
-                var lease = pool.Rent();
-                lease.Span.Fill((byte)mark);
-                if (lease.Span.IndexOfAnyExcept((byte)mark) >= 0)
+                for (var i = 0; i < 50_000; i++)
                 {
-                    Interlocked.Increment(ref conflicts);
-                }
+                    var lease = pool.Rent();
+                    lease.Span.Fill((byte)mark);
+                    if (lease.Span.IndexOfAnyExcept((byte)mark) >= 0)
+                    {
+                        Interlocked.Increment(ref conflicts);
+                    }
 
-                lease.Release();
-            }
-        })).ToList();
+                    lease.Release();
+                }
+            }))
+            .ToList();
         threads.ForEach(thread => thread.Start());
         Assert.All(threads, thread => Assert.True(thread.Join(Polling.Limit)));
         Assert.Equal(0, conflicts);

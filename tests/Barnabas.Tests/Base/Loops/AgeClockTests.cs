@@ -5,9 +5,11 @@ namespace Barnabas.Tests.Base.Loops;
 /// <summary>Checks that a wall clock jump does not expire data early.</summary>
 public sealed class AgeClockTests
 {
-    private const long DayMs = 86_400_000, MinuteMs = 60_000;
+    private const long DayMs = 86_400_000,
+        MinuteMs = 60_000;
     private readonly AgeClock _clock = new(wallMs: 1_000_000, monotonicUs: 5_000_000);
-    private long _wallMs = 1_000_000, _monotonicUs = 5_000_000;
+    private long _wallMs = 1_000_000,
+        _monotonicUs = 5_000_000;
 
     [Fact]
     public void Follows_a_steadily_advancing_wall_clock()

@@ -53,14 +53,16 @@ public sealed class LoopTests
         var loop = new Loop("loop", host, new ManualLoopClock());
         var log = new List<string>();
         loop.TurnEnd = () => log.Add("end");
-        loop.PostOrRun(new ActionTask(() =>
-        {
-            Assert.True(loop.IsOwned);
-            log.Add("first");
-            loop.PostOrRun(new ActionTask(() => log.Add("nested")));
-            loop.Post(new ActionTask(() => log.Add("posted")));
-            log.Add("first done");
-        }));
+        loop.PostOrRun(
+            new ActionTask(() =>
+            {
+                Assert.True(loop.IsOwned);
+                log.Add("first");
+                loop.PostOrRun(new ActionTask(() => log.Add("nested")));
+                loop.Post(new ActionTask(() => log.Add("posted")));
+                log.Add("first done");
+            })
+        );
         Assert.Equal(["first", "first done", "nested", "posted", "end"], log);
         Assert.False(loop.IsOwned);
         Assert.Empty(host.Scheduled);
@@ -78,11 +80,13 @@ public sealed class LoopTests
         var clock = new ManualLoopClock();
         var loop = new Loop("loop", new QueueHost(), clock);
         var seenUs = 0L;
-        loop.PostOrRun(new ActionTask(() =>
-        {
-            clock.MonotonicUs = 5_000_000;
-            loop.Post(new ActionTask(() => seenUs = loop.NowUs));
-        }));
+        loop.PostOrRun(
+            new ActionTask(() =>
+            {
+                clock.MonotonicUs = 5_000_000;
+                loop.Post(new ActionTask(() => seenUs = loop.NowUs));
+            })
+        );
         Assert.Equal(5_000_000, seenUs);
     }
 
@@ -159,29 +163,32 @@ public sealed class LoopTests
         var loops = Enumerable.Range(0, 3).Select(i => new Loop($"loop-{i}", group.Io[i % group.Io.Count], SystemClock.Instance)).ToArray();
         var states = loops.Select(loop => new LoopState(loop, Posters)).ToArray();
         using var done = new CountdownEvent(Posters * TasksPerPoster);
-        var threads = Enumerable.Range(0, Posters).Select(poster => new Thread(() =>
-        {
-            var random = new Randomness((ulong)poster);
-            var next = new int[loops.Length];
-            for (var i = 0; i < TasksPerPoster; i++)
+        var threads = Enumerable
+            .Range(0, Posters)
+            .Select(poster => new Thread(() =>
             {
-                var target = random.Next(loops.Length);
-                var number = next[target]++;
-                var task = new ActionTask(() =>
+                var random = new Randomness((ulong)poster);
+                var next = new int[loops.Length];
+                for (var i = 0; i < TasksPerPoster; i++)
                 {
-                    states[target].Enter(poster, number);
-                    done.Signal();
-                });
-                if (runInline)
-                {
-                    loops[target].PostOrRun(task);
+                    var target = random.Next(loops.Length);
+                    var number = next[target]++;
+                    var task = new ActionTask(() =>
+                    {
+                        states[target].Enter(poster, number);
+                        done.Signal();
+                    });
+                    if (runInline)
+                    {
+                        loops[target].PostOrRun(task);
+                    }
+                    else
+                    {
+                        loops[target].Post(task);
+                    }
                 }
-                else
-                {
-                    loops[target].Post(task);
-                }
-            }
-        })).ToList();
+            }))
+            .ToList();
         threads.ForEach(thread => thread.Start());
         Assert.All(threads, thread => Assert.True(thread.Join(Polling.Limit)));
         Assert.True(done.Wait(Polling.Limit));
@@ -217,12 +224,14 @@ public sealed class LoopTests
                 var delayUs = 1_000 + (i * 97 % 20_000);
                 var timer = new ActionTimer(() => done.Signal());
                 var cancelled = new ActionTimer(() => throw new InvalidOperationException("was cancelled"));
-                loop.Post(new ActionTask(() =>
-                {
-                    loop.Timers.Set(timer, loop.NowUs + delayUs);
-                    loop.Timers.Set(cancelled, loop.NowUs + 500);
-                    loop.Timers.Cancel(cancelled);
-                }));
+                loop.Post(
+                    new ActionTask(() =>
+                    {
+                        loop.Timers.Set(timer, loop.NowUs + delayUs);
+                        loop.Timers.Set(cancelled, loop.NowUs + 500);
+                        loop.Timers.Cancel(cancelled);
+                    })
+                );
             }
 
             Assert.True(done.Wait(Polling.Limit));
@@ -239,11 +248,13 @@ public sealed class LoopTests
         {
             for (var i = 0; i < 2; i++)
             {
-                pool.Post(new ActionTask(() =>
-                {
-                    started.Signal();
-                    gate.Wait(Polling.Limit);
-                }));
+                pool.Post(
+                    new ActionTask(() =>
+                    {
+                        started.Signal();
+                        gate.Wait(Polling.Limit);
+                    })
+                );
             }
 
             Assert.True(started.Wait(Polling.Limit));

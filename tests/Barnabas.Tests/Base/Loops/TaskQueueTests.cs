@@ -32,16 +32,19 @@ public sealed class TaskQueueTests
         const int Posters = 4;
         const int TasksPerPoster = 50_000;
         var queue = new TaskQueue();
-        var threads = Enumerable.Range(0, Posters).Select(poster => new Thread(() =>
-        {
-            for (var i = 0; i < TasksPerPoster; i++)
+        var threads = Enumerable
+            .Range(0, Posters)
+            .Select(poster => new Thread(() =>
             {
-                queue.Post(new NumberedTask(poster, i));
-            }
-        })).ToList();
+                for (var i = 0; i < TasksPerPoster; i++)
+                {
+                    queue.Post(new NumberedTask(poster, i));
+                }
+            }))
+            .ToList();
         threads.ForEach(thread => thread.Start());
         var next = new int[Posters];
-        for (var taken = 0; taken < Posters * TasksPerPoster;)
+        for (var taken = 0; taken < Posters * TasksPerPoster; )
         {
             if (queue.Take() is NumberedTask task)
             {
@@ -61,8 +64,6 @@ public sealed class TaskQueueTests
 
         public int Number => number;
 
-        public override void Run()
-        {
-        }
+        public override void Run() { }
     }
 }

@@ -40,5 +40,6 @@ public sealed class AuthorizationConfigTests
 
     private static BrokerConfig CreateConfig(params string[] settings) =>
         BrokerConfig.FromSettings(
-            settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])));
+            settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1]))
+        );
 }

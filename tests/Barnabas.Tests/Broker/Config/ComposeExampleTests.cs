@@ -19,24 +19,37 @@ public sealed class ComposeExampleTests : IDisposable
     {
         var authority = new TestCertificateAuthority();
         var trusted = X509Certificate2.CreateFromPem(authority.Pem);
-        foreach (var (name, store) in (ReadOnlySpan<(string, X509Certificate2Collection)>)[("key", [authority.Issue(), trusted]),
-            ("trust", [trusted])])
+        foreach (
+            var (name, store) in (ReadOnlySpan<(string, X509Certificate2Collection)>)
+                [("key", [authority.Issue(), trusted]), ("trust", [trusted])]
+        )
         {
             File.WriteAllBytes(_folder.At($"{name}.jks"), store.ExportPkcs12(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password));
         }
 
         File.WriteAllText(_folder.At("password"), Password + "\n");
-        File.WriteAllText(_folder.At("jaas.conf"),
+        File.WriteAllText(
+            _folder.At("jaas.conf"),
             "// Users of the broker\nKafkaServer {\n  org.apache.kafka.common.security.plain.PlainLoginModule "
-            + $"required\n  username=\"node\"\n  password=\"{Password}\"\n  user_node=\"{Password}\";\n}};\n");
+                + $"required\n  username=\"node\"\n  password=\"{Password}\"\n  user_node=\"{Password}\";\n}};\n"
+        );
     }
 
-    public static TheoryData<string, string> Examples => new()
-    {
-        { "single", "PLAINTEXT" }, { "single", "SSL" }, { "single", "SASL_PLAINTEXT" }, { "file", "SSL" },
-        { "combined", "PLAINTEXT" }, { "combined", "SSL" }, { "combined", "SASL_PLAINTEXT" }, { "dynamic", "PLAINTEXT" },
-        { "isolated", "PLAINTEXT" }, { "isolated", "SSL" }, { "isolated", "SASL_PLAINTEXT" },
-    };
+    public static TheoryData<string, string> Examples =>
+        new()
+        {
+            { "single", "PLAINTEXT" },
+            { "single", "SSL" },
+            { "single", "SASL_PLAINTEXT" },
+            { "file", "SSL" },
+            { "combined", "PLAINTEXT" },
+            { "combined", "SSL" },
+            { "combined", "SASL_PLAINTEXT" },
+            { "dynamic", "PLAINTEXT" },
+            { "isolated", "PLAINTEXT" },
+            { "isolated", "SSL" },
+            { "isolated", "SASL_PLAINTEXT" },
+        };
 
     [Theory]
     [MemberData(nameof(Examples))]
@@ -50,10 +63,12 @@ public sealed class ComposeExampleTests : IDisposable
             _ => ["broker,controller", "broker,controller", "broker,controller"],
         };
         int[] voters = [.. roles.Where(role => role != "broker").Select(_ => Ports.Take())];
-        var configs =
-            roles.Select((role, i) => Load(Variables(i + 1, role, protocol, voters, layout == "dynamic"), layout == "file")).ToList();
+        var configs = roles
+            .Select((role, i) => Load(Variables(i + 1, role, protocol, voters, layout == "dynamic"), layout == "file"))
+            .ToList();
         var nodes = await Task.WhenAll(
-            configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeOptions { Config = config }))))
+                configs.Select(config => Task.Run(() => BrokerNode.StartAsync(new BrokerNodeOptions { Config = config })))
+            )
             .WaitAsync(Polling.Limit);
         try
         {
@@ -69,10 +84,12 @@ public sealed class ComposeExampleTests : IDisposable
     [Fact]
     public void Secret_variables_name_files_in_the_secrets_folder_and_override_the_plain_variables()
     {
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Environment = [new("KAFKA_SSL_KEYSTORE_FILENAME", "broker.jks"), new("KAFKA_SSL_KEYSTORE_LOCATION", "/other.jks")],
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Environment = [new("KAFKA_SSL_KEYSTORE_FILENAME", "broker.jks"), new("KAFKA_SSL_KEYSTORE_LOCATION", "/other.jks")],
+            }
+        );
         Assert.Equal("/etc/kafka/secrets/broker.jks", config.Text("ssl.keystore.location"));
     }
 
@@ -83,7 +100,8 @@ public sealed class ComposeExampleTests : IDisposable
         var warnings = new List<string>();
         ConfigLoader.Load(new ConfigInputs { Environment = environment }, warnings.Add);
         var error = Assert.Throws<StartupException>(() =>
-            ConfigLoader.Load(new ConfigInputs { Environment = [.. environment, new("KAFKA_LISTENERS", "SSL://127.0.0.1:0")] }));
+            ConfigLoader.Load(new ConfigInputs { Environment = [.. environment, new("KAFKA_LISTENERS", "SSL://127.0.0.1:0")] })
+        );
         Assert.Equal(error.Message, Assert.Single(warnings));
         Assert.StartsWith("environment variable KAFKA_SSL_KEY_CREDENTIALS: cannot read the password", error.Message);
         Assert.DoesNotContain("hunter2", error.Message);
@@ -103,14 +121,23 @@ public sealed class ComposeExampleTests : IDisposable
             ["KAFKA_LOG_DIRS"] = _folder.At($"data-{id}"),
             ["KAFKA_LISTENERS"] = string.Join(',', controller),
             ["KAFKA_CONTROLLER_LISTENER_NAMES"] = "CONTROLLER",
-            [isDynamic ? "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS" : "KAFKA_CONTROLLER_QUORUM_VOTERS"] =
-                string.Join(',', voters.Select((port, i) => $"{(isDynamic ? "" : $"{i + 1}@")}127.0.0.1:{port}")),
+            [isDynamic ? "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS" : "KAFKA_CONTROLLER_QUORUM_VOTERS"] = string.Join(
+                ',',
+                voters.Select((port, i) => $"{(isDynamic ? "" : $"{i + 1}@")}127.0.0.1:{port}")
+            ),
             ["KAFKA_INTER_BROKER_LISTENER_NAME"] = internalListener,
             ["KAFKA_GROUP_INITIAL_REBALANCE_DELAY_MS"] = "0",
         };
-        foreach (var name in (string[])["OFFSETS_TOPIC_REPLICATION_FACTOR", "TRANSACTION_STATE_LOG_MIN_ISR",
-            "TRANSACTION_STATE_LOG_REPLICATION_FACTOR",
-            "SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR", "SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR"])
+        foreach (
+            var name in (string[])
+                [
+                    "OFFSETS_TOPIC_REPLICATION_FACTOR",
+                    "TRANSACTION_STATE_LOG_MIN_ISR",
+                    "TRANSACTION_STATE_LOG_REPLICATION_FACTOR",
+                    "SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR",
+                    "SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR",
+                ]
+        )
         {
             variables[$"KAFKA_{name}"] = "1";
         }
@@ -155,31 +182,44 @@ public sealed class ComposeExampleTests : IDisposable
             return ConfigLoader.Load(new ConfigInputs { Environment = variables });
         }
 
-        File.WriteAllLines(_folder.At("server.properties"),
-        [
-            "process.roles=broker", $"ssl.keystore.location={_folder.At("key.jks")}", $"ssl.truststore.location={_folder.At("trust.jks")}",
-            $"ssl.keystore.password={Password}", $"ssl.key.password={Password}", $"ssl.truststore.password={Password}",
-        ]);
-        return ConfigLoader.Load(new ConfigInputs
-        {
-            File = _folder.At("server.properties"), Environment = variables.Where(variable => !ImageSecrets.Contains(variable.Key)),
-        });
+        File.WriteAllLines(
+            _folder.At("server.properties"),
+            [
+                "process.roles=broker",
+                $"ssl.keystore.location={_folder.At("key.jks")}",
+                $"ssl.truststore.location={_folder.At("trust.jks")}",
+                $"ssl.keystore.password={Password}",
+                $"ssl.key.password={Password}",
+                $"ssl.truststore.password={Password}",
+            ]
+        );
+        return ConfigLoader.Load(
+            new ConfigInputs
+            {
+                File = _folder.At("server.properties"),
+                Environment = variables.Where(variable => !ImageSecrets.Contains(variable.Key)),
+            }
+        );
     }
 
     private async Task ProduceAsync(string address, string protocol)
     {
         var options = new ProducerOptions { BootstrapServers = address };
         options.Set("security.protocol", protocol);
-        options.SetAll(protocol switch
-        {
-            "SSL" =>
-            [
-                new("ssl.keystore.location", _folder.At("key.jks")), new("ssl.keystore.password", Password),
-                new("ssl.truststore.location", _folder.At("trust.jks")), new("ssl.truststore.password", Password),
-            ],
-            "SASL_PLAINTEXT" => [new("sasl.mechanism", "PLAIN"), new("sasl.username", "node"), new("sasl.password", Password)],
-            _ => [],
-        });
+        options.SetAll(
+            protocol switch
+            {
+                "SSL" =>
+                [
+                    new("ssl.keystore.location", _folder.At("key.jks")),
+                    new("ssl.keystore.password", Password),
+                    new("ssl.truststore.location", _folder.At("trust.jks")),
+                    new("ssl.truststore.password", Password),
+                ],
+                "SASL_PLAINTEXT" => [new("sasl.mechanism", "PLAIN"), new("sasl.username", "node"), new("sasl.password", Password)],
+                _ => [],
+            }
+        );
         await using var producer = new Producer<string, string>(options);
         await producer.SendAsync("orders", "key", "value");
     }

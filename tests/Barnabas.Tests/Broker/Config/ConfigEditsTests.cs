@@ -14,12 +14,15 @@ public sealed class ConfigEditsTests
     [Theory]
     [InlineData("foo", "1", ErrorCode.InvalidConfig, "Unknown topic config name: foo")]
     [InlineData("barnabas.x", "1", ErrorCode.InvalidConfig, "Unknown topic config name: barnabas.x")]
-    [InlineData("segment.bytes", "100", ErrorCode.InvalidConfig,
-        "Invalid value 100 for configuration segment.bytes: Use 1048576 or more")]
+    [InlineData("segment.bytes", "100", ErrorCode.InvalidConfig, "Invalid value 100 for configuration segment.bytes: Use 1048576 or more")]
     [InlineData("internal.segment.bytes", "5", ErrorCode.None, null)]
     [InlineData("retention.ms", null, ErrorCode.InvalidRequest, "retention.ms has no value. Give one, or delete the key.")]
-    [InlineData("remote.storage.enable", "true", ErrorCode.InvalidConfig,
-        "remote.storage.enable=true needs tiered storage, which this broker does not provide. Set it to false.")]
+    [InlineData(
+        "remote.storage.enable",
+        "true",
+        ErrorCode.InvalidConfig,
+        "remote.storage.enable=true needs tiered storage, which this broker does not provide. Set it to false."
+    )]
     public void Topic_config_is_validated_as_in_Kafka(string name, string? value, ErrorCode code, string? message)
     {
         var result = ConfigEdits.Topic(Config, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
@@ -29,19 +32,30 @@ public sealed class ConfigEditsTests
     [Theory]
     [InlineData("num.io.threads", "0", "Invalid value 0 for configuration num.io.threads: Use 1 or more")]
     [InlineData("node.id", "5", "node.id is read only at startup. Set it in the configuration file and restart the node.")]
-    [InlineData("ssl.keystore.type", "JKS",
-        "A running broker changes ssl.keystore.type for one listener at a time. Set listener.name.LISTENER.ssl.keystore.type instead.")]
+    [InlineData(
+        "ssl.keystore.type",
+        "JKS",
+        "A running broker changes ssl.keystore.type for one listener at a time. Set listener.name.LISTENER.ssl.keystore.type instead."
+    )]
     [InlineData("log.retention.ms", "0", "log.retention.ms is 0. Use a positive duration, or -1 to keep records forever.")]
-    [InlineData("num.io.threads", "1000",
-        "num.io.threads cannot go from 8 to 1000 in one step. Each change may at most double it.")]
-    [InlineData("listeners", "PLAINTEXT://127.0.0.1:1", "listeners is read only at startup. Set it in the configuration file and "
-        + "restart the node.")]
-    [InlineData("listener.security.protocol.map", "A:PLAINTEXT",
-        "listener.security.protocol.map is read only at startup. Set it in the configuration file and restart the node.")]
+    [InlineData("num.io.threads", "1000", "num.io.threads cannot go from 8 to 1000 in one step. Each change may at most double it.")]
+    [InlineData(
+        "listeners",
+        "PLAINTEXT://127.0.0.1:1",
+        "listeners is read only at startup. Set it in the configuration file and " + "restart the node."
+    )]
+    [InlineData(
+        "listener.security.protocol.map",
+        "A:PLAINTEXT",
+        "listener.security.protocol.map is read only at startup. Set it in the configuration file and restart the node."
+    )]
     [InlineData("metric.reporters", "a.B", "metric.reporters names the unavailable class a.B. Remove that class.")]
-    [InlineData("listener.name.plaintext.ssl.client.auth", "required",
+    [InlineData(
+        "listener.name.plaintext.ssl.client.auth",
+        "required",
         "listener.name.plaintext.ssl.client.auth is required, but there is no TLS listener "
-        + "with that name, so no client would be asked for a certificate")]
+            + "with that name, so no client would be asked for a certificate"
+    )]
     [InlineData("listener.name.plaintext.ssl.client.auth", "none", null)]
     [InlineData("max.connections", "0", "max.connections is 0, which would reject all connections; set it to 1 or more")]
     [InlineData("num.io.threads", "9", null)]
@@ -53,10 +67,8 @@ public sealed class ConfigEditsTests
     }
 
     [Theory]
-    [InlineData("consumer.session.timeout.ms", "1",
-        "consumer.session.timeout.ms is 1. Use 45000 to 60000.")]
-    [InlineData("consumer.heartbeat.interval.ms", "15001",
-        "consumer.heartbeat.interval.ms is 15001. Use 5000 to 15000.")]
+    [InlineData("consumer.session.timeout.ms", "1", "consumer.session.timeout.ms is 1. Use 45000 to 60000.")]
+    [InlineData("consumer.heartbeat.interval.ms", "15001", "consumer.heartbeat.interval.ms is 15001. Use 5000 to 15000.")]
     [InlineData("foo", "1", "Unknown group config name: foo")]
     [InlineData("consumer.session.timeout.ms", "50000", null)]
     public void Group_config_must_be_within_the_broker_limits(string name, string value, string? message)
@@ -83,7 +95,8 @@ public sealed class ConfigEditsTests
         var rejected = Topic(None, "retention.ms", ConfigChangeKind.Append, "1");
         Assert.Equal(
             (ErrorCode.InvalidConfig, "retention.ms holds a single value, so APPEND does not apply. Set the whole value instead."),
-            (rejected.Error, rejected.Message));
+            (rejected.Error, rejected.Message)
+        );
     }
 
     [Fact]
@@ -105,15 +118,21 @@ public sealed class ConfigEditsTests
     [Fact]
     public void Conflicting_values_are_rejected()
     {
-        var result = ConfigEdits.Topic(Config, None,
-        [
-            new ConfigChange("min.compaction.lag.ms", ConfigChangeKind.Set, "5"),
-            new ConfigChange("max.compaction.lag.ms", ConfigChangeKind.Set, "4"),
-        ]);
+        var result = ConfigEdits.Topic(
+            Config,
+            None,
+            [
+                new ConfigChange("min.compaction.lag.ms", ConfigChangeKind.Set, "5"),
+                new ConfigChange("max.compaction.lag.ms", ConfigChangeKind.Set, "4"),
+            ]
+        );
         Assert.Equal(ErrorCode.InvalidConfig, result.Error);
     }
 
     private static ConfigOutcome Topic(
-        IEnumerable<KeyValuePair<string, string>> current, string name, ConfigChangeKind operation, string? value) =>
-        ConfigEdits.Topic(Config, current, [new ConfigChange(name, operation, value)]);
+        IEnumerable<KeyValuePair<string, string>> current,
+        string name,
+        ConfigChangeKind operation,
+        string? value
+    ) => ConfigEdits.Topic(Config, current, [new ConfigChange(name, operation, value)]);
 }

@@ -19,8 +19,18 @@ public sealed class ConfigLoaderTests : IDisposable
         var config = ConfigLoader.Load(new ConfigInputs { User = user, Tls = tls });
         Assert.Equal((listeners, tls), (config.Text("listeners"), config.Text("ssl.keystore.location")));
         Assert.Equal((user is not null, user is null ? "" : $"User:{user}"), (config.Authorization.IsEnabled, config.Text("super.users")));
-        Assert.False(ConfigLoader.Load(
-            new ConfigInputs { User = user, Tls = tls, Flags = [new("authorizer.class.name", "")] }).Authorization.IsEnabled);
+        Assert.False(
+            ConfigLoader
+                .Load(
+                    new ConfigInputs
+                    {
+                        User = user,
+                        Tls = tls,
+                        Flags = [new("authorizer.class.name", "")],
+                    }
+                )
+                .Authorization.IsEnabled
+        );
     }
 
     [Fact]
@@ -38,7 +48,8 @@ public sealed class ConfigLoaderTests : IDisposable
     [Fact]
     public void Stock_single_node_file_loads_unchanged()
     {
-        var config = Load("""
+        var config = Load(
+            """
             process.roles=broker,controller
             node.id=1
             controller.quorum.bootstrap.servers=localhost:9093
@@ -63,7 +74,8 @@ public sealed class ConfigLoaderTests : IDisposable
             log.retention.hours=168
             log.segment.bytes=1073741824
             log.retention.check.interval.ms=300000
-            """);
+            """
+        );
         var client = config.Listeners[0];
         Assert.Equal("127.0.0.1:9092", client.Bind.ToString());
         Assert.True(client.IsRestrictedToLoopback);
@@ -76,12 +88,14 @@ public sealed class ConfigLoaderTests : IDisposable
     public void Precedence_is_flags_then_environment_then_file_then_defaults()
     {
         var file = Write("num.partitions=2\nlog.retention.ms=20\nmessage.max.bytes=200");
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            File = file,
-            Environment = Pairs("KAFKA_LOG_RETENTION_MS=30", "KAFKA_MESSAGE_MAX_BYTES=300", "PATH=x", "KAFKA_HEAP_OPTS=-Xmx1G"),
-            Flags = Pairs("message.max.bytes=400"),
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                File = file,
+                Environment = Pairs("KAFKA_LOG_RETENTION_MS=30", "KAFKA_MESSAGE_MAX_BYTES=300", "PATH=x", "KAFKA_HEAP_OPTS=-Xmx1G"),
+                Flags = Pairs("message.max.bytes=400"),
+            }
+        );
         var topics = config.TopicDefaults.Log;
         Assert.Equal((2, 30, 400), (config.Logs.Partitions, topics.RetentionMs, topics.MaxMessageBytes));
         Assert.Equal(8, config.Int("num.io.threads"));
@@ -92,27 +106,38 @@ public sealed class ConfigLoaderTests : IDisposable
     [Theory]
     [InlineData("# x\n\nnum.io.threads=0", "line 3: Invalid value 0 for configuration num.io.threads: Use 1 or more")]
     [InlineData("process.roles=broker", "line 1: process.roles is 'broker'")]
-    [InlineData("process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2",
-        "line 2: listener PLAINTEXT is a client listener")]
     [InlineData(
-        "process.roles=controller", "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller")]
+        "process.roles=controller\nlisteners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:2",
+        "line 2: listener PLAINTEXT is a client listener"
+    )]
+    [InlineData(
+        "process.roles=controller",
+        "the defaults: listener PLAINTEXT is a client listener, but this node is a dedicated controller"
+    )]
     [InlineData("broker.id=-1", "line 1: node.id is -1; set it to 0 or more")]
     [InlineData("cordoned.log.dirs=/elsewhere", "line 1: Cannot cordon /elsewhere: not a log directory")]
     [InlineData("process.roles=brokr", "process.roles does not accept 'brokr'. Choose from broker, controller")]
     [InlineData(
-        "controller.quorum.voters=2@a:1,3@b:1", "line 1: this node is a controller, but controller.quorum.voters does not include it")]
+        "controller.quorum.voters=2@a:1,3@b:1",
+        "line 1: this node is a controller, but controller.quorum.voters does not include it"
+    )]
     [InlineData("controller.quorum.voters=1@a:1,b:1", "line 1: controller.quorum.voters: 'b:1' is not id@host:port")]
     [InlineData("listeners=PLAINTEXT", "line 1: listeners: 'PLAINTEXT' is not NAME://host:port")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,PLAINTEXT://127.0.0.1:2", "contains PLAINTEXT twice")]
     [InlineData("listeners=PLAINTEXT://127.0.0.1:1,CONTROLLER://127.0.0.1:1", "have the same address")]
     [InlineData("listeners=CONTROLLER://127.0.0.1:1", "has no client listener")]
     [InlineData("listeners=FOO://127.0.0.1:1", "listener FOO has no security protocol")]
-    [InlineData("listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required",
-        "ssl.client.auth is required, but no listener uses the protocol SSL")]
+    [InlineData(
+        "listeners=PLAINTEXT://127.0.0.1:1\nssl.client.auth=required",
+        "ssl.client.auth is required, but no listener uses the protocol SSL"
+    )]
     [InlineData("listener.name.plaintext.ssl.client.auth=requested", "no TLS listener with that name")]
     [InlineData("listeners=SSL://0.0.0.0:1\nssl.client.auth=requested", "would be reachable from other hosts without authentication")]
-    [InlineData("listeners=PLAINTEXT://0.0.0.0:1", "would be reachable from other hosts without authentication; use a loopback address, "
-        + "SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true)")]
+    [InlineData(
+        "listeners=PLAINTEXT://0.0.0.0:1",
+        "would be reachable from other hosts without authentication; use a loopback address, "
+            + "SASL_SSL, SSL with ssl.client.auth=required, or --insecure-allow-public (barnabas.insecure.allow.public=true)"
+    )]
     [InlineData("advertised.listeners=PLAINTEXT://0.0.0.0:1", "clients cannot connect to")]
     [InlineData("advertised.listeners=OTHER://a:1", "advertised.listeners refers to OTHER")]
     [InlineData("inter.broker.listener.name=OTHER", "inter.broker.listener.name refers to OTHER")]
@@ -130,26 +155,36 @@ public sealed class ConfigLoaderTests : IDisposable
 
     [Fact]
     public void Invalid_flag_is_reported() =>
-        Assert.StartsWith("--config: Invalid value x",
-            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(Pairs("num.partitions=x"))).Message);
+        Assert.StartsWith(
+            "--config: Invalid value x",
+            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(Pairs("num.partitions=x"))).Message
+        );
 
     [Fact]
     public void Overridden_values_are_not_validated()
     {
         var file = Write("num.partitions=x\nlog.dirs=/a,");
         var config = ConfigLoader.Load(
-            new ConfigInputs { File = file, Environment = Pairs("KAFKA_NUM_PARTITIONS=2"), Data = _folder.Path });
+            new ConfigInputs
+            {
+                File = file,
+                Environment = Pairs("KAFKA_NUM_PARTITIONS=2"),
+                Data = _folder.Path,
+            }
+        );
         Assert.Equal(2, config.Logs.Partitions);
     }
 
     [Fact]
     public void Listener_and_plugin_keys_are_recognized_by_prefix()
     {
-        var config = Load("""
+        var config = Load(
+            """
             listener.name.client.ssl.keystore.location=/a
             listener.name.client.scram-sha-256.sasl.login.class=b
             rlmm.config.x=1
-            """);
+            """
+        );
         Assert.Equal("/a", config.Static["listener.name.client.ssl.keystore.location"].Value);
         Assert.False(ConfigLoader.IsKnown("listener.name.client.no.such.key"));
     }
@@ -177,15 +212,20 @@ public sealed class ConfigLoaderTests : IDisposable
     [Theory]
     [InlineData("advertised.listeners=PLAINTEXT://kafka.example:19092", "PLAINTEXT", "kafka.example:19092")]
     [InlineData(
-        "advertised.listeners=OUT://kafka.example:19092\nlistener.security.protocol.map=OUT:PLAINTEXT", "OUT", "kafka.example:19092")]
+        "advertised.listeners=OUT://kafka.example:19092\nlistener.security.protocol.map=OUT:PLAINTEXT",
+        "OUT",
+        "kafka.example:19092"
+    )]
     [InlineData("advertised.listeners=PLAINTEXT://a.example:1,C://a.example:2\ncontroller.listener.names=C", "PLAINTEXT", "a.example:1")]
     [InlineData("inter.broker.listener.name=IN\nlistener.security.protocol.map=IN:PLAINTEXT", "IN", "127.0.0.1:20100")]
     [ConfigKey("inter.broker.listener.name")]
     public void Listen_keeps_the_advertised_listeners(string file, string name, string advertised)
     {
         var config = ConfigLoader.Load(new ConfigInputs { File = Write(file), Listen = "127.0.0.1:20100" });
-        Assert.Equal((name, "127.0.0.1:20100", advertised),
-            (config.Listeners[0].Name, config.Listeners[0].Bind.ToString(), config.Listeners[0].Advertised.ToString()));
+        Assert.Equal(
+            (name, "127.0.0.1:20100", advertised),
+            (config.Listeners[0].Name, config.Listeners[0].Bind.ToString(), config.Listeners[0].Advertised.ToString())
+        );
         Assert.True(config.Listeners[1].IsController);
     }
 
@@ -197,8 +237,11 @@ public sealed class ConfigLoaderTests : IDisposable
     }
 
     [Fact]
-    public void Listen_is_rejected_with_multiple_advertised_listeners() => Assert.Contains("has 2; set listeners instead of --listen",
-        LoadError(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message);
+    public void Listen_is_rejected_with_multiple_advertised_listeners() =>
+        Assert.Contains(
+            "has 2; set listeners instead of --listen",
+            LoadError(new ConfigInputs { File = Write("advertised.listeners=A://a:1,B://a:2"), Listen = "9095" }).Message
+        );
 
     [Fact]
     [ConfigKey("barnabas.insecure.allow.public")]
@@ -237,7 +280,9 @@ public sealed class ConfigLoaderTests : IDisposable
     [InlineData("log.dirs=C:\\data\\kafka", "log.dirs: C:datakafka: a properties file drops single backslashes; write C:/data")]
     public void Directory_with_quotes_or_shell_syntax_is_rejected(string text, string problem) =>
         Assert.StartsWith(
-            $"{_folder.At("server.properties")}, line 1: {problem}", Assert.Throws<StartupException>(() => Load(text)).Message);
+            $"{_folder.At("server.properties")}, line 1: {problem}",
+            Assert.Throws<StartupException>(() => Load(text)).Message
+        );
 
     [Fact]
     public void Missing_file_is_reported() =>
@@ -272,7 +317,8 @@ public sealed class ConfigLoaderTests : IDisposable
     [Fact]
     public void Whitespace_around_a_dynamic_value_is_ignored()
     {
-        var config = BrokerConfig.FromSettings()
+        var config = BrokerConfig
+            .FromSettings()
             .WithDynamic([new("compression.type", "gzip ")], [new("log.cleaner.min.cleanable.ratio", " 0.4\n")]);
         Assert.Equal(("gzip", "0.4"), (config.Text("compression.type"), config.Text("log.cleaner.min.cleanable.ratio")));
         Assert.Equal("lz4", config.GetTopicConfig([new("compression.type", "\tlz4 ")]).CompressionType);

@@ -30,8 +30,10 @@ public sealed class ConfigProvidersTests : IDisposable
             var (setup, value, expected) = row.Split('\t') is [var a, var b, var c] ? (a, b, c) : throw new FormatException(row);
             // Kafka uses an unresolved placeholder literally, for example as a directory name. Barnabas rejects it.
             expected = expected.Contains("${", StringComparison.Ordinal) ? "refused" : expected;
-            var actual =
-                Resolve(setup, value.Replace("@", _folder.Path, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal));
+            var actual = Resolve(
+                setup,
+                value.Replace("@", _folder.Path, StringComparison.Ordinal).Replace("\\n", "\n", StringComparison.Ordinal)
+            );
             actual = actual.Replace(_folder.Path, "@", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
             if (actual != expected)
             {
@@ -45,7 +47,9 @@ public sealed class ConfigProvidersTests : IDisposable
     [Theory]
     [InlineData("${env:NOT_SET}", "broker.rack: ${env:NOT_SET} cannot be resolved: the environment variable NOT_SET is not set")]
     [InlineData(
-        "${vault:a:b}", "there is no provider named 'vault'; add config.providers=vault and config.providers.vault.class=" + Package)]
+        "${vault:a:b}",
+        "there is no provider named 'vault'; add config.providers=vault and config.providers.vault.class=" + Package
+    )]
     [InlineData("${file:@/none:b}", "@/none does not exist")]
     [InlineData("${file:@/sub:b}", "@/sub is a directory, not a properties file")]
     [InlineData("${file:@/secrets.properties:b}", "@/secrets.properties has no key 'b'")]
@@ -109,8 +113,10 @@ public sealed class ConfigProvidersTests : IDisposable
         settings["ssl.key.password"] = "${env:HOME_ON}";
         settings["broker.rack"] = "${env:BLANKS}";
         settings["listeners"] = "HOME://x:1";
-        Assert.EndsWith("listener HOME has no security protocol; add HOME:PLAINTEXT to listener.security.protocol.map",
-            Assert.Throws<StartupException>(() => Load(settings)).Message);
+        Assert.EndsWith(
+            "listener HOME has no security protocol; add HOME:PLAINTEXT to listener.security.protocol.map",
+            Assert.Throws<StartupException>(() => Load(settings)).Message
+        );
     }
 
     [Fact]
@@ -118,12 +124,14 @@ public sealed class ConfigProvidersTests : IDisposable
     {
         var file = _folder.At("server.properties");
         File.WriteAllLines(file, Providers("all").Select(pair => $"{pair.Key}={pair.Value}"));
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            File = file,
-            Environment = [new("RACK", "r1 ")],
-            Flags = [new("broker.rack", "${env:RACK}")],
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                File = file,
+                Environment = [new("RACK", "r1 ")],
+                Flags = [new("broker.rack", "${env:RACK}")],
+            }
+        );
         Assert.Equal("r1", config.Text("broker.rack"));
     }
 
@@ -141,12 +149,21 @@ public sealed class ConfigProvidersTests : IDisposable
         }
     }
 
-    private static BrokerConfig Load(Dictionary<string, string> settings) => ConfigLoader.Load(new ConfigInputs
-    {
-        Flags = settings,
-        Environment = [new("DATA_DIR", "/from/env"), new("HOME_ON", "home"), new("EMPTY", ""), new("BLANKS", "  x "),
-            new("NESTED", "${env:DATA_DIR}")],
-    });
+    private static BrokerConfig Load(Dictionary<string, string> settings) =>
+        ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Flags = settings,
+                Environment =
+                [
+                    new("DATA_DIR", "/from/env"),
+                    new("HOME_ON", "home"),
+                    new("EMPTY", ""),
+                    new("BLANKS", "  x "),
+                    new("NESTED", "${env:DATA_DIR}"),
+                ],
+            }
+        );
 
     private Dictionary<string, string> Providers(string setup)
     {
@@ -169,7 +186,10 @@ public sealed class ConfigProvidersTests : IDisposable
         };
         var pattern = setup switch
         {
-            "allowlist" => "DATA_.*", "allowlist-part" => "DATA", "allowlist-alternatives" => "HOME_ON|DATA_DIR", "allowlist-empty" => "",
+            "allowlist" => "DATA_.*",
+            "allowlist-part" => "DATA",
+            "allowlist-alternatives" => "HOME_ON|DATA_DIR",
+            "allowlist-empty" => "",
             _ => null,
         };
         if (pattern is not null)
@@ -177,8 +197,13 @@ public sealed class ConfigProvidersTests : IDisposable
             all["config.providers.env.param.allowlist.pattern"] = pattern;
         }
 
-        string[] paths = setup switch { "allowed-other" => ["other"], "allowed-several" => ["other", "sub", "secrets.properties"],
-            "allowed-all" => [""], _ => [] };
+        string[] paths = setup switch
+        {
+            "allowed-other" => ["other"],
+            "allowed-several" => ["other", "sub", "secrets.properties"],
+            "allowed-all" => [""],
+            _ => [],
+        };
         if (paths.Length > 0)
         {
             var allowed = string.Join(',', paths.Select(path => Path.TrimEndingDirectorySeparator(_folder.At(path))));

@@ -42,19 +42,29 @@ public sealed class ConfigRelationsTests
     {
         var config = CreateConfig("")
             .WithDynamic([new("log.roll.ms", "0"), new("log.retention.bytes", "7")], [new("log.roll.jitter.ms", "-4")]);
-        Assert.Equal(("604800000", "7", "0"),
-            (config.TopicDefaults.Value("segment.ms"), config.TopicDefaults.Value("retention.bytes"),
-                config.TopicDefaults.Value("segment.jitter.ms")));
+        Assert.Equal(
+            ("604800000", "7", "0"),
+            (
+                config.TopicDefaults.Value("segment.ms"),
+                config.TopicDefaults.Value("retention.bytes"),
+                config.TopicDefaults.Value("segment.jitter.ms")
+            )
+        );
         Assert.Equal(2, config.IgnoredConflicts.Count);
         var stored = new Dictionary<string, string> { ["log.roll.jitter.ms"] = "-4" };
-        Assert.Equal(ErrorCode.None,
-            ConfigEdits.Broker(config, isClusterWide: false, stored, [new("log.cleaner.threads", ConfigChangeKind.Set, "2")]).Error);
+        Assert.Equal(
+            ErrorCode.None,
+            ConfigEdits.Broker(config, isClusterWide: false, stored, [new("log.cleaner.threads", ConfigChangeKind.Set, "2")]).Error
+        );
     }
 
     private static ConfigOutcome Change(BrokerConfig config, string name, string value) =>
         ConfigEdits.Broker(config, isClusterWide: false, None, [new ConfigChange(name, ConfigChangeKind.Set, value)]);
 
-    private static BrokerConfig CreateConfig(string settings) => BrokerConfig.FromSettings(
-        settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(item => new KeyValuePair<string, string>(
-            item[..item.IndexOf('=')], item[(item.IndexOf('=') + 1)..])));
+    private static BrokerConfig CreateConfig(string settings) =>
+        BrokerConfig.FromSettings(
+            settings
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .Select(item => new KeyValuePair<string, string>(item[..item.IndexOf('=')], item[(item.IndexOf('=') + 1)..]))
+        );
 }

@@ -10,26 +10,31 @@ public sealed class ConfigRulesTests
     [InlineData("retention.ms", "abc", "Invalid value abc for configuration retention.ms: Use a whole number that fits in LONG")]
     [InlineData("retention.ms", "-5", "Invalid value -5 for configuration retention.ms: Use -1 or more")]
     [InlineData("retention.ms", " 5 ", null)]
-    [InlineData("segment.bytes", "99999999999", "Invalid value 99999999999 for configuration segment.bytes: Use a whole number that "
-        + "fits in INT")]
-    [InlineData("cleanup.policy", "compact,foo",
-        "cleanup.policy does not accept 'foo'. Choose from compact, delete")]
+    [InlineData(
+        "segment.bytes",
+        "99999999999",
+        "Invalid value 99999999999 for configuration segment.bytes: Use a whole number that " + "fits in INT"
+    )]
+    [InlineData("cleanup.policy", "compact,foo", "cleanup.policy does not accept 'foo'. Choose from compact, delete")]
     [InlineData("cleanup.policy", "", null)]
     [InlineData("preallocate", "x", "Invalid value x for configuration preallocate: Use true or false")]
     [InlineData("preallocate", "TRUE", null)]
-    [InlineData("compression.type", "foo",
-        "Invalid value foo for configuration compression.type: Choose from uncompressed, zstd, lz4, snappy, gzip, producer")]
-    [InlineData("compression.gzip.level", "0",
-        "Invalid value 0 for configuration compression.gzip.level: Use -1, or a number from 1 to 9")]
+    [InlineData(
+        "compression.type",
+        "foo",
+        "Invalid value foo for configuration compression.type: Choose from uncompressed, zstd, lz4, snappy, gzip, producer"
+    )]
+    [InlineData("compression.gzip.level", "0", "Invalid value 0 for configuration compression.gzip.level: Use -1, or a number from 1 to 9")]
     [InlineData("compression.gzip.level", "-1", null)]
     [InlineData("compression.zstd.level", "23", "Invalid value 23 for configuration compression.zstd.level: Use 22 or less")]
-    [InlineData("min.cleanable.dirty.ratio", "1.5",
-        "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Use 1 or less")]
-    [InlineData("min.cleanable.dirty.ratio", "x",
-        "Invalid value x for configuration min.cleanable.dirty.ratio: Use a decimal number")]
-    [InlineData("leader.replication.throttled.replicas", "x",
+    [InlineData("min.cleanable.dirty.ratio", "1.5", "Invalid value 1.5 for configuration min.cleanable.dirty.ratio: Use 1 or less")]
+    [InlineData("min.cleanable.dirty.ratio", "x", "Invalid value x for configuration min.cleanable.dirty.ratio: Use a decimal number")]
+    [InlineData(
+        "leader.replication.throttled.replicas",
+        "x",
         "leader.replication.throttled.replicas does not accept [x]. Use '*' to throttle every replica, "
-        + "or name replicas as [partitionId]:[brokerId],[partitionId]:[brokerId],...")]
+            + "or name replicas as [partitionId]:[brokerId],[partitionId]:[brokerId],..."
+    )]
     [InlineData("leader.replication.throttled.replicas", "1:1,0:2", null)]
     [InlineData("leader.replication.throttled.replicas", "*", null)]
     public void Topic_value_is_validated_as_in_Kafka(string name, string value, string? problem) =>

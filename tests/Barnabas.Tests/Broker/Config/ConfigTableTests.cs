@@ -35,8 +35,10 @@ public sealed class ConfigTableTests
     public void Table_row_defines_all_key_attributes()
     {
         var key = ConfigTable.Broker.Find("log.segment.bytes")!;
-        Assert.Equal((ConfigType.Int, "1073741824", ConfigUpdate.ClusterWide, "[1048576,...]", null),
-            (key.Type, key.Default, key.Update, key.ValidValues, key.Synonym));
+        Assert.Equal(
+            (ConfigType.Int, "1073741824", ConfigUpdate.ClusterWide, "[1048576,...]", null),
+            (key.Type, key.Default, key.Update, key.ValidValues, key.Synonym)
+        );
         Assert.Equal("log.segment.bytes", ConfigTable.Topic.Find("segment.bytes")!.Synonym);
         var internalKey = ConfigTable.Broker.Find("unstable.api.versions.enable")!;
         Assert.Equal((true, ConfigUpdate.ReadOnly), (internalKey.IsInternal, internalKey.Update));

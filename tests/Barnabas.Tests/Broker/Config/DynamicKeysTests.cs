@@ -22,13 +22,15 @@ public sealed class DynamicKeysTests
     [Trait("Category", "Slow")]
     public async Task Every_key_is_accepted_in_the_scopes_in_which_Kafka_accepts_it()
     {
-        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv")).Select(line =>
-            line.Split('\t')).ToList();
+        var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Config/kafka-dynamic.tsv"))
+            .Select(line => line.Split('\t'))
+            .ToList();
 
         // Kafka 4.4 does not have the key of KIP-1395.
         Assert.Equal(
             ["group.share.max.release.backoff.ms"],
-            ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0])));
+            ConfigTable.Broker.Keys.Where(key => !key.IsBarnabasSpecific).Select(key => key.Name).Except(rows.Select(row => row[0]))
+        );
         await using var node = await TestNode.Start();
         using var client = node.Connect();
         var differences = new List<string>();
@@ -57,8 +59,13 @@ public sealed class DynamicKeysTests
         controller.OpensController = true;
         await controller.Start();
         await using var broker = TestNode.With(
-            ["one", "two"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0", "num.io.threads=32",
-            $"controller.quorum.bootstrap.servers={address}");
+            ["one", "two"],
+            "process.roles=broker",
+            "node.id=2",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            "num.io.threads=32",
+            $"controller.quorum.bootstrap.servers={address}"
+        );
         await broker.Start();
         using var client = broker.Connect();
         Assert.Equal(ErrorCode.None, Validate(client, "2", "cordoned.log.dirs", broker.At("two")).ErrorCode);
@@ -77,17 +84,33 @@ public sealed class DynamicKeysTests
         Assert.Equal(isStatic, DynamicKeys.IsStaticSecurityKey(name));
 
     private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Validate(
-        TestClient client, string broker, string name, string value) => client.Call<IncrementalAlterConfigsResponse>(
-        new IncrementalAlterConfigsRequest
-        {
-            ValidateOnly = true,
-            Resources =
-                [new() { ResourceType = (sbyte)ConfigKind.Broker, ResourceName = broker,
-                    Configs = [new() { Name = name, Value = value }] }],
-        },
-        1).Responses[0];
+        TestClient client,
+        string broker,
+        string name,
+        string value
+    ) =>
+        client
+            .Call<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest
+                {
+                    ValidateOnly = true,
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = (sbyte)ConfigKind.Broker,
+                            ResourceName = broker,
+                            Configs = [new() { Name = name, Value = value }],
+                        },
+                    ],
+                },
+                1
+            )
+            .Responses[0];
 
     /// <summary>The deliberate differences, which docs/reference/differences.md lists.</summary>
-    private static bool WouldBeIgnoredProtection(string name, string value) => DynamicKeys.IsStaticSecurityKey(name)
-        || name is "super.users" or "allow.everyone.if.no.acl.found" || SafetyCriticalKeys.Validate(name, value) is not null;
+    private static bool WouldBeIgnoredProtection(string name, string value) =>
+        DynamicKeys.IsStaticSecurityKey(name)
+        || name is "super.users" or "allow.everyone.if.no.acl.found"
+        || SafetyCriticalKeys.Validate(name, value) is not null;
 }

@@ -7,7 +7,8 @@ namespace Barnabas.Tests.Broker.Config;
 
 public sealed class KeyAliasesTests
 {
-    private const string Alias = "barnabas.wire", Key = "barnabas.network.transport";
+    private const string Alias = "barnabas.wire",
+        Key = "barnabas.network.transport";
 
     [Fact]
     [ConfigKey("barnabas.wire")]

@@ -14,7 +14,10 @@ public sealed class ListValuesTests
             var fields = row.Split('\t');
             var table = fields[0] switch
             {
-                "broker" => ConfigTable.Broker, "topic" => ConfigTable.Topic, "group" => ConfigTable.Group, _ => ConfigTable.ClientMetrics,
+                "broker" => ConfigTable.Broker,
+                "topic" => ConfigTable.Topic,
+                "group" => ConfigTable.Group,
+                _ => ConfigTable.ClientMetrics,
             };
             var problem = ConfigRules.Validate(table.Find(fields[1])!, fields[2][1..^1]);
             var expected = fields[3] == "ok" ? null : fields[4];
@@ -35,6 +38,8 @@ public sealed class ListValuesTests
     [InlineData("cordoned.log.dirs", ",")]
     [InlineData("log.cleanup.policy", "delete,")]
     public void Extra_comma_is_reported_at_startup(string key, string value) =>
-        Assert.Equal($"--config: {key} has an empty item; remove the extra comma",
-            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(KeyValuePair.Create(key, value))).Message);
+        Assert.Equal(
+            $"--config: {key} has an empty item; remove the extra comma",
+            Assert.Throws<StartupException>(() => BrokerConfig.FromSettings(KeyValuePair.Create(key, value))).Message
+        );
 }

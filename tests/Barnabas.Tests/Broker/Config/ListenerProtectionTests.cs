@@ -24,9 +24,13 @@ public sealed class ListenerProtectionTests
         Assert.Contains("it accepts unsigned tokens", Assert.Throws<StartupException>(() => CreateConfig(Public, Tokens, setting)).Message);
         Assert.True(CreateConfig("listeners=SASL_SSL://:9092", Tokens, setting).Listeners[0].IsRestrictedToLoopback);
         Assert.All(
-            [CreateConfig(Public, Tokens, setting, Allowed), CreateConfig(Public, setting),
-                CreateConfig(Public, Tokens, setting, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json")],
-            config => Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString()));
+            [
+                CreateConfig(Public, Tokens, setting, Allowed),
+                CreateConfig(Public, setting),
+                CreateConfig(Public, Tokens, setting, "sasl.oauthbearer.jwks.endpoint.url=file:///keys.json"),
+            ],
+            config => Assert.Equal("0.0.0.0:9092", config.Listeners[0].Bind.ToString())
+        );
     }
 
     [Theory]
@@ -39,9 +43,15 @@ public sealed class ListenerProtectionTests
         Assert.Null(GetError(CreateConfig($"listeners={name}://:9092", protection, Allowed)));
         Assert.Null(GetError(CreateConfig($"listeners={name}://127.0.0.1:9092", protection)));
 
-        string? GetError(BrokerConfig config) => ConfigEdits.Broker(
-            config, isClusterWide: false, [],
-            [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]).Message;
+        string? GetError(BrokerConfig config) =>
+            ConfigEdits
+                .Broker(
+                    config,
+                    isClusterWide: false,
+                    [],
+                    [.. Pairs(changes).Select(pair => new ConfigChange(pair.Key, ConfigChangeKind.Set, pair.Value))]
+                )
+                .Message;
     }
 
     /// <summary>Such a setting was accepted by another node, or was stored while the listener was bound to loopback.</summary>
@@ -51,10 +61,16 @@ public sealed class ListenerProtectionTests
     [InlineData(Tokens, Unsigned)]
     public void Stored_settings_that_would_expose_a_listener_are_ignored_and_the_rest_apply(params string[] stored)
     {
-        string[] rest = ["listener.name.ssl.ssl.truststore.location=new.pem",
-            "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;"];
+        string[] rest =
+        [
+            "listener.name.ssl.ssl.truststore.location=new.pem",
+            "listener.name.sasl_ssl.plain.sasl.jaas.config=PlainLoginModule required user_a=b;",
+        ];
         var config = CreateConfig(
-            "listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093", "ssl.client.auth=required", "sasl.enabled.mechanisms=SCRAM-SHA-512");
+            "listeners=SSL://0.0.0.0:9092,SASL_SSL://0.0.0.0:9093",
+            "ssl.client.auth=required",
+            "sasl.enabled.mechanisms=SCRAM-SHA-512"
+        );
         Assert.Equal(Pairs(rest), config.WithDynamic([], Pairs([.. stored, .. rest])).Dynamic);
         Assert.Empty(config.WithDynamic(Pairs(stored), []).DynamicDefault);
     }
@@ -67,9 +83,13 @@ public sealed class ListenerProtectionTests
     {
         var warnings = new List<string>();
         ConfigLoader.Load(
-            new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) }, warnings.Add);
-        Assert.Equal(expectsWarning,
-            warnings.Exists(warning => warning.Contains("set listener.name.sasl_ssl.ssl.client.auth to", StringComparison.Ordinal)));
+            new ConfigInputs { Flags = Pairs(["listeners=SSL://127.0.0.1:0,SASL_SSL://127.0.0.1:0", .. settings]) },
+            warnings.Add
+        );
+        Assert.Equal(
+            expectsWarning,
+            warnings.Exists(warning => warning.Contains("set listener.name.sasl_ssl.ssl.client.auth to", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -78,9 +98,13 @@ public sealed class ListenerProtectionTests
         Assert.False(Broker("SSL").HasController);
         Assert.Contains("no TLS listener with that name", Assert.Throws<StartupException>(() => Broker("PLAINTEXT")).Message);
 
-        static BrokerConfig Broker(string protocol) => CreateConfig(
-            "process.roles=broker", "controller.quorum.bootstrap.servers=127.0.0.1:1", "listener.name.controller.ssl.client.auth=required",
-            $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{protocol}");
+        static BrokerConfig Broker(string protocol) =>
+            CreateConfig(
+                "process.roles=broker",
+                "controller.quorum.bootstrap.servers=127.0.0.1:1",
+                "listener.name.controller.ssl.client.auth=required",
+                $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:{protocol}"
+            );
     }
 
     private static BrokerConfig CreateConfig(params string[] settings) => BrokerConfig.FromSettings(Pairs(settings));

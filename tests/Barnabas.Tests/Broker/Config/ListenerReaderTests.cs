@@ -21,11 +21,16 @@ public sealed class ListenerReaderTests
     [Fact]
     public void Short_host_name_is_advertised_if_no_qualified_name_resolves()
     {
-        var unknown =
-            new HostResolver { ShortName = "box", ResolveFullName = _ => throw new SocketException((int)SocketError.HostNotFound) };
+        var unknown = new HostResolver
+        {
+            ShortName = "box",
+            ResolveFullName = _ => throw new SocketException((int)SocketError.HostNotFound),
+        };
         Assert.Equal("box:9092", GetAdvertised("PLAINTEXT://:9092", unknown));
-        Assert.Equal("box:9092",
-            GetAdvertised("PLAINTEXT://:9092", new HostResolver { ShortName = "box", ResolveFullName = _ => "localhost.localdomain" }));
+        Assert.Equal(
+            "box:9092",
+            GetAdvertised("PLAINTEXT://:9092", new HostResolver { ShortName = "box", ResolveFullName = _ => "localhost.localdomain" })
+        );
     }
 
     [Fact]
@@ -34,7 +39,8 @@ public sealed class ListenerReaderTests
         var listener = ListenerReader.Read(BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://:9092")]), HostResolver.System)[0];
         Assert.Equal(
             ("127.0.0.1:9092", "localhost:9092", true),
-            (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsRestrictedToLoopback));
+            (listener.Bind.ToString(), listener.Advertised.ToString(), listener.IsRestrictedToLoopback)
+        );
     }
 
     [Theory]
@@ -58,9 +64,13 @@ public sealed class ListenerReaderTests
     [Fact]
     public void HTTP_is_disabled_by_default() => Assert.Null(BrokerConfig.FromSettings([]).HttpListen);
 
-    private static IPEndPoint? Http(string listen, bool allowPublic) => BrokerConfig.FromSettings(
-        [new("barnabas.http.listen", listen), new(BrokerConfig.AllowPublicKey, allowPublic ? "true" : "false")]).HttpListen;
+    private static IPEndPoint? Http(string listen, bool allowPublic) =>
+        BrokerConfig
+            .FromSettings([new("barnabas.http.listen", listen), new(BrokerConfig.AllowPublicKey, allowPublic ? "true" : "false")])
+            .HttpListen;
 
-    private static string GetAdvertised(string listeners, HostResolver names) => ListenerReader.Read(
-        BrokerConfig.FromSettings([new("listeners", listeners), new(BrokerConfig.AllowPublicKey, "true")]), names)[0].Advertised.ToString();
+    private static string GetAdvertised(string listeners, HostResolver names) =>
+        ListenerReader
+            .Read(BrokerConfig.FromSettings([new("listeners", listeners), new(BrokerConfig.AllowPublicKey, "true")]), names)[0]
+            .Advertised.ToString();
 }

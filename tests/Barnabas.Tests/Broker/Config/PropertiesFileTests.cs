@@ -25,23 +25,40 @@ public sealed class PropertiesFileTests : IDisposable
 
     [Theory]
     // From an image that writes SASL keys even for plaintext brokers, along with client settings.
-    [InlineData(Single + "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=\nmax.request.size=1048576\n"
-        + "max.partition.fetch.bytes=1048576", "max.request.size", "max.partition.fetch.bytes")]
+    [InlineData(
+        Single
+            + "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\nsasl.mechanism.inter.broker.protocol=\nmax.request.size=1048576\n"
+            + "max.partition.fetch.bytes=1048576",
+        "max.request.size",
+        "max.partition.fetch.bytes"
+    )]
     // From a distribution with plugins.
-    [InlineData(Single + "metric.reporters=com.example.Reporter\nexample.reporter.bootstrap.servers=localhost:9092\n"
-        + "example.license.topic.replication.factor=1\nexample.balancer.enable=false",
-        "example.reporter.bootstrap.servers", "example.license.topic.replication.factor", "example.balancer.enable")]
+    [InlineData(
+        Single
+            + "metric.reporters=com.example.Reporter\nexample.reporter.bootstrap.servers=localhost:9092\n"
+            + "example.license.topic.replication.factor=1\nexample.balancer.enable=false",
+        "example.reporter.bootstrap.servers",
+        "example.license.topic.replication.factor",
+        "example.balancer.enable"
+    )]
     // From a Kubernetes operator that declares its providers in every file.
-    [InlineData(Single + "config.providers=e,f,d\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
-        + "config.providers.e.param.allowlist.pattern=.*\n"
-        + "config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
-        + "config.providers.f.param.allowed.paths=/opt\n"
-        + "config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
-        + "sasl.enabled.mechanisms=\nbroker.rack=${e:PATH}")]
+    [InlineData(
+        Single
+            + "config.providers=e,f,d\nconfig.providers.e.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+            + "config.providers.e.param.allowlist.pattern=.*\n"
+            + "config.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider\n"
+            + "config.providers.f.param.allowed.paths=/opt\n"
+            + "config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n"
+            + "sasl.enabled.mechanisms=\nbroker.rack=${e:PATH}"
+    )]
     // From a ZooKeeper-era package.
-    [InlineData("broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
-        + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",
-        "zookeeper.connect", "zookeeper.connection.timeout.ms", "inter.broker.protocol.version")]
+    [InlineData(
+        "broker.id=0\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/var/lib/kafka\nzookeeper.connect=localhost:2181\n"
+            + "zookeeper.connection.timeout.ms=18000\ninter.broker.protocol.version=2.8",
+        "zookeeper.connect",
+        "zookeeper.connection.timeout.ms",
+        "inter.broker.protocol.version"
+    )]
     public void Real_file_loads_with_warnings_for_unknown_keys(string text, params string[] unknownKeys)
     {
         File.WriteAllText(_file, text);
@@ -56,19 +73,27 @@ public sealed class PropertiesFileTests : IDisposable
     public void Compose_variables_configure_a_broker()
     {
         var warnings = new List<string>();
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Environment =
-            [
-                new("KAFKA_NODE_ID", "1"), new("KAFKA_PROCESS_ROLES", "broker,controller"),
-                new("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
-                new("KAFKA_LISTENERS", "INSIDE://:19092,CONTROLLER://:29093,OUTSIDE://:9092"), new("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
-                new("KAFKA_ADVERTISED_LISTENERS", "OUTSIDE://localhost:9092,INSIDE://broker:19092\n"),
-                new("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT"),
-                new("KAFKA_INTER_BROKER_LISTENER_NAME", "INSIDE"), new("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "1"),
-                new("KAFKA_LOG_DIRS", "/tmp/kraft-combined-logs"), new("KAFKA_HEAP_OPTS", "-Xmx1G"), new("PATH", "/bin"),
-            ],
-        }, warnings.Add);
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Environment =
+                [
+                    new("KAFKA_NODE_ID", "1"),
+                    new("KAFKA_PROCESS_ROLES", "broker,controller"),
+                    new("KAFKA_CONTROLLER_LISTENER_NAMES", "CONTROLLER"),
+                    new("KAFKA_LISTENERS", "INSIDE://:19092,CONTROLLER://:29093,OUTSIDE://:9092"),
+                    new("CLUSTER_ID", "4L6g3nShT-eMCtK--X86sw"),
+                    new("KAFKA_ADVERTISED_LISTENERS", "OUTSIDE://localhost:9092,INSIDE://broker:19092\n"),
+                    new("KAFKA_LISTENER_SECURITY_PROTOCOL_MAP", "CONTROLLER:PLAINTEXT,INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT"),
+                    new("KAFKA_INTER_BROKER_LISTENER_NAME", "INSIDE"),
+                    new("KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR", "1"),
+                    new("KAFKA_LOG_DIRS", "/tmp/kraft-combined-logs"),
+                    new("KAFKA_HEAP_OPTS", "-Xmx1G"),
+                    new("PATH", "/bin"),
+                ],
+            },
+            warnings.Add
+        );
         Assert.Empty(warnings);
         Assert.Equal(["broker:19092", "localhost:9092"], config.Listeners.Where(l => !l.IsController).Select(l => l.Advertised.ToString()));
     }
@@ -83,7 +108,10 @@ public sealed class PropertiesFileTests : IDisposable
         foreach (var hasBom in new[] { true, false })
         {
             byte[] bytes =
-                [.. hasBom ? Encoding.GetEncoding(encoding).GetPreamble() : [], .. Encoding.GetEncoding(encoding).GetBytes(Single)];
+            [
+                .. hasBom ? Encoding.GetEncoding(encoding).GetPreamble() : [],
+                .. Encoding.GetEncoding(encoding).GetBytes(Single),
+            ];
             File.WriteAllBytes(_file, bytes);
             Assert.Equal(expected is null ? null : $"{_file} {expected}", LoadError());
         }

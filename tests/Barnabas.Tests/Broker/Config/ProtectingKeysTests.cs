@@ -44,8 +44,14 @@ public sealed class ProtectingKeysTests
 
     [Fact]
     public void Misspelled_protective_variable_fails_startup() =>
-        Assert.Contains("resembles the safety-critical key authorizer.class.name", Assert.Throws<StartupException>(() =>
-        ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_AUTHORIZER_CLAS_NAME", "a")] })).Message);
+        Assert.Contains(
+            "resembles the safety-critical key authorizer.class.name",
+            Assert
+                .Throws<StartupException>(() =>
+                    ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_AUTHORIZER_CLAS_NAME", "a")] })
+                )
+                .Message
+        );
 
     [Fact]
     public void Every_protective_key_accepts_its_neutral_value()
@@ -68,22 +74,31 @@ public sealed class ProtectingKeysTests
     public void Value_that_is_equivalent_to_what_Barnabas_does_is_accepted_also_from_a_provider(string key, string value)
     {
         Assert.Equal(value, BrokerConfig.FromSettings(KeyValuePair.Create(key, value)).Text(key));
-        var provided = ConfigLoader.Load(new ConfigInputs
-        {
-            Environment = [new("VALUE", value)],
-            Flags =
-            [
-                new(key, "${env:VALUE}"), new("config.providers", "env"),
-                new("config.providers.env.class", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"),
-            ],
-        });
+        var provided = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Environment = [new("VALUE", value)],
+                Flags =
+                [
+                    new(key, "${env:VALUE}"),
+                    new("config.providers", "env"),
+                    new("config.providers.env.class", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"),
+                ],
+            }
+        );
         Assert.Equal(value, provided.Text(key));
     }
 
     [Fact]
     public void Revocation_checks_in_KAFKA_OPTS_fail_startup() =>
-        Assert.Contains("revoked", Assert.Throws<StartupException>(() =>
-        ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_OPTS", "-Dcom.sun.net.ssl.checkRevocation=true")] })).Message);
+        Assert.Contains(
+            "revoked",
+            Assert
+                .Throws<StartupException>(() =>
+                    ConfigLoader.Load(new ConfigInputs { Environment = [new("KAFKA_OPTS", "-Dcom.sun.net.ssl.checkRevocation=true")] })
+                )
+                .Message
+        );
 
     [Theory]
     [InlineData("listener.name.external.ssl.engine.factory.class", "com.example.Strict", true)]
@@ -92,8 +107,12 @@ public sealed class ProtectingKeysTests
     [InlineData("listener.name.external.ssl.client.auth", "none", false)]
     public void Unsupported_protective_setting_is_rejected_at_run_time(string key, string value, bool isRejected)
     {
-        var outcome =
-            ConfigEdits.Broker(BrokerConfig.FromSettings(), isClusterWide: false, [], [new ConfigChange(key, ConfigChangeKind.Set, value)]);
+        var outcome = ConfigEdits.Broker(
+            BrokerConfig.FromSettings(),
+            isClusterWide: false,
+            [],
+            [new ConfigChange(key, ConfigChangeKind.Set, value)]
+        );
         Assert.Equal(isRejected, outcome.Message?.Contains($"{key} has a value that Barnabas does not support") == true);
     }
 
@@ -105,17 +124,28 @@ public sealed class ProtectingKeysTests
         string[] harmless =
         [
             // Sizes of measurement windows.
-            "quota.window", "replication.quota", "copy.quota", "fetch.quota",
+            "quota.window",
+            "replication.quota",
+            "copy.quota",
+            "fetch.quota",
             // Delays and policies that are unrelated to security.
-            "connection.failed.authentication.delay.ms", "group.consumer.migration.policy", "log.cleanup.policy",
+            "connection.failed.authentication.delay.ms",
+            "group.consumer.migration.policy",
+            "log.cleanup.policy",
             // Settings for this node as a client.
-            "sasl.client.callback.handler.class", "sasl.login.callback.handler.class",
+            "sasl.client.callback.handler.class",
+            "sasl.login.callback.handler.class",
             // These relax a check that another key enables.
             "allow.unverified",
             // Replication throttles and explicit opt-outs.
-            "replication.throttled.rate", "barnabas.insecure.allow.public", "barnabas.authorizer.shadow", "ssl.allow.", "allow.unverified.",
+            "replication.throttled.rate",
+            "barnabas.insecure.allow.public",
+            "barnabas.authorizer.shadow",
+            "ssl.allow.",
+            "allow.unverified.",
         ];
-        var unclassified = ConfigTable.Broker.Keys.Select(key => key.Name)
+        var unclassified = ConfigTable
+            .Broker.Keys.Select(key => key.Name)
             .Where(name => keywords.Any(name.Contains) && !harmless.Any(name.Contains) && SafetyCriticalKeys.FindAny(name) is null);
         Assert.Empty(unclassified);
     }

@@ -15,12 +15,13 @@ public sealed class QuorumServersTests
     /// </summary>
     private static readonly HostResolver Names = new()
     {
-        Resolve = host => host switch
-        {
-            "kafka" => [IPAddress.Parse("192.0.2.7"), IPAddress.Loopback],
-            "other" => [IPAddress.Parse("192.0.2.8")],
-            _ => throw new SocketException((int)SocketError.HostNotFound),
-        },
+        Resolve = host =>
+            host switch
+            {
+                "kafka" => [IPAddress.Parse("192.0.2.7"), IPAddress.Loopback],
+                "other" => [IPAddress.Parse("192.0.2.8")],
+                _ => throw new SocketException((int)SocketError.HostNotFound),
+            },
     };
 
     [Theory]
@@ -69,7 +70,9 @@ public sealed class QuorumServersTests
         var config = BrokerConfig.FromSettings([new("listeners", "PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]);
         Assert.Empty(QuorumServers.GetOtherControllers(["127.0.0.1:9093", "kafka:9093"], config, Names));
         Assert.Equal(
-            [new HostAndPort("127.0.0.1", 9095)], QuorumServers.GetOtherControllers(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names));
+            [new HostAndPort("127.0.0.1", 9095)],
+            QuorumServers.GetOtherControllers(["127.0.0.1:9093", "127.0.0.1:9095"], config, Names)
+        );
     }
 
     [Fact]
@@ -79,10 +82,9 @@ public sealed class QuorumServersTests
     [Fact]
     public void Controller_uses_the_port_from_the_bootstrap_servers_flag()
     {
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Listen = "127.0.0.1:5000", Flags = [new("controller.quorum.bootstrap.servers", "127.0.0.1:6000")],
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs { Listen = "127.0.0.1:5000", Flags = [new("controller.quorum.bootstrap.servers", "127.0.0.1:6000")] }
+        );
         Assert.Equal([5000, 6000], config.Listeners.Select(listener => listener.Bind.Port));
     }
 

@@ -7,7 +7,8 @@ namespace Barnabas.Tests.Broker.Config;
 /// <summary>Brokers and dedicated controllers often share a file, which holds settings that only one role uses.</summary>
 public sealed class SharedRoleSettingsTests
 {
-    private const string Inside = "inter.broker.listener.name=INSIDE", Map = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:";
+    private const string Inside = "inter.broker.listener.name=INSIDE",
+        Map = "listener.security.protocol.map=CONTROLLER:PLAINTEXT,INSIDE:";
 
     [Theory]
     [InlineData(Inside, Map + "SASL_PLAINTEXT", "sasl.mechanism.inter.broker.protocol=PLAIN")]
@@ -33,10 +34,13 @@ public sealed class SharedRoleSettingsTests
     public void Broker_accepts_what_only_controllers_use()
     {
         var config = BrokerConfig.FromSettings(
-            new("process.roles", "broker"), new("listeners", "PLAINTEXT://127.0.0.1:0"), new("ssl.client.auth", "required"),
+            new("process.roles", "broker"),
+            new("listeners", "PLAINTEXT://127.0.0.1:0"),
+            new("ssl.client.auth", "required"),
             new("advertised.listeners", "PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093"),
             new("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,CONTROLLER:SSL"),
-                new("controller.quorum.voters", "2@localhost:9093"));
+            new("controller.quorum.voters", "2@localhost:9093")
+        );
         Assert.Equal("PLAINTEXT", Assert.Single(config.Listeners).Name);
     }
 

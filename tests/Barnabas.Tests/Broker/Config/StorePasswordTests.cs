@@ -20,8 +20,10 @@ public sealed class StorePasswordTests
     {
         var location = KeyValuePair.Create(locationKey, Checkout.At($"tests/Barnabas.Tests/Protocol/Certificates/Stores/{file}"));
         void Open(string password) =>
-            new TlsSource("links", null, config => TlsSettings.ForPeerConnections(config, "SSL"), OperatorLog.None)
-            .Open(BrokerConfig.FromSettings(location, KeyValuePair.Create(passwordKey, password)), DateTimeOffset.UtcNow);
+            new TlsSource("links", null, config => TlsSettings.ForPeerConnections(config, "SSL"), OperatorLog.None).Open(
+                BrokerConfig.FromSettings(location, KeyValuePair.Create(passwordKey, password)),
+                DateTimeOffset.UtcNow
+            );
 
         Open("s3cret");
         Assert.Contains(file, Assert.Throws<StartupException>(() => Open("wrong")).Message);

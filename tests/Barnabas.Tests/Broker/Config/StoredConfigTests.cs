@@ -45,8 +45,7 @@ public sealed class StoredConfigTests
     [Theory]
     [InlineData("listener.name.plaintext.principal.builder.class", "com.example.Strict", "")]
     [InlineData("listener.name.plaintext.ssl.principal.mapping.rules", "RULE:CN=(.*)/$1/", "RULE:CN=(.*)/$1/")]
-    public async Task Unsupported_dynamic_protection_fails_startup_until_it_is_set_statically(string key, string value,
-        string settled)
+    public async Task Unsupported_dynamic_protection_fails_startup_until_it_is_set_statically(string key, string value, string settled)
     {
         await using var node = Format(Records.Config(ConfigKind.Broker, "1", key, value));
 
@@ -62,26 +61,38 @@ public sealed class StoredConfigTests
     {
         using var folder = new TempFolder();
         var (port, tiered) = (Ports.Take(), (TieredLeader?)null);
-        await using var leader = await BrokerNode.StartAsync(new BrokerNodeOptions
-        {
-            Config = BrokerConfig.FromSettings(new("log.dirs", folder.At("data")),
-                new("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}")),
-            WrapHandler = handler => handler.Key == ApiKey.Fetch ? tiered = new TieredLeader() : handler,
-        });
+        await using var leader = await BrokerNode.StartAsync(
+            new BrokerNodeOptions
+            {
+                Config = BrokerConfig.FromSettings(
+                    new("log.dirs", folder.At("data")),
+                    new("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}")
+                ),
+                WrapHandler = handler => handler.Key == ApiKey.Fetch ? tiered = new TieredLeader() : handler,
+            }
+        );
         await using var follower = TestNode.With(
-            ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
-                $"controller.quorum.bootstrap.servers=127.0.0.1:{port}");
+            ["data"],
+            "process.roles=broker",
+            "node.id=2",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{port}"
+        );
         await follower.Start();
         using var client = follower.Connect();
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = "orders", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [1, 2] }],
+            Name = "orders",
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [1, 2] }],
         };
         client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7);
 
         Polling.Until(() => tiered!.Rejections >= 3);
         var line = Assert.Single(follower.Log.Split('\n'), line =>
-            line.Contains("OFFSET_MOVED_TO_TIERED_STORAGE", StringComparison.Ordinal));
+            line.Contains("OFFSET_MOVED_TO_TIERED_STORAGE", StringComparison.Ordinal)
+        );
         Assert.Contains("orders-0 from broker 1", line);
     }
 
@@ -94,7 +105,11 @@ public sealed class StoredConfigTests
         var node = TestNode.With(["data"]);
         var config = BrokerConfig.FromSettings(KeyValuePair.Create("log.dirs", node.Data)).WithBootstrapUsers(records);
         StorageFormatter.Run(
-            config, config.MetadataLogDir, StorageFormatter.NewId().ToString(), [StorageFormatter.CreateStandaloneVoter(config)]);
+            config,
+            config.MetadataLogDir,
+            StorageFormatter.NewId().ToString(),
+            [StorageFormatter.CreateStandaloneVoter(config)]
+        );
         return node;
     }
 
@@ -111,13 +126,16 @@ public sealed class StoredConfigTests
         {
             var topics = MessageCodec.Decode<FetchRequest>(request.Body, request.ApiVersion).Topics;
             Interlocked.Add(ref _rejections, topics.Count);
-            request.Complete(new FetchResponse
-            {
-                Responses = topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
+            request.Complete(
+                new FetchResponse
                 {
-                    TopicId = topic.TopicId, Partitions = [new() { ErrorCode = ErrorCode.OffsetMovedToTieredStorage }],
-                }),
-            });
+                    Responses = topics.ConvertAll(topic => new FetchResponse.FetchableTopicResponse
+                    {
+                        TopicId = topic.TopicId,
+                        Partitions = [new() { ErrorCode = ErrorCode.OffsetMovedToTieredStorage }],
+                    }),
+                }
+            );
         }
     }
 }

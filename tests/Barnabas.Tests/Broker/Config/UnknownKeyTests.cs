@@ -16,12 +16,18 @@ public sealed class UnknownKeyTests : IDisposable
     [InlineData("num_partitions=5", "unknown key 'num_partitions' has no effect; did you mean 'num.partitions'?")]
     [InlineData("Log.Dirs=5", "unknown key 'Log.Dirs' has no effect; did you mean 'log.dirs'?")]
     [InlineData("confluent.support.metrics.enable=true", "unknown key 'confluent.support.metrics.enable' has no effect")]
-    [InlineData("listener.name.a.ssl.keystore.locaton=b",
-        "unknown key 'listener.name.a.ssl.keystore.locaton' has no effect; did you mean 'listener.name.a.ssl.keystore.location'?")]
     [InlineData(
-        "retention.ms=5", "'retention.ms' is a topic configuration and has no effect here; set the broker default with log.retention.ms")]
+        "listener.name.a.ssl.keystore.locaton=b",
+        "unknown key 'listener.name.a.ssl.keystore.locaton' has no effect; did you mean 'listener.name.a.ssl.keystore.location'?"
+    )]
     [InlineData(
-        "zookeeper.connect=a", "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line")]
+        "retention.ms=5",
+        "'retention.ms' is a topic configuration and has no effect here; set the broker default with log.retention.ms"
+    )]
+    [InlineData(
+        "zookeeper.connect=a",
+        "the key 'zookeeper.connect' does not exist in Kafka 4: KRaft has replaced ZooKeeper; remove the line"
+    )]
     public void Unknown_key_in_a_file_is_a_warning_or_an_error_in_strict_mode(string line, string expected)
     {
         var file = Write("node.id=1\n" + line);
@@ -88,13 +94,16 @@ public sealed class UnknownKeyTests : IDisposable
     [Fact]
     public void Unknown_variables_share_a_warning_and_misspelled_ones_get_their_own()
     {
-        var warnings =
-            Warnings(new ConfigInputs { Environment = [new("KAFKA_Z", "1"), new("KAFKA_NUM_PARTITONS", "1"), new("KAFKA_A", "1")] });
+        var warnings = Warnings(
+            new ConfigInputs { Environment = [new("KAFKA_Z", "1"), new("KAFKA_NUM_PARTITONS", "1"), new("KAFKA_A", "1")] }
+        );
         Assert.Equal(
-        [
-            "environment variable KAFKA_NUM_PARTITONS: unknown key 'num.partitons' has no effect; did you mean 'num.partitions'?",
-            "these environment variables match no configuration key and have no effect: KAFKA_A, KAFKA_Z",
-        ], warnings);
+            [
+                "environment variable KAFKA_NUM_PARTITONS: unknown key 'num.partitons' has no effect; did you mean 'num.partitions'?",
+                "these environment variables match no configuration key and have no effect: KAFKA_A, KAFKA_Z",
+            ],
+            warnings
+        );
     }
 
     [Fact]
@@ -125,8 +134,11 @@ public sealed class UnknownKeyTests : IDisposable
         Assert.Equal(id, ConfigLoader.Load(new ConfigInputs { Environment = [new(variable, value)] }).NewClusterId);
 
     [Fact]
-    public void Invalid_cluster_id_is_rejected() => Assert.Contains("'a b' is not a valid cluster ID",
-        Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { Environment = [new("CLUSTER_ID", "a b")] })).Message);
+    public void Invalid_cluster_id_is_rejected() =>
+        Assert.Contains(
+            "'a b' is not a valid cluster ID",
+            Assert.Throws<StartupException>(() => ConfigLoader.Load(new ConfigInputs { Environment = [new("CLUSTER_ID", "a b")] })).Message
+        );
 
     private static List<string> Warnings(ConfigInputs inputs)
     {

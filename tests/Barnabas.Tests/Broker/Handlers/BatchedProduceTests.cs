@@ -3,7 +3,6 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Network;
-
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
@@ -40,7 +39,8 @@ public class BatchedProduceTests
         using (await server.BlockShard(partition: 0))
         {
             client.Send(
-                Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0))));
+                Frames(Produce(1, (0, Batch("a"))), Produce(1, (0, Batch("b"))), Produce(1, (1, Batch("c"))), Fetch(0, (0, 0), (1, 0)))
+            );
             await TestServer.Until(() => server.Table.Find("t", 1)!.View.HighWatermark == 1 && server.RequestBytesHeld > 0);
             using var other = server.Connect();
             other.SendMessage(Produce(1, (2, Batch("d"))), Version);
@@ -48,7 +48,13 @@ public class BatchedProduceTests
         }
 
         Assert.Equal([0L, 1L, 0L], Enumerable.Range(0, 3).Select(_ => ReceiveResults(client).Single().Offset));
-        Assert.Equal([["a", "b"], ["c"]], GetValues(client.ReceiveMessage<FetchResponse>(Version)));
+        Assert.Equal(
+            [
+                ["a", "b"],
+                ["c"],
+            ],
+            GetValues(client.ReceiveMessage<FetchResponse>(Version))
+        );
         await TestServer.Until(() => server.RequestBytesHeld == 0);
     }
 
@@ -59,20 +65,27 @@ public class BatchedProduceTests
         using var client = server.Connect();
         using (await server.BlockShard(partition: 0))
         {
-            client.Send(
-                [.. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))), .. TestClient.Frame(ApiKey.Produce, 99, 1, [])]);
+            client.Send([
+                .. Frames(Produce(1, (0, Batch("a"))), Produce(1, (1, Batch("b")))),
+                .. TestClient.Frame(ApiKey.Produce, 99, 1, []),
+            ]);
             Assert.Null(client.Receive());
         }
 
-        await TestServer.Until(
-            () => server.Table.Snapshot().Sum(replica => replica.View.HighWatermark) == 2 && server.RequestBytesHeld == 0);
+        await TestServer.Until(() =>
+            server.Table.Snapshot().Sum(replica => replica.View.HighWatermark) == 2 && server.RequestBytesHeld == 0
+        );
     }
 
     private static byte[] Frames(params IMessage[] requests) => TestClientMessages.Frames(Version, requests);
 
     private static List<(ErrorCode Error, long Offset)> ReceiveResults(TestClient client) =>
-        [.. client.ReceiveMessage<ProduceResponse>(Version).Responses[0].PartitionResponses.Select(
-            part => (part.ErrorCode, part.BaseOffset))];
+        [
+            .. client
+                .ReceiveMessage<ProduceResponse>(Version)
+                .Responses[0]
+                .PartitionResponses.Select(part => (part.ErrorCode, part.BaseOffset)),
+        ];
 
     private static List<List<string>> GetValues(FetchResponse response) =>
         [.. response.Responses[0].Partitions.Select(part => Values(part.Records ?? []))];

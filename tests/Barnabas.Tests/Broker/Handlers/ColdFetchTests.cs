@@ -51,8 +51,16 @@ public sealed class ColdFetchTests
     {
         var disk = new ColdDisk();
         using var files = new TlsFiles(new TestCertificateAuthority());
-        await using var server =
-            new PartitionServer(kind, 1, LogConfig.Default with { SegmentBytes = 4 << 20 }, disk: disk, tls: files.Listener);
+        await using var server = new PartitionServer(
+            kind,
+            1,
+            LogConfig.Default with
+            {
+                SegmentBytes = 4 << 20,
+            },
+            disk: disk,
+            tls: files.Listener
+        );
         using var client = new TlsClient(server.EndPoint);
         var random = new Random(1);
         var values = Enumerable.Range(0, 16).Select(_ => random.GetHexString(300_000)).ToList();
@@ -218,18 +226,24 @@ public sealed class ColdFetchTests
         client.Call<AlterClientQuotasResponse>(
             new AlterClientQuotasRequest
             {
-                Entries = [new()
-                {
-                    Entity = [new() { EntityType = "client-id", EntityName = "test" }],
-                    Ops = [new() { Key = "request_percentage", Value = 0.001 }],
-                }],
+                Entries =
+                [
+                    new()
+                    {
+                        Entity = [new() { EntityType = "client-id", EntityName = "test" }],
+                        Ops = [new() { Key = "request_percentage", Value = 0.001 }],
+                    },
+                ],
             },
-            1);
+            1
+        );
         var clockReads = 0;
-        time.Ahead = () => TimeSpan.FromMilliseconds(
-            Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true
-                ? Interlocked.Increment(ref clockReads)
-                : 0);
+        time.Ahead = () =>
+            TimeSpan.FromMilliseconds(
+                Thread.CurrentThread.Name?.StartsWith("background", StringComparison.Ordinal) == true
+                    ? Interlocked.Increment(ref clockReads)
+                    : 0
+            );
         Assert.Equal(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, Records - 1)), 12).ThrottleTimeMs);
         Assert.NotEqual(0, client.Call<FetchResponse>(PartitionServer.Fetch(0, (0, 0)), 12).ThrottleTimeMs);
     }

@@ -9,7 +9,8 @@ namespace Barnabas.Tests.Broker.Handlers;
 /// <summary>Tests which cold reads bypass the page cache, what they read ahead, and the limits on their memory.</summary>
 public sealed class ColdReadsTests : IDisposable
 {
-    private const int MiB = 1 << 20, MinBlocks = 16;
+    private const int MiB = 1 << 20,
+        MinBlocks = 16;
 
     private readonly PumpHost _host = new();
     private ColdReads _reads;
@@ -51,7 +52,8 @@ public sealed class ColdReadsTests : IDisposable
     [Fact]
     public void Consumer_of_more_partitions_than_blocks_does_not_evict_its_own_read_ahead()
     {
-        const int SliceBytes = 600_000, Rounds = 5;
+        const int SliceBytes = 600_000,
+            Rounds = 5;
         var files = Enumerable.Range(0, 3 * MinBlocks).Select(_ => new ColdFile(bytes: Rounds * SliceBytes)).ToList();
         for (var round = 0; round < Rounds; round++)
         {

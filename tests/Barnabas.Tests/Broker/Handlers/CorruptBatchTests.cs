@@ -60,7 +60,15 @@ public sealed class CorruptBatchTests : IAsyncLifetime
         _broker.Time.Advance(DateTimeOffset.UtcNow - _broker.Time.GetUtcNow());
         _broker.Create("t", partitions: 2);
         var batch = PartitionServer.Batch(
-            new BatchOptions { ProducerId = 5, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true }, "a");
+            new BatchOptions
+            {
+                ProducerId = 5,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            },
+            "a"
+        );
         var request = PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")), (1, batch));
         var results = _broker.Client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses;
         Assert.All(results, p => Assert.Equal((ErrorCode.TransactionalIdAuthorizationFailed, -1), (p.ErrorCode, p.BaseOffset)));

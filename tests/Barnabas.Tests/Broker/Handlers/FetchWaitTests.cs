@@ -42,10 +42,18 @@ public sealed class FetchWaitTests
 
         // This is the state after a compaction: offsets 1 to 99 have no records, and an open transaction starts in the next segment.
         var open = GC.AllocateArray<byte>(1000, pinned: true);
-        var batch = Batch(new BatchOptions
-        {
-            BaseOffset = 100, PartitionLeaderEpoch = 0, ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true,
-        }, new string('v', 150));
+        var batch = Batch(
+            new BatchOptions
+            {
+                BaseOffset = 100,
+                PartitionLeaderEpoch = 0,
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            },
+            new string('v', 150)
+        );
         batch.CopyTo(open, 0);
         await server.OnShard(0, replica =>
         {

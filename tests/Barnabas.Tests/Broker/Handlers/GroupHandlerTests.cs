@@ -39,13 +39,19 @@ public sealed class GroupHandlerTests
         await using (var server = new GroupServer(folder.Path))
         {
             using var client = server.Connect();
-            var heartbeat = new HeartbeatRequest { GroupId = "g", MemberId = member, GenerationId = 1 };
+            var heartbeat = new HeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                GenerationId = 1,
+            };
             CallWhenLoaded(client, () => new ListGroupsRequest(), 5, (ListGroupsResponse r) => r.ErrorCode);
             Assert.Equal(ErrorCode.None, client.Call<HeartbeatResponse>(heartbeat, 4).ErrorCode);
             Assert.Equal(42, Fetch(client, "g", 0));
             Assert.Equal(1_999, Fetch(client, "many4", 1));
-            var described = client.Call<DescribeGroupsResponse>(
-                new DescribeGroupsRequest { Groups = ["g"], IncludeAuthorizedOperations = true }, 6).Groups[0];
+            var described = client
+                .Call<DescribeGroupsResponse>(new DescribeGroupsRequest { Groups = ["g"], IncludeAuthorizedOperations = true }, 6)
+                .Groups[0];
             Assert.Equal(("Stable", 3400), (described.GroupState, described.AuthorizedOperations));
             Assert.Equal("/127.0.0.1", described.Members[0].ClientHost);
             Assert.Empty(server.Reports);
@@ -89,7 +95,18 @@ public sealed class GroupHandlerTests
         Assert.Equal(ErrorCode.NotCoordinator, other.ReceiveMessage<JoinGroupResponse>(3).ErrorCode);
         Assert.Equal(
             ErrorCode.NotCoordinator,
-            client.Call<HeartbeatResponse>(new HeartbeatRequest { GroupId = "g", MemberId = a.MemberId, GenerationId = 1 }, 3).ErrorCode);
+            client
+                .Call<HeartbeatResponse>(
+                    new HeartbeatRequest
+                    {
+                        GroupId = "g",
+                        MemberId = a.MemberId,
+                        GenerationId = 1,
+                    },
+                    3
+                )
+                .ErrorCode
+        );
     }
 
     [Fact]
@@ -99,11 +116,14 @@ public sealed class GroupHandlerTests
         await using var server = new GroupServer(folder.Path, withOffsetsTopic: false);
         using var client = server.Connect();
         var many = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["a", "b"] }, 6);
-        Assert.All(
-            many.Coordinators, c => Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1, ""), (c.ErrorCode, c.NodeId, c.ErrorMessage)));
+        Assert.All(many.Coordinators, c =>
+            Assert.Equal((ErrorCode.CoordinatorNotAvailable, -1, ""), (c.ErrorCode, c.NodeId, c.ErrorMessage))
+        );
         var single = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a" }, 3);
-        Assert.Equal((ErrorCode.CoordinatorNotAvailable, "No broker coordinates this key yet. "
-            + "Retry the request."), (single.ErrorCode, single.ErrorMessage));
+        Assert.Equal(
+            (ErrorCode.CoordinatorNotAvailable, "No broker coordinates this key yet. " + "Retry the request."),
+            (single.ErrorCode, single.ErrorMessage)
+        );
         Assert.Equal("__consumer_offsets", server.Created[0]);
 
         // Without a coordinator, invalid requests still get their specific error, and the others get NOT_COORDINATOR.
@@ -111,10 +131,10 @@ public sealed class GroupHandlerTests
         Assert.Equal(ErrorCode.InvalidGroupId, client.Call<HeartbeatResponse>(new HeartbeatRequest(), 4).ErrorCode);
         Assert.Empty(client.Call<ListGroupsResponse>(new ListGroupsRequest(), 5).Groups);
         Assert.Equal(
-            ErrorCode.NotCoordinator, client.Call<OffsetCommitResponse>(Commit("g", "", -1, (0, 1)), 9).Topics[0].Partitions[0].ErrorCode);
-        Assert.Equal(
             ErrorCode.NotCoordinator,
-            client.Call<OffsetFetchResponse>(FetchOne("g", 0), 1).Topics[0].Partitions[0].ErrorCode);
+            client.Call<OffsetCommitResponse>(Commit("g", "", -1, (0, 1)), 9).Topics[0].Partitions[0].ErrorCode
+        );
+        Assert.Equal(ErrorCode.NotCoordinator, client.Call<OffsetFetchResponse>(FetchOne("g", 0), 1).Topics[0].Partitions[0].ErrorCode);
     }
 
     [Fact]
@@ -126,7 +146,8 @@ public sealed class GroupHandlerTests
         var found = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { CoordinatorKeys = ["a", ""] }, 6);
         Assert.Equal(
             [(ErrorCode.None, 1, "h", 9092, ""), (ErrorCode.None, 1, "h", 9092, "")],
-            found.Coordinators.Select(c => (c.ErrorCode, c.NodeId, c.Host, c.Port, c.ErrorMessage)));
+            found.Coordinators.Select(c => (c.ErrorCode, c.NodeId, c.Host, c.Port, c.ErrorMessage))
+        );
         Assert.Equal("NONE", client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a" }, 1).ErrorMessage);
         var transaction = client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { Key = "a", KeyType = 1 }, 3);
         Assert.Equal(ErrorCode.CoordinatorNotAvailable, transaction.ErrorCode);
@@ -148,19 +169,22 @@ public sealed class GroupHandlerTests
         var response = client.Call<OffsetCommitResponse>(commit, 9);
         Assert.Equal(
             ["t 9 UnknownTopicOrPartition", "t 0 None", "nope 0 UnknownTopicOrPartition", "nope 9 UnknownTopicOrPartition"],
-            response.Topics.SelectMany(t => t.Partitions.Select(p => $"{t.Name} {p.PartitionIndex} {p.ErrorCode}")));
+            response.Topics.SelectMany(t => t.Partitions.Select(p => $"{t.Name} {p.PartitionIndex} {p.ErrorCode}"))
+        );
 
         var byId = Commit("g", "", -1, (1, 8));
         byId.Topics[0].TopicId = GroupServer.TopicId;
         byId.Topics[0].Partitions.Add(Commit("g", "", -1, (9, 8)).Topics[0].Partitions[0]);
-        byId.Topics.Add(new OffsetCommitRequest.OffsetCommitRequestTopic
-        {
-            TopicId = new Uuid(1, 1), Partitions = byId.Topics[0].Partitions,
-        });
+        byId.Topics.Add(
+            new OffsetCommitRequest.OffsetCommitRequestTopic { TopicId = new Uuid(1, 1), Partitions = byId.Topics[0].Partitions }
+        );
         Assert.Equal(
             ["9 UnknownTopicOrPartition", "1 None", "1 UnknownTopicId", "9 UnknownTopicId"],
-            client.Call<OffsetCommitResponse>(byId, 10).Topics.SelectMany(t => t.Partitions)
-                .Select(p => $"{p.PartitionIndex} {p.ErrorCode}"));
+            client
+                .Call<OffsetCommitResponse>(byId, 10)
+                .Topics.SelectMany(t => t.Partitions)
+                .Select(p => $"{p.PartitionIndex} {p.ErrorCode}")
+        );
         var fetch = new OffsetFetchRequest
         {
             Groups = [FetchGroup("g", GroupServer.TopicId), FetchGroup("g", new Uuid(1, 1)), new() { GroupId = "g", Topics = null }],
@@ -172,9 +196,7 @@ public sealed class GroupHandlerTests
 
         var delete = new OffsetDeleteRequest { GroupId = "g" };
         delete.Topics.Add(new OffsetDeleteRequest.OffsetDeleteRequestTopic { Name = "t", Partitions = [new() { PartitionIndex = 9 }] });
-        Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition,
-            client.Call<OffsetDeleteResponse>(delete, 0).Topics[0].Partitions[0].ErrorCode);
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, client.Call<OffsetDeleteResponse>(delete, 0).Topics[0].Partitions[0].ErrorCode);
         delete.GroupId = "none";
         Assert.Equal(ErrorCode.GroupIdNotFound, client.Call<OffsetDeleteResponse>(delete, 0).ErrorCode);
     }
@@ -197,33 +219,43 @@ public sealed class GroupHandlerTests
 
     // The coordinator may still be loading when the first request arrives.
     private static T CallWhenLoaded<T>(TestClient client, Func<IMessage> request, short version, Func<T, ErrorCode> getError)
-        where T : IMessage<T> => Polling.Retry(
+        where T : IMessage<T> =>
+        Polling.Retry(
             () => client.Call<T>(request(), version),
-            response => getError(response) is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator);
+            response => getError(response) is ErrorCode.CoordinatorLoadInProgress or ErrorCode.NotCoordinator
+        );
 
     private static OffsetCommitRequest Commit(string group, string member, int generation, params (int Partition, long Offset)[] offsets)
     {
-        var request = new OffsetCommitRequest { GroupId = group, MemberId = member, GenerationIdOrMemberEpoch = generation };
-        request.Topics.Add(new OffsetCommitRequest.OffsetCommitRequestTopic
+        var request = new OffsetCommitRequest
         {
-            Name = "t",
-            Partitions = [.. offsets.Select(o => new OffsetCommitRequest.OffsetCommitRequestPartition
+            GroupId = group,
+            MemberId = member,
+            GenerationIdOrMemberEpoch = generation,
+        };
+        request.Topics.Add(
+            new OffsetCommitRequest.OffsetCommitRequestTopic
             {
-                PartitionIndex = o.Partition, CommittedOffset = o.Offset, CommittedMetadata = "",
-            })],
-        });
+                Name = "t",
+                Partitions =
+                [
+                    .. offsets.Select(o => new OffsetCommitRequest.OffsetCommitRequestPartition
+                    {
+                        PartitionIndex = o.Partition,
+                        CommittedOffset = o.Offset,
+                        CommittedMetadata = "",
+                    }),
+                ],
+            }
+        );
         return request;
     }
 
-    private static OffsetFetchRequest FetchOne(string group, int partition) => new()
-    {
-        GroupId = group, Topics = [new() { Name = "t", PartitionIndexes = [partition] }],
-    };
+    private static OffsetFetchRequest FetchOne(string group, int partition) =>
+        new() { GroupId = group, Topics = [new() { Name = "t", PartitionIndexes = [partition] }] };
 
-    private static OffsetFetchRequest.OffsetFetchRequestGroup FetchGroup(string group, Uuid topic) => new()
-    {
-        GroupId = group, Topics = [new() { TopicId = topic, PartitionIndexes = [0, 1] }],
-    };
+    private static OffsetFetchRequest.OffsetFetchRequestGroup FetchGroup(string group, Uuid topic) =>
+        new() { GroupId = group, Topics = [new() { TopicId = topic, PartitionIndexes = [0, 1] }] };
 
     private static long Fetch(TestClient client, string group, int partition)
     {

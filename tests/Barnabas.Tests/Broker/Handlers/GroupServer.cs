@@ -77,21 +77,21 @@ internal sealed class GroupServer : IAsyncDisposable
     }
 
     private IRequestHandler[] Handlers() =>
-    [
-        new FindCoordinatorHandler(Publisher, Prepare),
-        new JoinGroupHandler(Coordinators),
-        new SyncGroupHandler(Coordinators),
-        new HeartbeatHandler(Coordinators),
-        new LeaveGroupHandler(Coordinators),
-        new OffsetCommitHandler(Coordinators),
-        new OffsetFetchHandler(Coordinators),
-        new OffsetDeleteHandler(Coordinators),
-        new ListGroupsHandler(Coordinators),
-        new DescribeGroupsHandler(Coordinators),
-        new DeleteGroupsHandler(Coordinators),
-        new ConsumerGroupHeartbeatHandler(Coordinators),
-        new ConsumerGroupDescribeHandler(Coordinators),
-    ];
+        [
+            new FindCoordinatorHandler(Publisher, Prepare),
+            new JoinGroupHandler(Coordinators),
+            new SyncGroupHandler(Coordinators),
+            new HeartbeatHandler(Coordinators),
+            new LeaveGroupHandler(Coordinators),
+            new OffsetCommitHandler(Coordinators),
+            new OffsetFetchHandler(Coordinators),
+            new OffsetDeleteHandler(Coordinators),
+            new ListGroupsHandler(Coordinators),
+            new DescribeGroupsHandler(Coordinators),
+            new DeleteGroupsHandler(Coordinators),
+            new ConsumerGroupHeartbeatHandler(Coordinators),
+            new ConsumerGroupDescribeHandler(Coordinators),
+        ];
 
     private void Prepare(string topic, Action done)
     {
@@ -108,23 +108,32 @@ internal sealed class GroupServer : IAsyncDisposable
         _logs.ForEach(l => l.Abandon());
     }
 
-    private static MetadataRecord Unfence() => new(BrokerRegistrationChangeRecord.RecordType, 0, new BrokerRegistrationChangeRecord
-    {
-        BrokerId = 1, BrokerEpoch = 1, Fenced = -1,
-    });
+    private static MetadataRecord Unfence() =>
+        new(
+            BrokerRegistrationChangeRecord.RecordType,
+            0,
+            new BrokerRegistrationChangeRecord
+            {
+                BrokerId = 1,
+                BrokerEpoch = 1,
+                Fenced = -1,
+            }
+        );
 
     private static IEnumerable<MetadataRecord> Topic(string name, Uuid id, int partitions) =>
         Enumerable.Range(0, partitions).Select(p => Records.Partition(id, p)).Prepend(Records.Topic(name, id));
 
     private void Open(string directory, int partition)
     {
-        var opened = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = new FileDisk(),
-            DirectoryPath = Path.Join(directory, $"__consumer_offsets-{partition}"),
-            Partition = new TopicPartition("__consumer_offsets", partition),
-            NowMs = SystemClock.Instance.WallMs,
-        });
+        var opened = PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = new FileDisk(),
+                DirectoryPath = Path.Join(directory, $"__consumer_offsets-{partition}"),
+                Partition = new TopicPartition("__consumer_offsets", partition),
+                NowMs = SystemClock.Instance.WallMs,
+            }
+        );
         _logs.Add(opened.Log);
         var state = new ReplicaState(1, 0, 0, [1], 1, true, LogConfig.Default);
         var replica = new Replica(_shards.GetShard(OffsetsId, partition), OffsetsId, opened.Log, 0, 1, state);

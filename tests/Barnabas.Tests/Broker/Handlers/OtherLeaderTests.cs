@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
-
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
@@ -22,20 +21,29 @@ public sealed class OtherLeaderTests
         await server.LoseLeadership(0);
         using var client = server.Connect();
         var response = client.Call<ProduceResponse>(
-            Produce(-1, (0, Batch("a")), (1, Batch("b")), (server.RemotePartition, Batch("c"))), version);
+            Produce(-1, (0, Batch("a")), (1, Batch("b")), (server.RemotePartition, Batch("c"))),
+            version
+        );
         var parts = response.Responses[0].PartitionResponses;
-        Assert.Equal(
-            [ErrorCode.NotLeaderOrFollower, ErrorCode.None, ErrorCode.NotLeaderOrFollower], parts.Select(part => part.ErrorCode));
+        Assert.Equal([ErrorCode.NotLeaderOrFollower, ErrorCode.None, ErrorCode.NotLeaderOrFollower], parts.Select(part => part.ErrorCode));
         var leader = namesLeader ? (2, 1) : (-1, -1);
         Assert.Equal([leader, (-1, -1), leader], parts.Select(part => (part.CurrentLeader.LeaderId, part.CurrentLeader.LeaderEpoch)));
         Assert.Equal(namesLeader ? [(2, "h", 9092)] : [], response.NodeEndpoints.Select(node => (node.NodeId, node.Host, node.Port)));
     }
 
     [Theory]
-    [InlineData(10, false, ErrorCode.NotLeaderOrFollower), InlineData(11, false), InlineData(15, false), InlineData(16, true), InlineData(
-        18, true)]
+    [
+        InlineData(10, false, ErrorCode.NotLeaderOrFollower),
+        InlineData(11, false),
+        InlineData(15, false),
+        InlineData(16, true),
+        InlineData(18, true)
+    ]
     public async Task Fetch_response_names_the_leader_unless_the_follower_can_serve_it(
-        short version, bool namesLeader, ErrorCode followerError = ErrorCode.None)
+        short version,
+        bool namesLeader,
+        ErrorCode followerError = ErrorCode.None
+    )
     {
         await using var server = new PartitionServer(TransportKind.Epoll);
         await server.LoseLeadership(0);

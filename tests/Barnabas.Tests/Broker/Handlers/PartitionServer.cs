@@ -20,6 +20,7 @@ using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using Barnabas.Tests.Broker.Platform;
 using Records = Barnabas.Tests.Cluster.Metadata.Records;
+
 namespace Barnabas.Tests.Broker.Handlers;
 
 /// <summary>
@@ -40,8 +41,14 @@ internal sealed class PartitionServer : IAsyncDisposable
     private MetadataImage _image;
 
     public PartitionServer(
-        TransportKind kind, int partitions = 3, LogConfig? config = null, bool decompresses = false, IDisk? disk = null,
-        NetworkLimits? limits = null, ListenerTls? tls = null)
+        TransportKind kind,
+        int partitions = 3,
+        LogConfig? config = null,
+        bool decompresses = false,
+        IDisk? disk = null,
+        NetworkLimits? limits = null,
+        ListenerTls? tls = null
+    )
     {
         _disk = disk ?? new FileDisk();
         _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
@@ -53,24 +60,37 @@ internal sealed class PartitionServer : IAsyncDisposable
         }
 
         RemotePartition = partitions;
-        _image = Apply(
-        [
-            Records.Register(1, 1), Records.Change(1, 1), Records.Register(2, 2), Records.Change(2, 2), Records.Topic("t", TopicId),
+        _image = Apply([
+            Records.Register(1, 1),
+            Records.Change(1, 1),
+            Records.Register(2, 2),
+            Records.Change(2, 2),
+            Records.Topic("t", TopicId),
             .. Enumerable.Range(0, partitions + 1).Select(partition => Records.Partition(TopicId, partition)),
             Records.Change(TopicId, RemotePartition, change => change.Leader = 2),
         ]);
         var finder = new PartitionFinder(Table, () => _image);
 
         var maintenanceLoop = new Loop("maintenance", _group.BackgroundLoops, SystemClock.Instance);
-        _maintenance = new LogMaintenance(maintenanceLoop, Table.Snapshot, new MaintenanceIntervals(),
-            new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { }));
+        _maintenance = new LogMaintenance(
+            maintenanceLoop,
+            Table.Snapshot,
+            new MaintenanceIntervals(),
+            new MaintenanceDisk(health, () => { }, () => { }, () => { }, () => { })
+        );
         _shards.SetMaintenance(_maintenance);
         SlowBatchLoop = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
         ColdReads = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
         var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
-        _server = new TestServer(kind, TestServer.Table(
-            new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
-            new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })), limits, tls: tls);
+        _server = new TestServer(
+            kind,
+            TestServer.Table(
+                new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
+                new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })
+            ),
+            limits,
+            tls: tls
+        );
     }
 
     /// <summary>This server has no transaction coordinator.</summary>
@@ -116,45 +136,53 @@ internal sealed class PartitionServer : IAsyncDisposable
     }
 
     /// <summary>Returns a Produce request with one batch per partition.</summary>
-    public static ProduceRequest Produce(short acks, params (int Partition, byte[] Batch)[] batches) => new()
-    {
-        Acks = acks,
-        TimeoutMs = 30_000,
-        TopicData =
-        [
-            new ProduceRequest.TopicProduceData
-            {
-                Name = "t",
-                TopicId = TopicId,
-                PartitionData =
-                [
-                    .. batches.Select(b => new ProduceRequest.PartitionProduceData { Index = b.Partition, Records = b.Batch }),
-                ],
-            },
-        ],
-    };
+    public static ProduceRequest Produce(short acks, params (int Partition, byte[] Batch)[] batches) =>
+        new()
+        {
+            Acks = acks,
+            TimeoutMs = 30_000,
+            TopicData =
+            [
+                new ProduceRequest.TopicProduceData
+                {
+                    Name = "t",
+                    TopicId = TopicId,
+                    PartitionData =
+                    [
+                        .. batches.Select(b => new ProduceRequest.PartitionProduceData { Index = b.Partition, Records = b.Batch }),
+                    ],
+                },
+            ],
+        };
 
     /// <summary>Returns a Fetch request for the given offsets.</summary>
-    public static FetchRequest Fetch(int maxWaitMs, params (int Partition, long Offset)[] partitions) => new()
-    {
-        ReplicaId = -1,
-        MaxWaitMs = maxWaitMs,
-        MinBytes = 1,
-        MaxBytes = 50 << 20,
-        SessionEpoch = -1,
-        Topics =
-        [
-            new FetchRequest.FetchTopic
-            {
-                Topic = "t",
-                TopicId = TopicId,
-                Partitions = [.. partitions.Select(p => new FetchRequest.FetchPartition
+    public static FetchRequest Fetch(int maxWaitMs, params (int Partition, long Offset)[] partitions) =>
+        new()
+        {
+            ReplicaId = -1,
+            MaxWaitMs = maxWaitMs,
+            MinBytes = 1,
+            MaxBytes = 50 << 20,
+            SessionEpoch = -1,
+            Topics =
+            [
+                new FetchRequest.FetchTopic
                 {
-                    Partition = p.Partition, FetchOffset = p.Offset, PartitionMaxBytes = 1 << 20, CurrentLeaderEpoch = -1,
-                })],
-            },
-        ],
-    };
+                    Topic = "t",
+                    TopicId = TopicId,
+                    Partitions =
+                    [
+                        .. partitions.Select(p => new FetchRequest.FetchPartition
+                        {
+                            Partition = p.Partition,
+                            FetchOffset = p.Offset,
+                            PartitionMaxBytes = 1 << 20,
+                            CurrentLeaderEpoch = -1,
+                        }),
+                    ],
+                },
+            ],
+        };
 
     /// <summary>Returns the values of all records in the batches.</summary>
     public static List<string> Values(ReadOnlySpan<byte> batches)
@@ -180,7 +208,8 @@ internal sealed class PartitionServer : IAsyncDisposable
     {
         _image = Apply([Records.Change(TopicId, partition, change => change.Leader = 2)]);
         return OnShard(partition, replica =>
-            replica.UpdateState(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 }));
+            replica.UpdateState(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 })
+        );
     }
 
     /// <summary>Runs an action on a partition's shard.</summary>
@@ -188,11 +217,13 @@ internal sealed class PartitionServer : IAsyncDisposable
     {
         var replica = Table.Find("t", partition)!;
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        replica.Shard.Loop.Post(new ActionTask(() =>
-        {
-            action(replica);
-            done.SetResult();
-        }));
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                action(replica);
+                done.SetResult();
+            })
+        );
         return done.Task;
     }
 
@@ -217,11 +248,16 @@ internal sealed class PartitionServer : IAsyncDisposable
         _folder.Dispose();
     }
 
-    private static Task Retire(Replica replica) => RunAsync(done => replica.Shard.Loop.Post(new ActionTask(() =>
-    {
-        replica.Fail(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test ends"));
-        done();
-    })));
+    private static Task Retire(Replica replica) =>
+        RunAsync(done =>
+            replica.Shard.Loop.Post(
+                new ActionTask(() =>
+                {
+                    replica.Fail(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the test ends"));
+                    done();
+                })
+            )
+        );
 
     private static Task RunAsync(Action<Action> begin)
     {
@@ -238,14 +274,16 @@ internal sealed class PartitionServer : IAsyncDisposable
 
     private void Add(int partition, LogConfig config)
     {
-        var opened = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk,
-            DirectoryPath = _folder.At($"t-{partition}"),
-            Partition = new TopicPartition("t", partition),
-            Config = config,
-            NowMs = SystemClock.Instance.WallMs,
-        });
+        var opened = PartitionLog.Open(
+            new LogOpenRequest
+            {
+                Disk = _disk,
+                DirectoryPath = _folder.At($"t-{partition}"),
+                Partition = new TopicPartition("t", partition),
+                Config = config,
+                NowMs = SystemClock.Instance.WallMs,
+            }
+        );
         _logs.Add(opened.Log);
         var state = new ReplicaState(1, 0, 0, [1], 2, true, config);
         Table.Add(new Replica(_shards.GetShard(TopicId, partition), TopicId, opened.Log, 0, 1, state));
@@ -275,8 +313,11 @@ internal static class TestClientMessages
 
     /// <summary>Returns the concatenated frames of the requests, to be sent in one write.</summary>
     public static byte[] Frames(short version, params IMessage[] requests) =>
-        [.. requests.SelectMany(
-            request => TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version)))];
+        [
+            .. requests.SelectMany(request =>
+                TestClient.Frame((ApiKey)request.Schema.Key!, version, 1, MessageCodec.Encode(request, version))
+            ),
+        ];
 
     public static T ReceiveMessage<T>(this TestClient client, short version)
         where T : IMessage<T>

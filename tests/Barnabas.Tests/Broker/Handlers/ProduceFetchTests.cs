@@ -5,7 +5,6 @@ using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Protocol.Records.Compression;
-
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
 namespace Barnabas.Tests.Broker.Handlers;
@@ -63,7 +62,9 @@ public class ProduceFetchTests
         {
             var produce = TestClientMessages.Frames(12, Produce(1, (0, Batch("a"))));
             reader.SendMessage(
-                Fetch(600_000, [(0, round), .. Enumerable.Range(1, Partitions - 1).Select(partition => (partition, 0L))]), 12);
+                Fetch(600_000, [(0, round), .. Enumerable.Range(1, Partitions - 1).Select(partition => (partition, 0L))]),
+                12
+            );
             Thread.SpinWait(round % 100 * 50);
             writer.Send(produce);
             Assert.Equal(["a"], Values(reader.ReceiveMessage<FetchResponse>(12).Responses[0].Partitions[0].Records!));
@@ -142,7 +143,11 @@ public class ProduceFetchTests
         client.Call<ProduceResponse>(Produce(1, (1, Batch("n"))), 9);
         var next = new FetchRequest
         {
-            SessionId = opened.SessionId, SessionEpoch = 1, MaxWaitMs = 30_000, MinBytes = 1, MaxBytes = 1 << 20,
+            SessionId = opened.SessionId,
+            SessionEpoch = 1,
+            MaxWaitMs = 30_000,
+            MinBytes = 1,
+            MaxBytes = 1 << 20,
         };
         var incremental = client.Call<FetchResponse>(next, 13);
         Assert.Equal([1], incremental.Responses.SelectMany(t => t.Partitions).Select(p => p.PartitionIndex));
@@ -160,24 +165,30 @@ public class ProduceFetchTests
         using var client = server.Connect();
         var unknown = Produce(1, (9, Batch("x")));
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(unknown, 9).Responses[0].PartitionResponses[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition,
+            client.Call<ProduceResponse>(unknown, 9).Responses[0].PartitionResponses[0].ErrorCode
+        );
         Assert.Equal(
-            ErrorCode.UnknownTopicOrPartition, client.Call<ProduceResponse>(unknown, 13).Responses[0].PartitionResponses[0].ErrorCode);
+            ErrorCode.UnknownTopicOrPartition,
+            client.Call<ProduceResponse>(unknown, 13).Responses[0].PartitionResponses[0].ErrorCode
+        );
         unknown.TopicData[0].TopicId = new Uuid(1, 1);
         Assert.Equal(ErrorCode.UnknownTopicId, client.Call<ProduceResponse>(unknown, 13).Responses[0].PartitionResponses[0].ErrorCode);
         Assert.Equal(
             ErrorCode.InvalidRequiredAcks,
-            client.Call<ProduceResponse>(Produce(5, (0, Batch("x"))), 9).Responses[0].PartitionResponses[0].ErrorCode);
+            client.Call<ProduceResponse>(Produce(5, (0, Batch("x"))), 9).Responses[0].PartitionResponses[0].ErrorCode
+        );
         Assert.Equal(
             ErrorCode.InvalidRecord,
-            client.Call<ProduceResponse>(Produce(5, (0, [])), 9).Responses[0].PartitionResponses[0].ErrorCode);
+            client.Call<ProduceResponse>(Produce(5, (0, [])), 9).Responses[0].PartitionResponses[0].ErrorCode
+        );
         var bad = Batch("x");
         bad[^1] ^= 1;
         Assert.Equal(
             ErrorCode.CorruptMessage,
-            client.Call<ProduceResponse>(Produce(1, (0, bad)), 9).Responses[0].PartitionResponses[0].ErrorCode);
-        Assert.Equal(
-            ErrorCode.OffsetOutOfRange, client.Call<FetchResponse>(Fetch(1000, (0, 5)), 12).Responses[0].Partitions[0].ErrorCode);
+            client.Call<ProduceResponse>(Produce(1, (0, bad)), 9).Responses[0].PartitionResponses[0].ErrorCode
+        );
+        Assert.Equal(ErrorCode.OffsetOutOfRange, client.Call<FetchResponse>(Fetch(1000, (0, 5)), 12).Responses[0].Partitions[0].ErrorCode);
         var stale = Fetch(1000, (0, 0));
         stale.Topics[0].Partitions[0].CurrentLeaderEpoch = 3;
         Assert.Equal(ErrorCode.UnknownLeaderEpoch, client.Call<FetchResponse>(stale, 12).Responses[0].Partitions[0].ErrorCode);
@@ -188,7 +199,12 @@ public class ProduceFetchTests
     {
         await using var server = new PartitionServer(kind);
         using var client = server.Connect();
-        var options = new BatchOptions { ProducerId = 4, ProducerEpoch = 0, BaseSequence = 0 };
+        var options = new BatchOptions
+        {
+            ProducerId = 4,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+        };
         var batch = Batch(options, "a", "b");
         for (var i = 0; i < 2; i++)
         {

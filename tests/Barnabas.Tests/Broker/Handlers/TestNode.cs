@@ -84,23 +84,27 @@ internal sealed class TestNode : IAsyncDisposable
     /// <summary>Starts or restarts the node on its directories.</summary>
     public async Task Start()
     {
-        var config = ConfigLoader.Load(new ConfigInputs
-        {
-            Listen = Settings.Exists(s => s.StartsWith("listeners=", StringComparison.Ordinal)) ? null : "127.0.0.1:0",
-            Data = Settings.Exists(s => s.StartsWith("log.dirs=", StringComparison.Ordinal)) ? null : Data,
-            Environment = ClusterId is null ? [] : [KeyValuePair.Create("CLUSTER_ID", ClusterId)],
-            Flags = Settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
-        });
-        var starting = BrokerNode.StartAsync(new BrokerNodeOptions
-        {
-            Config = config,
-            OpensController = OpensController,
-            Faults = Faults,
-            WrapControllerHandler = WrapControllerHandler,
-            Disk = Disk,
-            Clock = ReferenceEquals(Time, TimeProvider.System) ? SystemClock.Instance : new SystemClock(Time),
-            Log = new OperatorLog(_log, isJson: false, LogLevel.Info),
-        });
+        var config = ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Listen = Settings.Exists(s => s.StartsWith("listeners=", StringComparison.Ordinal)) ? null : "127.0.0.1:0",
+                Data = Settings.Exists(s => s.StartsWith("log.dirs=", StringComparison.Ordinal)) ? null : Data,
+                Environment = ClusterId is null ? [] : [KeyValuePair.Create("CLUSTER_ID", ClusterId)],
+                Flags = Settings.Select(setting => setting.Split('=', 2)).Select(parts => KeyValuePair.Create(parts[0], parts[1])),
+            }
+        );
+        var starting = BrokerNode.StartAsync(
+            new BrokerNodeOptions
+            {
+                Config = config,
+                OpensController = OpensController,
+                Faults = Faults,
+                WrapControllerHandler = WrapControllerHandler,
+                Disk = Disk,
+                Clock = ReferenceEquals(Time, TimeProvider.System) ? SystemClock.Instance : new SystemClock(Time),
+                Log = new OperatorLog(_log, isJson: false, LogLevel.Info),
+            }
+        );
         await AwaitWithLimit(starting, "start");
         _node = await starting;
     }
@@ -139,23 +143,30 @@ internal sealed class TestNode : IAsyncDisposable
     public Uuid CreateTopic(string name, int partitions = 1, params string[] configs)
     {
         using var client = Connect();
-        var created = client.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest
-            {
-                TimeoutMs = 30_000,
-                Topics =
-                [
-                    new()
-                    {
-                        Name = name,
-                        NumPartitions = partitions,
-                        ReplicationFactor = 1,
-                        Configs = [.. configs.Select(c => c.Split('=', 2))
-                            .Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c[0], Value = c[1] })],
-                    },
-                ],
-            },
-            7).Topics[0];
+        var created = client
+            .Call<CreateTopicsResponse>(
+                new CreateTopicsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = name,
+                            NumPartitions = partitions,
+                            ReplicationFactor = 1,
+                            Configs =
+                            [
+                                .. configs
+                                    .Select(c => c.Split('=', 2))
+                                    .Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c[0], Value = c[1] }),
+                            ],
+                        },
+                    ],
+                },
+                7
+            )
+            .Topics[0];
         Assert.Equal(ErrorCode.None, created.ErrorCode);
         return created.TopicId;
     }
@@ -164,15 +175,23 @@ internal sealed class TestNode : IAsyncDisposable
     public void Set(sbyte resourceType, string resource, string key, string value)
     {
         using var client = Connect();
-        var set = client.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest
-            {
-                Resources =
-                [
-                    new() { ResourceType = resourceType, ResourceName = resource, Configs = [new() { Name = key, Value = value }] },
-                ],
-            },
-            1).Responses[0];
+        var set = client
+            .Call<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest
+                {
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = resourceType,
+                            ResourceName = resource,
+                            Configs = [new() { Name = key, Value = value }],
+                        },
+                    ],
+                },
+                1
+            )
+            .Responses[0];
         Assert.Equal(ErrorCode.None, set.ErrorCode);
     }
 
@@ -227,9 +246,14 @@ internal sealed class TestNode : IAsyncDisposable
 internal static class TestNodeClient
 {
     /// <summary>Describes the metadata quorum. Only the leader reports the voters.</summary>
-    public static DescribeQuorumResponse.PartitionData Quorum(this TestClient client) => client.Call<DescribeQuorumResponse>(
-        new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] },
-        2).Topics[0].Partitions[0];
+    public static DescribeQuorumResponse.PartitionData Quorum(this TestClient client) =>
+        client
+            .Call<DescribeQuorumResponse>(
+                new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] },
+                2
+            )
+            .Topics[0]
+            .Partitions[0];
 
     /// <summary>Returns the voters as the leader among the running nodes reports them; empty if there is no leader.</summary>
     public static List<DescribeQuorumResponse.ReplicaState> Voters(this IEnumerable<TestNode> nodes)
@@ -248,12 +272,16 @@ internal static class TestNodeClient
 
     /// <summary>Produces one batch with acks=all and returns the partition's response.</summary>
     public static ProduceResponse.PartitionProduceResponse Produce(this TestClient client, string topic, int partition, byte[] batch) =>
-        client.Call<ProduceResponse>(
-            new ProduceRequest
-            {
-                Acks = -1,
-                TimeoutMs = 30_000,
-                TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
-            },
-            9).Responses[0].PartitionResponses[0];
+        client
+            .Call<ProduceResponse>(
+                new ProduceRequest
+                {
+                    Acks = -1,
+                    TimeoutMs = 30_000,
+                    TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
+                },
+                9
+            )
+            .Responses[0]
+            .PartitionResponses[0];
 }

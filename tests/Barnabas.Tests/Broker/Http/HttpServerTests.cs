@@ -25,18 +25,23 @@ public sealed class HttpServerTests : IAsyncLifetime
         const string Text = "Content-Type: text/plain; charset=utf-8\r\nContent-Length: 5\r\nConnection: ";
         Assert.Equal(
             $"HTTP/1.1 200 OK\r\n{Text}keep-alive\r\n\r\ntext\n"
-            + $"HTTP/1.1 200 OK\r\n{Text}keep-alive\r\n\r\n"
-            + "HTTP/1.1 200 OK\r\nContent-Type: t\r\nTransfer-Encoding: chunked\r\nConnection: keep-alive\r\n\r\n"
-            + "3\r\none\r\nc\r\nand another.\r\n0\r\n\r\n"
-            + $"HTTP/1.1 200 OK\r\n{Text}close\r\n\r\ntext\n",
-            Send("GET /text HTTP/1.1\r\n\r\nHEAD /text HTTP/1.1\r\n\r\nGET /pieces HTTP/1.1\r\n\r\n"
-                + "GET /text HTTP/1.1\r\nConnection: close\r\n\r\nGET /text HTTP/1.1\r\n\r\n"));
+                + $"HTTP/1.1 200 OK\r\n{Text}keep-alive\r\n\r\n"
+                + "HTTP/1.1 200 OK\r\nContent-Type: t\r\nTransfer-Encoding: chunked\r\nConnection: keep-alive\r\n\r\n"
+                + "3\r\none\r\nc\r\nand another.\r\n0\r\n\r\n"
+                + $"HTTP/1.1 200 OK\r\n{Text}close\r\n\r\ntext\n",
+            Send(
+                "GET /text HTTP/1.1\r\n\r\nHEAD /text HTTP/1.1\r\n\r\nGET /pieces HTTP/1.1\r\n\r\n"
+                    + "GET /text HTTP/1.1\r\nConnection: close\r\n\r\nGET /text HTTP/1.1\r\n\r\n"
+            )
+        );
     }
 
     [Fact]
-    public void HTTP_1_0_client_gets_a_streamed_page_without_chunking() => Assert.Equal(
-        "HTTP/1.1 200 OK\r\nContent-Type: t\r\nConnection: close\r\n\r\noneand another.",
-        Send("GET /pieces HTTP/1.0\r\nConnection: keep-alive\r\n\r\n"));
+    public void HTTP_1_0_client_gets_a_streamed_page_without_chunking() =>
+        Assert.Equal(
+            "HTTP/1.1 200 OK\r\nContent-Type: t\r\nConnection: close\r\n\r\noneand another.",
+            Send("GET /pieces HTTP/1.0\r\nConnection: keep-alive\r\n\r\n")
+        );
 
     [Theory]
     [InlineData("GET /nowhere HTTP/1.1\r\n\r\n", "HTTP/1.1 404 Not Found")]
@@ -83,9 +88,7 @@ public sealed class HttpServerTests : IAsyncLifetime
     {
         try
         {
-            while (client.Receive(new byte[1000]) > 0)
-            {
-            }
+            while (client.Receive(new byte[1000]) > 0) { }
 
             return true;
         }
@@ -95,13 +98,16 @@ public sealed class HttpServerTests : IAsyncLifetime
         }
     }
 
-    private static Task<HttpReply?> Find(string path) => Task.FromResult(path switch
-    {
-        "/text" => HttpReply.FromText(200, "text"),
-        "/pieces" => new HttpReply(200, "t", Chunks("one", "", "and another.")),
-        "/broken" => new HttpReply(200, "t", Chunks("half", null)),
-        _ => null,
-    });
+    private static Task<HttpReply?> Find(string path) =>
+        Task.FromResult(
+            path switch
+            {
+                "/text" => HttpReply.FromText(200, "text"),
+                "/pieces" => new HttpReply(200, "t", Chunks("one", "", "and another.")),
+                "/broken" => new HttpReply(200, "t", Chunks("half", null)),
+                _ => null,
+            }
+        );
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> Chunks(params string?[] chunks)
     {

@@ -26,11 +26,20 @@ public sealed class LocalClusterPlanTests : IDisposable
             var config = BrokerConfig.FromSettings(node.Settings);
             Assert.Equal(node.Id, config.NodeId);
             Assert.Equal([_folder.At($"data/node-{node.Id}")], config.LogDirs);
-            Assert.Equal([.. plan.Nodes.Where(other => other != node).Select(other => other.ControllerPort)],
-                config.Controllers.Select(c => c.Port));
-            Assert.Equal((3, 2, 3, 3, 2), (
-                config.Int("default.replication.factor"), config.Int("min.insync.replicas"), config.Int("offsets.topic.replication.factor"),
-                config.Int("transaction.state.log.replication.factor"), config.Int("transaction.state.log.min.isr")));
+            Assert.Equal(
+                [.. plan.Nodes.Where(other => other != node).Select(other => other.ControllerPort)],
+                config.Controllers.Select(c => c.Port)
+            );
+            Assert.Equal(
+                (3, 2, 3, 3, 2),
+                (
+                    config.Int("default.replication.factor"),
+                    config.Int("min.insync.replicas"),
+                    config.Int("offsets.topic.replication.factor"),
+                    config.Int("transaction.state.log.replication.factor"),
+                    config.Int("transaction.state.log.min.isr")
+                )
+            );
         }
     }
 
@@ -38,8 +47,9 @@ public sealed class LocalClusterPlanTests : IDisposable
     public void User_settings_override_the_defaults()
     {
         var plan = CreatePlan(3, "min.insync.replicas=1", "offsets.topic.replication.factor=1");
-        Assert.All(plan.Nodes, node => Assert.False(
-            node.Settings.ContainsKey("min.insync.replicas") || node.Settings.ContainsKey("offsets.topic.replication.factor")));
+        Assert.All(plan.Nodes, node =>
+            Assert.False(node.Settings.ContainsKey("min.insync.replicas") || node.Settings.ContainsKey("offsets.topic.replication.factor"))
+        );
         Assert.All(plan.Nodes, node => Assert.Equal("3", node.Settings["default.replication.factor"]));
     }
 
@@ -52,8 +62,11 @@ public sealed class LocalClusterPlanTests : IDisposable
     }
 
     [Theory]
-    [InlineData("cannot be set for 3 nodes, because each node needs a different value", "node.id=1",
-        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0")]
+    [InlineData(
+        "cannot be set for 3 nodes, because each node needs a different value",
+        "node.id=1",
+        "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0"
+    )]
     [InlineData("log.dirs names 2 directories, but a cluster of 3 nodes needs exactly one", "log.dirs=a,b")]
     public void Per_node_settings_are_rejected(string message, params string[] settings) => AssertRejected(message, 3, settings);
 
@@ -62,8 +75,10 @@ public sealed class LocalClusterPlanTests : IDisposable
     {
         CreatePlan(5);
         var single = ConfigLoader.Load(new ConfigInputs { Data = _folder.At("data") });
-        Assert.Contains("holds the data of 5 nodes: start it with --nodes 5",
-            Assert.Throws<StartupException>(() => LocalClusterPlan.ValidateSingleNode(single)).Message);
+        Assert.Contains(
+            "holds the data of 5 nodes: start it with --nodes 5",
+            Assert.Throws<StartupException>(() => LocalClusterPlan.ValidateSingleNode(single)).Message
+        );
         AssertRejected("holds the data of 5 nodes, not of 3: start it with --nodes 5", 3);
         Directory.Delete(_folder.At("data/node-4"));
         AssertRejected("node-4 is missing", 5);
@@ -89,12 +104,16 @@ public sealed class LocalClusterPlanTests : IDisposable
     private void AssertRejected(string message, int count, params string[] settings) =>
         Assert.Contains(message, Assert.Throws<StartupException>(() => CreatePlan(count, settings)).Message);
 
-    private LocalClusterPlan CreatePlan(int count, params string[] settings) => LocalClusterPlan.Create(
-        ConfigLoader.Load(new ConfigInputs
-        {
-            Data = settings.Any(setting => setting.StartsWith("log.dirs", StringComparison.Ordinal)) ? null : _folder.At("data"),
-            Listen = settings.Any(setting => setting.StartsWith("listeners", StringComparison.Ordinal)) ? null : "0",
-            Flags = settings.Select(setting => KeyValuePair.Create(setting.Split('=')[0], setting.Split('=', 2)[1])),
-        }),
-        count);
+    private LocalClusterPlan CreatePlan(int count, params string[] settings) =>
+        LocalClusterPlan.Create(
+            ConfigLoader.Load(
+                new ConfigInputs
+                {
+                    Data = settings.Any(setting => setting.StartsWith("log.dirs", StringComparison.Ordinal)) ? null : _folder.At("data"),
+                    Listen = settings.Any(setting => setting.StartsWith("listeners", StringComparison.Ordinal)) ? null : "0",
+                    Flags = settings.Select(setting => KeyValuePair.Create(setting.Split('=')[0], setting.Split('=', 2)[1])),
+                }
+            ),
+            count
+        );
 }

@@ -152,13 +152,18 @@ public sealed class CachingDiskTests : IDisposable
         using var disk = new CachingDisk(new FileDisk(), 1);
         using var file = disk.OpenCached(_folder.At("a"), FileOpen.OpenOrCreate);
         var buffer = new byte[4];
-        Assert.Equal(0, Enumerable.Range(0, 100).Min(_ =>
-        {
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            file.Write(buffer, 0);
-            file.Read(buffer, 0);
-            return GC.GetAllocatedBytesForCurrentThread() - before;
-        }));
+        Assert.Equal(
+            0,
+            Enumerable
+                .Range(0, 100)
+                .Min(_ =>
+                {
+                    var before = GC.GetAllocatedBytesForCurrentThread();
+                    file.Write(buffer, 0);
+                    file.Read(buffer, 0);
+                    return GC.GetAllocatedBytesForCurrentThread() - before;
+                })
+        );
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -167,15 +172,22 @@ public sealed class CachingDiskTests : IDisposable
         _opened.Add(_disk = new CachingDisk(new FileDisk(portable), 2));
         var files = Enumerable.Range(0, 6).Select(i => Create($"p/{i}", $"text {i}")).ToArray();
         using var stop = new CancellationTokenSource();
-        var readers = Task.WhenAll(Enumerable.Range(0, 3).Select(first => Task.Factory.StartNew(
-            () =>
-            {
-                for (var i = first; !stop.IsCancellationRequested; i = (i + 1) % files.Length)
-                {
-                    Assert.Equal($"text {i}", Read(files[i]));
-                }
-            },
-            TaskCreationOptions.LongRunning)));
+        var readers = Task.WhenAll(
+            Enumerable
+                .Range(0, 3)
+                .Select(first =>
+                    Task.Factory.StartNew(
+                        () =>
+                        {
+                            for (var i = first; !stop.IsCancellationRequested; i = (i + 1) % files.Length)
+                            {
+                                Assert.Equal($"text {i}", Read(files[i]));
+                            }
+                        },
+                        TaskCreationOptions.LongRunning
+                    )
+                )
+        );
         for (var i = 0; (i < 2_000 || _disk.ReopenCount < 2_000) && !readers.IsCompleted; i++)
         {
             var (first, second) = (_folder.At($"p/{i % 6}"), _folder.At($"p/{(i + 1) % 6}"));
@@ -209,14 +221,15 @@ public sealed class CachingDiskTests : IDisposable
         return file;
     }
 
-    private void FailOnce(string failing) => _real.Before = (call, _) =>
-    {
-        if (call == failing)
+    private void FailOnce(string failing) =>
+        _real.Before = (call, _) =>
         {
-            _real.Before = null;
-            throw new IOException("EIO");
-        }
-    };
+            if (call == failing)
+            {
+                _real.Before = null;
+                throw new IOException("EIO");
+            }
+        };
 
     private List<string> GetSyncs() =>
         [.. _real.Calls.Select(call => call.Call).Where(call => call.StartsWith("sync", StringComparison.Ordinal))];

@@ -14,10 +14,14 @@ namespace Barnabas.Tests.Broker.LogManagement;
 public sealed class ManyPartitionsTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.With(
-        ["data"], "barnabas.log.recovery.background=on", "replica.high.watermark.checkpoint.interval.ms=20");
+        ["data"],
+        "barnabas.log.recovery.background=on",
+        "replica.high.watermark.checkpoint.interval.ms=20"
+    );
 
     private readonly FaultyDisk _disk = new(new FileDisk()) { CanSyncFileSystem = true };
-    private volatile bool _isHanging, _isReleased;
+    private volatile bool _isHanging,
+        _isReleased;
 
     private string Marker => _node.At("data/.kafka_cleanshutdown");
 
@@ -38,7 +42,15 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
     public async Task Thousand_partitions_share_their_syncs_and_small_logs_are_rebuilt_from_their_batches()
     {
         _node.CreateTopic("t", partitions: 1000);
-        var idempotent = PartitionServer.Batch(new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0 }, "small");
+        var idempotent = PartitionServer.Batch(
+            new BatchOptions
+            {
+                ProducerId = 7,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+            },
+            "small"
+        );
         Assert.Equal(0, Produce("t", 0, idempotent));
         Assert.Equal(0, Produce("t", 1, PartitionServer.Batch(new string('x', 20_000))));
         await _node.Stop();
@@ -105,8 +117,10 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
         };
         using var client = _node.Connect();
         client.SendMessage(QuorumFixture.CreateTopicRequest("t", partitions: 3), 5);
-        Polling.Until(() => _node.Log.Contains("cannot create t-0 and 2 more yet", StringComparison.Ordinal)
-            && Directory.GetDirectories(_node.At("data"), "t-*").Length == 0);
+        Polling.Until(() =>
+            _node.Log.Contains("cannot create t-0 and 2 more yet", StringComparison.Ordinal)
+            && Directory.GetDirectories(_node.At("data"), "t-*").Length == 0
+        );
         _isReleased = true;
         Polling.Until(() => File.Exists(_node.At("data/t-2/00000000000000000000.log")));
     }
@@ -149,8 +163,11 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
         var opened = 0;
         _disk.Before = (call, path) =>
         {
-            if (call == "create" && path.EndsWith(".log", StringComparison.Ordinal)
-                && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal))
+            if (
+                call == "create"
+                && path.EndsWith(".log", StringComparison.Ordinal)
+                && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal)
+            )
             {
                 Thread.Sleep(100);
                 Interlocked.Increment(ref opened);
@@ -173,15 +190,19 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
         Polling.Until(() => _isHanging);
     }
 
-    private void Hang(string hanging, string namePrefix, string directory = "data") => _disk.Before = (call, path) =>
-    {
-        if (call == hanging && Path.GetFileName(path).StartsWith(namePrefix, StringComparison.Ordinal)
-            && Path.GetFileName(Path.GetDirectoryName(path)) == directory)
+    private void Hang(string hanging, string namePrefix, string directory = "data") =>
+        _disk.Before = (call, path) =>
         {
-            _isHanging = true;
-            SpinWait.SpinUntil(() => _isReleased);
-        }
-    };
+            if (
+                call == hanging
+                && Path.GetFileName(path).StartsWith(namePrefix, StringComparison.Ordinal)
+                && Path.GetFileName(Path.GetDirectoryName(path)) == directory
+            )
+            {
+                _isHanging = true;
+                SpinWait.SpinUntil(() => _isReleased);
+            }
+        };
 
     // Does not wait for the new partition.
     private Uuid Recreate(string topic)
@@ -193,9 +214,13 @@ public sealed class ManyPartitionsTests : IAsyncLifetime
         creation.TimeoutMs = 1_000;
         client.Call<CreateTopicsResponse>(creation, 7);
         return Polling.Retry(
-            () => client.Call<MetadataResponse>(
-                new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }, 12).Topics[0].TopicId,
-            topicId => topicId == Uuid.Zero);
+            () =>
+                client
+                    .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }, 12)
+                    .Topics[0]
+                    .TopicId,
+            topicId => topicId == Uuid.Zero
+        );
     }
 
     // Returns the batch's offset, once the partition is served.

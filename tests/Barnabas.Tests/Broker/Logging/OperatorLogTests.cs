@@ -20,8 +20,15 @@ public sealed class OperatorLogTests
         var lines = Written.TrimEnd('\n').Split('\n');
         Assert.Equal(2, lines.Length);
         var first = JsonDocument.Parse(lines[0]).RootElement;
-        Assert.Equal(("warn", "disk", "a \"slow\" write\nof two lines", "IOException: late"), (first.GetProperty("level").GetString(),
-            first.GetProperty("source").GetString(), first.GetProperty("message").GetString(), first.GetProperty("fault").GetString()));
+        Assert.Equal(
+            ("warn", "disk", "a \"slow\" write\nof two lines", "IOException: late"),
+            (
+                first.GetProperty("level").GetString(),
+                first.GetProperty("source").GetString(),
+                first.GetProperty("message").GetString(),
+                first.GetProperty("fault").GetString()
+            )
+        );
         Assert.Equal(1, JsonDocument.Parse(lines[1]).RootElement.GetProperty("nodeId").GetInt32());
     }
 

@@ -19,15 +19,31 @@ public sealed class VoterRejoinCheckTests
         Assert.True(others.IsSafe(Quorum(epoch: 6, end: 10, fetchedMs: 400)));
     }
 
-    private static DescribeQuorumResponse.PartitionData Quorum(int epoch, long end, long fetchedMs) => new()
-    {
-        LeaderId = 2,
-        LeaderEpoch = epoch,
-        CurrentVoters =
-        [
-            new() { ReplicaId = 1, LogEndOffset = 10, LastFetchTimestamp = fetchedMs },
-            new() { ReplicaId = 2, LogEndOffset = 10, LastFetchTimestamp = fetchedMs },
-            new() { ReplicaId = 3, LogEndOffset = end, LastFetchTimestamp = fetchedMs },
-        ],
-    };
+    private static DescribeQuorumResponse.PartitionData Quorum(int epoch, long end, long fetchedMs) =>
+        new()
+        {
+            LeaderId = 2,
+            LeaderEpoch = epoch,
+            CurrentVoters =
+            [
+                new()
+                {
+                    ReplicaId = 1,
+                    LogEndOffset = 10,
+                    LastFetchTimestamp = fetchedMs,
+                },
+                new()
+                {
+                    ReplicaId = 2,
+                    LogEndOffset = 10,
+                    LastFetchTimestamp = fetchedMs,
+                },
+                new()
+                {
+                    ReplicaId = 3,
+                    LogEndOffset = end,
+                    LastFetchTimestamp = fetchedMs,
+                },
+            ],
+        };
 }

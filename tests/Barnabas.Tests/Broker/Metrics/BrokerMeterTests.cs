@@ -15,8 +15,7 @@ public sealed class BrokerMeterTests
     [Fact]
     public async Task Instruments_report_the_counters_of_the_loops()
     {
-        await using var server = new TestServer(
-            IoLoopGroup.DefaultKind, TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)));
+        await using var server = new TestServer(IoLoopGroup.DefaultKind, TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)));
         using var meter = new BrokerMeter(NodeId, new NetworkTotals(server.Server), server.Group, () => 5);
         using var client = server.Connect();
         for (var i = 0; i < 3; i++)
@@ -31,8 +30,15 @@ public sealed class BrokerMeterTests
         Assert.Equal(3, values["barnabas.requests api=ApiVersions"]);
         Assert.Equal(3 * 18, values["barnabas.network.bytes.in"]);
         Assert.True(values["barnabas.network.bytes.out"] > 3 * 10);
-        Assert.Equal((1, 1, 0, 5), (values["barnabas.connections"], values["barnabas.connections.accepted"],
-            values["barnabas.connections.refused"], values["barnabas.partitions"]));
+        Assert.Equal(
+            (1, 1, 0, 5),
+            (
+                values["barnabas.connections"],
+                values["barnabas.connections.accepted"],
+                values["barnabas.connections.refused"],
+                values["barnabas.partitions"]
+            )
+        );
         Assert.True(values.ContainsKey("barnabas.request.time api=ApiVersions"));
         const string Latency = "barnabas.request.latency api=ApiVersions quantile=";
         Assert.True(values[Latency + "0.99"] >= values[Latency + "0.5"]);

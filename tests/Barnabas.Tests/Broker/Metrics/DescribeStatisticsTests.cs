@@ -42,10 +42,23 @@ public sealed class DescribeStatisticsTests
             var response = client.Call<DescribeStatisticsResponse>(
                 new DescribeStatisticsRequest
                 {
-                    Kind = (sbyte)random.Next(-1, 8), Name = random.Next(2) == 0 ? "t" : "", EndMs = Next(), StepMs = (int)Next(),
-                    PointCount = (int)Next(), Positions = [new() { TopicId = topicId, Partition = (int)Next(), Offset = Next() }],
+                    Kind = (sbyte)random.Next(-1, 8),
+                    Name = random.Next(2) == 0 ? "t" : "",
+                    EndMs = Next(),
+                    StepMs = (int)Next(),
+                    PointCount = (int)Next(),
+                    Positions =
+                    [
+                        new()
+                        {
+                            TopicId = topicId,
+                            Partition = (int)Next(),
+                            Offset = Next(),
+                        },
+                    ],
                 },
-                0);
+                0
+            );
             errors.Add(response.ErrorCode);
             Assert.All(response.Series, series => Assert.InRange(series.Values.Count, 1, 1000));
         }
@@ -75,8 +88,13 @@ public sealed class DescribeStatisticsTests
     public async Task Only_the_busiest_connections_are_listed()
     {
         await using var server = new TestServer(
-            IoLoopGroup.DefaultKind, TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)), time: new ManualTime());
-        using TestClient idle = server.Connect(), busy = server.Connect(), light = server.Connect();
+            IoLoopGroup.DefaultKind,
+            TestServer.Table(new ApiVersionsHandler(() => FeatureView.Empty)),
+            time: new ManualTime()
+        );
+        using TestClient idle = server.Connect(),
+            busy = server.Connect(),
+            light = server.Connect();
         foreach (var (client, name, count) in new[] { (idle, "idle", 1), (busy, "busy", 50), (light, "light", 10) })
         {
             for (var i = 0; i < count; i++)
@@ -101,19 +119,29 @@ public sealed class DescribeStatisticsTests
         await node.Start();
         node.CreateTopic("t");
         using var client = node.Connect();
-        double[] ReadLatencies() => [.. client.Call<DescribeStatisticsResponse>(
-            new DescribeStatisticsRequest
-            {
-                EndMs = time.GetUtcNow().ToUnixTimeMilliseconds() / 10_000 * 10_000, StepMs = 10_000, PointCount = 1000,
-            },
-            0).Series[(int)NodeSeries.FetchP50Ms].Values.Where(double.IsFinite)];
+        double[] ReadLatencies() =>
+            [
+                .. client
+                    .Call<DescribeStatisticsResponse>(
+                        new DescribeStatisticsRequest
+                        {
+                            EndMs = time.GetUtcNow().ToUnixTimeMilliseconds() / 10_000 * 10_000,
+                            StepMs = 10_000,
+                            PointCount = 1000,
+                        },
+                        0
+                    )
+                    .Series[(int)NodeSeries.FetchP50Ms]
+                    .Values.Where(double.IsFinite),
+            ];
         Assert.Empty(ReadLatencies());
         Polling.Until(() => client.Produce("t", 0, ConfiguredBroker.Batch(10, 1, new BatchOptions())).ErrorCode == ErrorCode.None);
 
         // The clock advances in small steps, because a step between the end of the wait and the response counts as latency.
         var request = new FetchRequest
         {
-            MaxWaitMs = 4000, MinBytes = 1,
+            MaxWaitMs = 4000,
+            MinBytes = 1,
             Topics = [new() { Topic = "t", Partitions = [new() { FetchOffset = 1, PartitionMaxBytes = 1000 }] }],
         };
         var fetch = Task.Run(() => client.Call<FetchResponse>(request, 12));

@@ -6,7 +6,8 @@ namespace Barnabas.Tests.Broker.Metrics;
 /// <summary>Tests the rings, series and limits that store the history of a broker.</summary>
 public sealed class HistoryTests
 {
-    private const int Step = Series.StepMs, Hour = 3_600_000;
+    private const int Step = Series.StepMs,
+        Hour = 3_600_000;
     private const long Start = 500_000L * Hour;
 
     [Fact]
@@ -64,7 +65,9 @@ public sealed class HistoryTests
         series.Add(Start, Start + (2 * Step), 1);
         series.Add(Start + (2 * Step), Start + (6 * Step), 2);
         Assert.Equal(
-            [1, 1, double.NaN, double.NaN, double.NaN, 2], Enumerable.Range(1, 6).Select(i => series.Read(Start + (i * Step), Step)));
+            [1, 1, double.NaN, double.NaN, double.NaN, 2],
+            Enumerable.Range(1, 6).Select(i => series.Read(Start + (i * Step), Step))
+        );
     }
 
     [Fact]

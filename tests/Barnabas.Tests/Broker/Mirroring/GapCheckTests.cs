@@ -39,8 +39,11 @@ public sealed class GapCheckTests
         List<int> responses = [1];
         while (true)
         {
-            var records = offsets.Where(offset => offset >= check.Offset).Take(Math.Max(1, check.MaxBytes / first.Length))
-                .SelectMany(CreateBatch).ToArray();
+            var records = offsets
+                .Where(offset => offset >= check.Offset)
+                .Take(Math.Max(1, check.MaxBytes / first.Length))
+                .SelectMany(CreateBatch)
+                .ToArray();
             responses.Add(records.Length / first.Length);
             var batches = FetchedBatches.Read(records, 0);
             if (check.OnResponse(records, batches.IsSingle) is not GapCheckResult.Pending and var result)

@@ -23,7 +23,12 @@ public sealed class MirrorClusterTests
     {
         await using var east = await StartAsync();
         await using var west = await StartAsync(Replicated, count: 3);
-        var producer = new BatchOptions { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 };
+        var producer = new BatchOptions
+        {
+            ProducerId = 0,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+        };
         await east.CreateTopicAsync();
         east.Write("a=0", "b=1");
         east.Produce(east.CreateBatch(producer, "c=2"));
@@ -80,18 +85,29 @@ public sealed class MirrorClusterTests
             // With this replica ID, a follower reports its log end offset.
             var request = new ListOffsetsRequest
             {
-                ReplicaId = -2, Topics = [new() { Name = Topic, Partitions = [new() { Timestamp = -1 }] }],
+                ReplicaId = -2,
+                Topics = [new() { Name = Topic, Partitions = [new() { Timestamp = -1 }] }],
             };
             Polling.Until(() => successor.Call<ListOffsetsResponse>(request, 7).Topics[0].Partitions[0].Offset == 2);
         }
 
         await east.Nodes.StopAsync(leader);
         await east.RestartAsync(leader);
-        await west.AwaitTopicAsync(topic => topic.Problem?.Contains("above its high watermark", StringComparison.Ordinal) == true
-            && topic is { SourceAgeMs: > 3_000, BehindMs: > 3_000 });
+        await west.AwaitTopicAsync(topic =>
+            topic.Problem?.Contains("above its high watermark", StringComparison.Ordinal) == true
+            && topic is { SourceAgeMs: > 3_000, BehindMs: > 3_000 }
+        );
 
-        var promotion = InProcessCommands.RunAsync(
-            ["mirror", "promote", MirrorSite.Mirror, "--idle-seconds", "0", "--execute", "--brokers", west.Nodes.BootstrapServers]);
+        var promotion = InProcessCommands.RunAsync([
+            "mirror",
+            "promote",
+            MirrorSite.Mirror,
+            "--idle-seconds",
+            "0",
+            "--execute",
+            "--brokers",
+            west.Nodes.BootstrapServers,
+        ]);
         await east.RestartAsync(follower);
         Assert.True((await promotion).Code == 0, (await promotion).Errors);
         Assert.Equal(2, west.CountRecords());
@@ -113,7 +129,12 @@ public sealed class MirrorClusterTests
         Assert.Equal(3, west.CountRecords());
         using (var client = new WireClient(east.Nodes.GetPort((leader.Value % 3) + 1)))
         {
-            var topic = new CreateTopicsRequest.CreatableTopic { Name = "late", NumPartitions = 1, ReplicationFactor = 2 };
+            var topic = new CreateTopicsRequest.CreatableTopic
+            {
+                Name = "late",
+                NumPartitions = 1,
+                ReplicationFactor = 2,
+            };
             var request = new CreateTopicsRequest { TimeoutMs = 60_000, Topics = [topic] };
             Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         }
@@ -135,13 +156,15 @@ public sealed class MirrorClusterTests
         await Task.WhenAll(others.Select(east.KillAsync));
         var aliases = east.Nodes.BootstrapServers.Replace("127.0.0.1", "localhost", StringComparison.Ordinal);
         await west.SetMirrorAsync($"bootstrap.servers={aliases}");
-        var waiting = await west.AwaitTopicAsync(
-            topic => topic.State == MirrorState.Failed || topic.Problem?.Contains("confirms", StringComparison.Ordinal) == true);
+        var waiting = await west.AwaitTopicAsync(topic =>
+            topic.State == MirrorState.Failed || topic.Problem?.Contains("confirms", StringComparison.Ordinal) == true
+        );
         Assert.Equal(MirrorState.Mirroring, waiting.State);
 
         // That broker has also missed the creation of a topic.
-        var status = await west.AwaitStatusAsync(
-            status => status.FindNote("late") is not null || status.Topics.Any(topic => topic.State == MirrorState.Failed));
+        var status = await west.AwaitStatusAsync(status =>
+            status.FindNote("late") is not null || status.Topics.Any(topic => topic.State == MirrorState.Failed)
+        );
         Assert.All(status.Topics, topic => Assert.Equal(MirrorState.Mirroring, topic.State));
     }
 
@@ -164,8 +187,10 @@ public sealed class MirrorClusterTests
         await AwaitStateAsync(1, "promoted");
 
         // The lagging broker responds first. If it knows the requested state, its response is enough.
-        var fault = laggingState == "promoting" ? RequestFault.WithError(ErrorCode.UnknownServerError)
-            : new RequestFault { DropsConnection = true };
+        var fault =
+            laggingState == "promoting"
+                ? RequestFault.WithError(ErrorCode.UnknownServerError)
+                : new RequestFault { DropsConnection = true };
         foreach (var node in Enumerable.Range(1, 3).Where(node => node != lagging))
         {
             west.Nodes.GetFaults(node).Add(ApiKey.DescribeConfigs, fault, 2);
@@ -174,11 +199,18 @@ public sealed class MirrorClusterTests
         await ForceAsync();
         await AwaitStateAsync(lagging, laggingState);
 
-        Task ForceAsync() => new MirrorAdmin(west.Admin).SetStateAsync(
-            [Topic], MirrorState.Promoting, _ => [new(MirrorTopicSettings.ForcedKey, "true")], default);
+        Task ForceAsync() =>
+            new MirrorAdmin(west.Admin).SetStateAsync(
+                [Topic],
+                MirrorState.Promoting,
+                _ => [new(MirrorTopicSettings.ForcedKey, "true")],
+                default
+            );
 
-        Task AwaitStateAsync(int node, string state) => OperatedCluster.UntilAsync(async () =>
-            (await west.Admin.Configs.GetTopicValuesAsync([Topic], [MirrorTopicSettings.StateKey], default, node)).ContainsValue(state));
+        Task AwaitStateAsync(int node, string state) =>
+            OperatedCluster.UntilAsync(async () =>
+                (await west.Admin.Configs.GetTopicValuesAsync([Topic], [MirrorTopicSettings.StateKey], default, node)).ContainsValue(state)
+            );
     }
 
     private static async Task MoveLeaderAsync(MirrorSite site)

@@ -18,8 +18,10 @@ public sealed class MirrorFailureTests : MirrorSites
     {
         await StartMirrorAsync();
         await East.KillAsync();
-        await West.AwaitStatusAsync(status => status.Error?.Contains("refused the connection", StringComparison.Ordinal) == true
-            && status.Topics is [{ State: MirrorState.Mirroring, Problem: not null }]);
+        await West.AwaitStatusAsync(status =>
+            status.Error?.Contains("refused the connection", StringComparison.Ordinal) == true
+            && status.Topics is [{ State: MirrorState.Mirroring, Problem: not null }]
+        );
         Assert.Equal(3, West.CountRecords());
 
         await East.RestartAsync();
@@ -62,7 +64,8 @@ public sealed class MirrorFailureTests : MirrorSites
 
         Assert.Equal(
             $"the source has deleted the offsets {mirrored} to {mirrored + 1} of partition 0 before they were mirrored",
-            await West.AwaitFailureAsync());
+            await West.AwaitFailureAsync()
+        );
         Assert.Equal((0, mirrored), (West.GetStart(), West.CountRecords()));
     }
 

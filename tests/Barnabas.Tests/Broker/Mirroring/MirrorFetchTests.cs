@@ -69,8 +69,9 @@ public sealed class MirrorFetchTests : MirrorSites
             Assert.Equal(ErrorCode.InvalidConfig, rejected.Error);
         }
 
-        var deletion = await Assert.ThrowsAsync<AdminException>(
-            () => West.SetMirrorAsync("bootstrap.servers topics sync.interval.ms cluster.id"));
+        var deletion = await Assert.ThrowsAsync<AdminException>(() =>
+            West.SetMirrorAsync("bootstrap.servers topics sync.interval.ms cluster.id")
+        );
         Assert.Contains("still has the topic 't'", deletion.Message, StringComparison.Ordinal);
         using var client = new WireClient(West.Nodes.GetPort(1));
         var replaceAll = new AlterConfigsRequest { Resources = [new() { ResourceType = 2, ResourceName = Topic }] };
@@ -170,7 +171,17 @@ public sealed class MirrorFetchTests : MirrorSites
         {
             for (var sequence = from; sequence < to; sequence++)
             {
-                East.Produce(East.CreateBatch(new BatchOptions { ProducerId = 1, ProducerEpoch = 0, BaseSequence = sequence }, "k=v"));
+                East.Produce(
+                    East.CreateBatch(
+                        new BatchOptions
+                        {
+                            ProducerId = 1,
+                            ProducerEpoch = 0,
+                            BaseSequence = sequence,
+                        },
+                        "k=v"
+                    )
+                );
             }
         }
     }
@@ -179,7 +190,9 @@ public sealed class MirrorFetchTests : MirrorSites
     [Trait("Category", "Slow")]
     public async Task Fetch_rate_is_limited_and_the_limit_can_be_removed()
     {
-        const int BatchBytes = 20_000, Batches = 15, BytesPerSecond = 200_000;
+        const int BatchBytes = 20_000,
+            Batches = 15,
+            BytesPerSecond = 200_000;
         await East.CreateTopicAsync();
         East.Write([.. Enumerable.Repeat($"k={new string('v', BatchBytes)}", Batches)]);
         var startMs = Environment.TickCount64;
@@ -208,7 +221,8 @@ public sealed class MirrorFetchTests : MirrorSites
         const string Labels = """{mirror="dr",topic="t",partition="0"}""";
         Assert.Contains($"barnabas_mirror_lag_records{Labels} 0\n", text, StringComparison.Ordinal);
         Assert.Contains($"barnabas_mirror_bytes_total{Labels} {East.Fetch(0).Records!.Length}\n", text, StringComparison.Ordinal);
-        var section = File.ReadAllText(Checkout.At("docs/reference/metrics.md")).Split("\n## ")
+        var section = File.ReadAllText(Checkout.At("docs/reference/metrics.md"))
+            .Split("\n## ")
             .Single(found => found.StartsWith("Mirror topics", StringComparison.Ordinal));
         Assert.Equal(FindNames(section), FindNames(text));
 

@@ -98,14 +98,17 @@ public sealed class MirrorGapTests : MirrorSites
         // Without the cached positions of its latest batches, the source finds an offset by reading their headers.
         await source.KillAsync();
         await source.RestartAsync();
-        var path = Directory.GetFiles(source.Nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
+        var path = Directory
+            .GetFiles(source.Nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
             .Single(file => Path.GetFileName(Path.GetDirectoryName(file)) == $"{Topic}-0");
         var position = source.ReadBatches().Take(offset).Sum(batch => Convert.FromHexString(batch).Length);
         end ??= offset;
         SetBaseOffset(raised);
         await startAsync();
-        var topic = await West.AwaitTopicAsync(found => found.Problem?.Contains("corrupt", StringComparison.Ordinal) == true
-            || found.Partitions.Any(partition => partition.LogEndOffset > end));
+        var topic = await West.AwaitTopicAsync(found =>
+            found.Problem?.Contains("corrupt", StringComparison.Ordinal) == true
+            || found.Partitions.Any(partition => partition.LogEndOffset > end)
+        );
         Assert.Equal(end, topic.Partitions[0].LogEndOffset);
 
         // The intact responses of a retry must not clear the error.

@@ -63,7 +63,10 @@ public sealed class MirrorGroupTests : MirrorSites
         using var client = new WireClient(West.Nodes.GetPort(1));
         var join = new JoinGroupRequest
         {
-            GroupId = "active", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 600_000, ProtocolType = "consumer",
+            GroupId = "active",
+            SessionTimeoutMs = 600_000,
+            RebalanceTimeoutMs = 600_000,
+            ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = [] }],
         };
         Assert.Equal(ErrorCode.None, client.Call<JoinGroupResponse>(join, 3).ErrorCode);
@@ -114,7 +117,8 @@ public sealed class MirrorGroupTests : MirrorSites
         using var client = new WireClient(West.Nodes.GetPort(1));
         var commit = new OffsetCommitRequest
         {
-            GroupId = "g", Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = 3, CommittedLeaderEpoch = 0 }] }],
+            GroupId = "g",
+            Topics = [new() { Name = Topic, Partitions = [new() { CommittedOffset = 3, CommittedLeaderEpoch = 0 }] }],
         };
         Assert.Equal(ErrorCode.None, client.Call<OffsetCommitResponse>(commit, 8).Topics[0].Partitions[0].ErrorCode);
         await East.CommitAsync("g", new GroupOffset(1));

@@ -20,7 +20,12 @@ public sealed class MirrorPromotionTests : MirrorSites
 {
     private const string CorpusName = "barnabas-0.1.0-mirror1-killed";
 
-    private static readonly BatchOptions FirstProducer = new() { ProducerId = 0, ProducerEpoch = 0, BaseSequence = 0 };
+    private static readonly BatchOptions FirstProducer = new()
+    {
+        ProducerId = 0,
+        ProducerEpoch = 0,
+        BaseSequence = 0,
+    };
 
     [Theory, InlineData(false), InlineData(true)]
     [ConfigKey("barnabas.mirror.promoted.ends")]
@@ -103,18 +108,27 @@ public sealed class MirrorPromotionTests : MirrorSites
         await West.PromoteAsync();
         await new MirrorAdmin(West.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default);
         await new MirrorAdmin(West.Admin).SetStateAsync(
-            [Topic], MirrorState.Promoting, _ => [new(MirrorTopicSettings.ForcedKey, "true")], default);
-        await Assert.ThrowsAsync<AdminException>(
-            () => new MirrorAdmin(East.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default));
+            [Topic],
+            MirrorState.Promoting,
+            _ => [new(MirrorTopicSettings.ForcedKey, "true")],
+            default
+        );
+        await Assert.ThrowsAsync<AdminException>(() =>
+            new MirrorAdmin(East.Admin).SetStateAsync([Topic], MirrorState.Promoting, _ => [], default)
+        );
         await FreezeEastAsync();
         await TruncateAsync(failbacks: 1);
         await East.AwaitTopicAsync(topic => topic.Settings.State == MirrorState.Mirroring);
         await TruncateAsync(failbacks: 1);
         await Assert.ThrowsAsync<AdminException>(() => TruncateAsync(failbacks: 2));
 
-        Task TruncateAsync(int failbacks) => new MirrorAdmin(East.Admin).SetStateAsync(
-            [Topic], MirrorState.Truncating,
-            _ => [new(MirrorTopicSettings.EndsKey, "3"), new(MirrorTopicSettings.FailbacksKey, $"{failbacks}")], default);
+        Task TruncateAsync(int failbacks) =>
+            new MirrorAdmin(East.Admin).SetStateAsync(
+                [Topic],
+                MirrorState.Truncating,
+                _ => [new(MirrorTopicSettings.EndsKey, "3"), new(MirrorTopicSettings.FailbacksKey, $"{failbacks}")],
+                default
+            );
     }
 
     [Theory]
@@ -123,7 +137,11 @@ public sealed class MirrorPromotionTests : MirrorSites
     [InlineData("cleanup.policy=compact segment.ms=1 min.compaction.lag.ms=999999999", 3, "its log may be compacted up to 5")]
     [InlineData("cleanup.policy=compact", 3, "its log may be compacted up to 6", true)]
     public async Task Failback_truncates_nothing_if_the_result_could_differ_from_the_source(
-        string settings, long end, string reason, bool hasNewLeader = false)
+        string settings,
+        long end,
+        string reason,
+        bool hasNewLeader = false
+    )
     {
         await StartMirrorAsync(settings);
         await West.PromoteAsync();
@@ -164,7 +182,8 @@ public sealed class MirrorPromotionTests : MirrorSites
             var request = new ProduceRequest { Acks = 1, TopicData = [new() { Name = topic, PartitionData = [data] }] };
             var response = Polling.Retry(
                 () => client.Call<ProduceResponse>(request, 9).Responses[0].PartitionResponses[0],
-                result => result.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition);
+                result => result.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
+            );
             return (response.ErrorCode, response.BaseOffset);
         }
     }
@@ -178,11 +197,9 @@ public sealed class MirrorPromotionTests : MirrorSites
         }
 
         await using var broker = await EmbeddedBroker.StartAsync(
-            new EmbeddedBrokerOptions { DataDirectory = directory, Config = HistorySettings.BrokerSettings });
-        string[] commands =
-        [
-            $"create dr --from {East.Nodes.BootstrapServers} --topics .*", "promote dr --topics t --execute", "pause dr",
-        ];
+            new EmbeddedBrokerOptions { DataDirectory = directory, Config = HistorySettings.BrokerSettings }
+        );
+        string[] commands = [$"create dr --from {East.Nodes.BootstrapServers} --topics .*", "promote dr --topics t --execute", "pause dr"];
         foreach (var command in commands)
         {
             Assert.Equal(0, (await InProcessCommands.RunAsync(["mirror", .. command.Split(' '), "-b", broker.BootstrapServers])).Code);

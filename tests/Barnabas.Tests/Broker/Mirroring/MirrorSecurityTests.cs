@@ -16,7 +16,8 @@ namespace Barnabas.Tests.Broker.Mirroring;
 [Trait("Category", "Slow")]
 public sealed class MirrorSecurityTests : IAsyncLifetime
 {
-    private const string Principal = "User:mirror", Password = "secret";
+    private const string Principal = "User:mirror",
+        Password = "secret";
     private const string Authorizer =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS";
 
@@ -31,9 +32,11 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
         await File.WriteAllTextAsync(_folder.At("node.pem"), _authority.IssueKeystore());
         await File.WriteAllTextAsync(_folder.At("ca.pem"), _authority.Pem);
         var listeners = $"PLAINTEXT://127.0.0.1:0,SASL_SSL://127.0.0.1:{_port}";
-        var config = Parse($"{Authorizer} listeners={listeners},CONTROLLER://127.0.0.1:0 advertised.listeners={listeners} "
-            + "sasl.enabled.mechanisms=SCRAM-SHA-256 ssl.keystore.type=PEM connection.failed.authentication.delay.ms=0 "
-            + "offsets.topic.num.partitions=1");
+        var config = Parse(
+            $"{Authorizer} listeners={listeners},CONTROLLER://127.0.0.1:0 advertised.listeners={listeners} "
+                + "sasl.enabled.mechanisms=SCRAM-SHA-256 ssl.keystore.type=PEM connection.failed.authentication.delay.ms=0 "
+                + "offsets.topic.num.partitions=1"
+        );
         config["ssl.keystore.location"] = _folder.At("node.pem");
         _secured = await EmbeddedBroker.StartAsync(new EmbeddedBrokerOptions { Config = config! });
         _admin = new Admin(new AdminOptions { BootstrapServers = _secured.BootstrapServers });
@@ -62,8 +65,10 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
         await _admin.Acls.AddAsync([Allow(AclResource.Topic, Topic, AclOperation.Describe), .. others]);
         await using var west = await StartAsync(Authorizer);
         var mirrors = new MirrorAdmin(west.Admin);
-        var keys = Parse($"bootstrap.servers=127.0.0.1:{_port} topics=.* sync.interval.ms=50 acls=true security.protocol=SASL_SSL "
-            + "sasl.mechanism=SCRAM-SHA-256");
+        var keys = Parse(
+            $"bootstrap.servers=127.0.0.1:{_port} topics=.* sync.interval.ms=50 acls=true security.protocol=SASL_SSL "
+                + "sasl.mechanism=SCRAM-SHA-256"
+        );
         keys["sasl.jaas.config"] = CreateJaas("wrong");
         await mirrors.SetAsync(Mirror, keys, default);
 
@@ -75,9 +80,9 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
         await _admin.Acls.AddAsync([Allow(AclResource.Topic, Topic, AclOperation.DescribeConfigs)]);
         await AwaitTextAsync("needs the Read permission");
         await AwaitTextAsync("needs the Describe permission on the source cluster");
-        await _admin.Acls.AddAsync(
-        [
-            Allow(AclResource.Topic, Topic, AclOperation.Read), Allow(AclResource.Group, "*", AclOperation.Describe),
+        await _admin.Acls.AddAsync([
+            Allow(AclResource.Topic, Topic, AclOperation.Read),
+            Allow(AclResource.Group, "*", AclOperation.Describe),
             Allow(AclResource.Cluster, Acl.ClusterName, AclOperation.Describe),
         ]);
         await west.AwaitOffsetAsync("g", new GroupOffset(1));
@@ -88,8 +93,8 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
         await AwaitTextAsync("the source does not have this ACL: deny User:local Write");
         Assert.Null((await mirrors.FindAsync(Mirror, default)).Keys["sasl.jaas.config"]);
 
-        Task AwaitTextAsync(string text) => west.AwaitStatusAsync(
-            status => $"{status.Error} {string.Concat(status.GetLines())}".Contains(text, StringComparison.Ordinal));
+        Task AwaitTextAsync(string text) =>
+            west.AwaitStatusAsync(status => $"{status.Error} {string.Concat(status.GetLines())}".Contains(text, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -97,14 +102,20 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
     {
         await _admin.Acls.AddAsync([Allow(AclResource.Topic, "*", AclOperation.All)]);
         await new MirrorAdmin(_admin).SetAsync(Mirror, Parse($"bootstrap.servers=127.0.0.1:{_port} topics=none paused=true"), default);
-        await using var owner = new Admin(new AdminOptions
-        {
-            BootstrapServers = $"127.0.0.1:{_port}",
-            Security =
+        await using var owner = new Admin(
+            new AdminOptions
             {
-                UseTls = true, CaFile = _folder.At("ca.pem"), Sasl = SaslMechanism.ScramSha256, Username = "mirror", Password = Password,
-            },
-        });
+                BootstrapServers = $"127.0.0.1:{_port}",
+                Security =
+                {
+                    UseTls = true,
+                    CaFile = _folder.At("ca.pem"),
+                    Sasl = SaslMechanism.ScramSha256,
+                    Username = "mirror",
+                    Password = Password,
+                },
+            }
+        );
         var topicId = (await _admin.Topics.DescribeAsync(Topic)).Id;
         var keys = $"barnabas.mirror.name=dr barnabas.mirror.source=east/{topicId} barnabas.mirror.state=";
         await owner.Configs.SetAsync(ConfigResource.Topic(Topic), Parse("retention.ms=1000000"));
@@ -125,16 +136,20 @@ public sealed class MirrorSecurityTests : IAsyncLifetime
     {
         const string Class = "class=org.apache.kafka.common.config.provider.";
         await File.WriteAllTextAsync(_folder.At("jaas"), CreateJaas(Password));
-        await using var west = await StartAsync($"config.providers=env,any,few config.providers.env.{Class}EnvVarConfigProvider "
-            + $"config.providers.any.{Class}DirectoryConfigProvider config.providers.few.{Class}DirectoryConfigProvider "
-            + $"config.providers.few.param.allowed.paths={_folder.At("allowed")}");
+        await using var west = await StartAsync(
+            $"config.providers=env,any,few config.providers.env.{Class}EnvVarConfigProvider "
+                + $"config.providers.any.{Class}DirectoryConfigProvider config.providers.few.{Class}DirectoryConfigProvider "
+                + $"config.providers.few.param.allowed.paths={_folder.At("allowed")}"
+        );
         (string Settings, string Error)[] attempts =
         [
             ("sasl.mechanism=PLAIN sasl.jaas.config=${env:PATH}", "set config.providers.env.param.allowlist.pattern"),
             ($"sasl.jaas.config=${{any:{_folder.Path}:jaas}}", "set config.providers.any.param.allowed.paths"),
             ($"sasl.jaas.config=${{few:{_folder.Path}:jaas}}", "allowed.paths does not allow it"),
-            ($"sasl.jaas.config sasl.mechanism=OAUTHBEARER sasl.oauthbearer.token.endpoint.url=file://{_folder.At("jaas")}",
-                "must be a URL"),
+            (
+                $"sasl.jaas.config sasl.mechanism=OAUTHBEARER sasl.oauthbearer.token.endpoint.url=file://{_folder.At("jaas")}",
+                "must be a URL"
+            ),
         ];
         foreach (var (settings, error) in attempts)
         {

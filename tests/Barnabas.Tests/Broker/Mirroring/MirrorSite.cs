@@ -16,7 +16,8 @@ namespace Barnabas.Tests.Broker.Mirroring;
 /// <summary>A cluster that is the source or target of a mirror, with raw access to the batches of one topic. Owned by its test.</summary>
 internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDisposable
 {
-    public const string Topic = "t", Mirror = "dr";
+    public const string Topic = "t",
+        Mirror = "dr";
 
     private readonly SortedSet<int> _running = [.. Enumerable.Range(1, count)];
     private readonly List<Producer<string?, string>> _producers = [];
@@ -34,8 +35,11 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     }
 
     /// <summary>Parses <c>KEY=VALUE</c> pairs that are separated by spaces. A key without an equals sign has the value null.</summary>
-    public static Dictionary<string, string?> Parse(string settings) => settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-        .Select(pair => pair.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair.ElementAtOrDefault(1));
+    public static Dictionary<string, string?> Parse(string settings) =>
+        settings
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(pair => pair.Split('=', 2))
+            .ToDictionary(pair => pair[0], pair => pair.ElementAtOrDefault(1));
 
     public Task CreateTopicAsync(string settings = "", string topic = Topic, int partitions = 1) =>
         Admin.Topics.CreateAsync(new NewTopic(topic, partitions) { Configs = Parse(settings)! });
@@ -76,8 +80,11 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     {
         var end = source.Fetch(null).HighWatermark;
         var found = await AwaitTopicAsync(topic => topic.LastKnownLag == 0 && topic.Partitions[0].HighWatermark == end);
-        await OperatedCluster.UntilAsync(async () => (await Admin.Configs.DescribeAsync(ConfigResource.Topic(Topic)))
-            .Any(entry => entry is { Name: MirrorTopicSettings.CaughtUpKey, Value: not "0" }));
+        await OperatedCluster.UntilAsync(async () =>
+            (await Admin.Configs.DescribeAsync(ConfigResource.Topic(Topic))).Any(entry =>
+                entry is { Name: MirrorTopicSettings.CaughtUpKey, Value: not "0" }
+            )
+        );
         return found;
     }
 
@@ -86,8 +93,9 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
         (await AwaitTopicAsync(topic => topic.Settings.State == MirrorState.Failed)).Settings.Reason!;
 
     public async Task<MirrorTopic> AwaitTopicAsync(Func<MirrorTopic, bool> condition, string name = Topic) =>
-        (await AwaitStatusAsync(status => status.Topics.Any(topic => topic.Name == name && condition(topic))))
-            .Topics.Single(topic => topic.Name == name);
+        (await AwaitStatusAsync(status => status.Topics.Any(topic => topic.Name == name && condition(topic)))).Topics.Single(topic =>
+            topic.Name == name
+        );
 
     public async Task<MirrorStatus> AwaitStatusAsync(Func<MirrorStatus, bool> condition)
     {
@@ -125,9 +133,15 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
         CallLeader<ProduceResponse>(
             new ProduceRequest
             {
-                Acks = acks, TimeoutMs = 60_000, TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
+                Acks = acks,
+                TimeoutMs = 60_000,
+                TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
             },
-            9, response => response.Responses[0].PartitionResponses[0].ErrorCode).Responses[0].PartitionResponses[0];
+            9,
+            response => response.Responses[0].PartitionResponses[0].ErrorCode
+        )
+            .Responses[0]
+            .PartitionResponses[0];
 
     /// <summary>Fetches partition 0 from an offset, or from its log start offset.</summary>
     public FetchResponse.PartitionData Fetch(long? offset, bool isReadCommitted = false, string topic = Topic)
@@ -135,7 +149,8 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
         var position = new FetchRequest.FetchPartition { FetchOffset = offset ?? GetStart(topic), PartitionMaxBytes = 1 << 20 };
         var request = new FetchRequest
         {
-            IsolationLevel = (sbyte)(isReadCommitted ? 1 : 0), Topics = [new() { Topic = topic, Partitions = [position] }],
+            IsolationLevel = (sbyte)(isReadCommitted ? 1 : 0),
+            Topics = [new() { Topic = topic, Partitions = [position] }],
         };
 
         // A follower would serve a later version too.
@@ -146,9 +161,9 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     public List<string> ReadBatches()
     {
         var batches = new List<string>();
-        for (var offset = GetStart(); Fetch(offset).Records is { Length: > 0 } records;)
+        for (var offset = GetStart(); Fetch(offset).Records is { Length: > 0 } records; )
         {
-            for (var bytes = records.AsSpan(); RecordBatchHeader.TryRead(bytes, out var header);)
+            for (var bytes = records.AsSpan(); RecordBatchHeader.TryRead(bytes, out var header); )
             {
                 BatchStamp.SetPartitionLeaderEpoch(bytes, 0);
                 batches.Add(Convert.ToHexString(bytes[..(int)header.SizeBytes]));
@@ -161,12 +176,18 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     }
 
     /// <summary>Returns the number of records in partition 0.</summary>
-    public int CountRecords() => ReadBatches().Sum(
-        batch => RecordBatchHeader.TryRead(Convert.FromHexString(batch), out var header) ? header.RecordCount : 0);
+    public int CountRecords() =>
+        ReadBatches().Sum(batch => RecordBatchHeader.TryRead(Convert.FromHexString(batch), out var header) ? header.RecordCount : 0);
 
-    public long GetStart(string topic = Topic) => CallLeader<ListOffsetsResponse>(
-        new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -2 }] }] }, 7,
-        response => response.Topics[0].Partitions[0].ErrorCode).Topics[0].Partitions[0].Offset;
+    public long GetStart(string topic = Topic) =>
+        CallLeader<ListOffsetsResponse>(
+            new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { Timestamp = -2 }] }] },
+            7,
+            response => response.Topics[0].Partitions[0].ErrorCode
+        )
+            .Topics[0]
+            .Partitions[0]
+            .Offset;
 
     public Task DeleteRecordsAsync(long before) =>
         Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(Topic, 0)] = before });
@@ -183,10 +204,15 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     /// <summary>Returns an open transaction that has one record in partition 0.</summary>
     public async Task<Transaction> BeginTransactionAsync(string id)
     {
-        var producer = new Producer<string?, string>(new ProducerOptions
-        {
-            BootstrapServers = nodes.BootstrapServers, TransactionalId = id, LingerMs = 0, TransactionTimeoutMs = 600_000,
-        });
+        var producer = new Producer<string?, string>(
+            new ProducerOptions
+            {
+                BootstrapServers = nodes.BootstrapServers,
+                TransactionalId = id,
+                LingerMs = 0,
+                TransactionTimeoutMs = 600_000,
+            }
+        );
         _producers.Add(producer);
         var transaction = await producer.BeginTransactionAsync();
         await producer.SendAsync(new ProduceRecord<string?, string>(Topic, id, id) { Partition = 0 });
@@ -230,8 +256,9 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
                 using var client = new WireClient(nodes.GetPort(_running.ElementAt(attempt++ % _running.Count)));
                 return client.Call<TResponse>(request, version);
             },
-            response => getError(response) is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition
-                or ErrorCode.OffsetNotAvailable);
+            response =>
+                getError(response) is ErrorCode.NotLeaderOrFollower or ErrorCode.UnknownTopicOrPartition or ErrorCode.OffsetNotAvailable
+        );
     }
 }
 

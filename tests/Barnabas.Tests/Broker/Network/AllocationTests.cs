@@ -39,7 +39,7 @@ public sealed class AllocationTests
         for (var i = 0; i < Warm + Measured; i += 5)
         {
             client.Send(burst);
-            for (var at = 0; at < replies.Length;)
+            for (var at = 0; at < replies.Length; )
             {
                 at += client.Socket.Receive(replies.AsSpan(at));
             }

@@ -13,7 +13,8 @@ public sealed class ApiVersionsTests
     private static readonly FeatureView Features = new(
         [new SupportedFeatureLevels("metadata.version", 7, 30), new SupportedFeatureLevels("kraft.version", 0, 1)],
         [new FinalizedFeatureLevel("metadata.version", 30)],
-        4);
+        4
+    );
 
     public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
@@ -29,7 +30,12 @@ public sealed class ApiVersionsTests
             Assert.Equal(ErrorCode.None, response.ErrorCode);
             Assert.Equal([(0, 0, 13), (18, 0, 5)], response.ApiKeys.Select(Range));
             var names = response.SupportedFeatures.Select(feature => feature.Name);
-            Assert.Equal(version < 3 ? [] : version == 3 ? ["metadata.version"] : ["metadata.version", "kraft.version"], names);
+            Assert.Equal(
+                version < 3 ? []
+                    : version == 3 ? ["metadata.version"]
+                    : ["metadata.version", "kraft.version"],
+                names
+            );
             Assert.Equal(version < 3 ? -1 : 4, response.FinalizedFeaturesEpoch);
         }
     }
@@ -67,12 +73,24 @@ public sealed class ApiVersionsTests
         var broker = TestServer.Table(new ApiVersionsHandler(() => Features, "here", 1));
         await using var server = new TestServer(TransportKind.Sockets, broker);
         using var client = server.Connect();
-        ErrorCode SendWithIdentity(string? cluster, int node) => client.Call<ApiVersionsResponse>(
-            new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1", ClusterId = cluster, NodeId = node },
-            5).ErrorCode;
+        ErrorCode SendWithIdentity(string? cluster, int node) =>
+            client
+                .Call<ApiVersionsResponse>(
+                    new ApiVersionsRequest
+                    {
+                        ClientSoftwareName = "a",
+                        ClientSoftwareVersion = "1",
+                        ClusterId = cluster,
+                        NodeId = node,
+                    },
+                    5
+                )
+                .ErrorCode;
         Assert.Equal([ErrorCode.None, ErrorCode.None], [SendWithIdentity(null, -1), SendWithIdentity("here", 1)]);
         Assert.Equal(
-            [ErrorCode.RebootstrapRequired, ErrorCode.RebootstrapRequired], [SendWithIdentity("there", 1), SendWithIdentity("here", 2)]);
+            [ErrorCode.RebootstrapRequired, ErrorCode.RebootstrapRequired],
+            [SendWithIdentity("there", 1), SendWithIdentity("here", 2)]
+        );
         Assert.Equal([ErrorCode.InvalidRequest, ErrorCode.InvalidRequest], [SendWithIdentity("here", -1), SendWithIdentity(null, 1)]);
     }
 
@@ -93,6 +111,5 @@ public sealed class ApiVersionsTests
         return MessageCodec.Decode<ApiVersionsResponse>(reply.AsSpan(4), version);
     }
 
-    private static HandlerTable Table() =>
-        TestServer.Table(new ApiVersionsHandler(() => Features), new EchoHandler(ApiKey.Produce));
+    private static HandlerTable Table() => TestServer.Table(new ApiVersionsHandler(() => Features), new EchoHandler(ApiKey.Produce));
 }

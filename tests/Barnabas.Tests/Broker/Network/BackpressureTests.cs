@@ -80,7 +80,7 @@ public sealed class BackpressureTests
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, i, []));
         }
 
-        for (var completed = 0; completed < 25;)
+        for (var completed = 0; completed < 25; )
         {
             await TestServer.Until(() => Count(parked) == Math.Min(10, 25 - completed));
             await DrainLoops(server);
@@ -113,7 +113,7 @@ public sealed class BackpressureTests
             client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));
         }
 
-        for (var remaining = 8; remaining > 0;)
+        for (var remaining = 8; remaining > 0; )
         {
             await TestServer.Until(() => Count(started) >= Math.Min(3, remaining));
             await DrainLoops(server);
@@ -152,20 +152,26 @@ public sealed class BackpressureTests
         await using var server = new TestServer(kind, TestServer.Table(handler), limits);
         running = server;
         pool = server.Background;
-        await Task.WhenAll(Enumerable.Range(0, 12).Select(number => Task.Run(() =>
-        {
-            using var client = server.Connect();
-            var frame = TestClient.Frame(ApiKey.Heartbeat, 0, number, new byte[FrameBytes]);
-            for (var i = 0; i < 8; i++)
-            {
-                client.Send(frame);
-            }
+        await Task.WhenAll(
+            Enumerable
+                .Range(0, 12)
+                .Select(number =>
+                    Task.Run(() =>
+                    {
+                        using var client = server.Connect();
+                        var frame = TestClient.Frame(ApiKey.Heartbeat, 0, number, new byte[FrameBytes]);
+                        for (var i = 0; i < 8; i++)
+                        {
+                            client.Send(frame);
+                        }
 
-            for (var i = 0; i < 8; i++)
-            {
-                Assert.Equal(number, TestClient.GetCorrelationId(client.Receive()));
-            }
-        })));
+                        for (var i = 0; i < 8; i++)
+                        {
+                            Assert.Equal(number, TestClient.GetCorrelationId(client.Receive()));
+                        }
+                    })
+                )
+        );
 
         // Only the privileged frame and bytes that were already read may exceed the limit.
         Assert.InRange(Volatile.Read(ref peakBytes), FrameBytes, limits.MaxQueuedRequestBytes + (13 * 262_144) + (4 * FrameBytes));

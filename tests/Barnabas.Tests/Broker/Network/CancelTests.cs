@@ -46,13 +46,15 @@ public sealed class CancelTests
     {
         BackgroundPool? pool = null;
         var completed = 0;
-        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
-        {
-            request.Reply.WriteSpan(request.Body);
-            request.MarkApplied();
-            request.Complete();
-            Interlocked.Increment(ref completed);
-        })));
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(
+                new ActionTask(() =>
+                {
+                    request.Reply.WriteSpan(request.Body);
+                    request.MarkApplied();
+                    request.Complete();
+                    Interlocked.Increment(ref completed);
+                })
+            ));
         await using var server = new TestServer(kind, TestServer.Table(handler, new EchoHandler(ApiKey.Metadata)));
         pool = server.Background;
         var random = new Random(1);

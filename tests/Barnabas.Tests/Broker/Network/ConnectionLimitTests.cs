@@ -99,8 +99,13 @@ public sealed class ConnectionLimitTests
         await using var server = new TestServer(kind, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)));
         ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
         var admitted = new TaskCompletionSource<IPEndPoint>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var listener =
-            transport.Listen(new IPEndPoint(IPAddress.Loopback, 0), 10, server.Loops, new RejectingAcceptor(admitted), paused: true);
+        var listener = transport.Listen(
+            new IPEndPoint(IPAddress.Loopback, 0),
+            10,
+            server.Loops,
+            new RejectingAcceptor(admitted),
+            paused: true
+        );
         using var client = new TcpClient(AddressFamily.InterNetwork);
         await client.ConnectAsync(listener.EndPoint);
         for (var turn = 0; turn < 10; turn++)
@@ -144,10 +149,10 @@ public sealed class ConnectionLimitTests
     }
 
     private static DelegateHandler CreateNamingHandler() => new(ApiKey.DescribeCluster, request =>
-    {
-        request.Reply.WriteUtf8($"{request.Connection.Listener.Name} {request.Connection.RemoteEndPoint.Address}");
-        request.Complete();
-    });
+        {
+            request.Reply.WriteUtf8($"{request.Connection.Listener.Name} {request.Connection.RemoteEndPoint.Address}");
+            request.Complete();
+        });
 
     private static void AssertServed(TestClient client)
     {
@@ -173,8 +178,6 @@ public sealed class ConnectionLimitTests
 
         public ITransportEvents? OnAccepted(ITransportSocket socket, Loop loop) => null;
 
-        public void OnAcceptFailed(string reason)
-        {
-        }
+        public void OnAcceptFailed(string reason) { }
     }
 }

@@ -55,13 +55,15 @@ public sealed class ControllerListenerTests
         using var mayVote = new ManualResetEventSlim();
         node.Disk = new FaultyDisk(new FileDisk())
         {
-            Before = (call, path) => Assert.True(
-                call == "open" || !path.Contains("quorum-state", StringComparison.Ordinal) || mayVote.Wait(Polling.Limit)),
+            Before = (call, path) =>
+                Assert.True(call == "open" || !path.Contains("quorum-state", StringComparison.Ordinal) || mayVote.Wait(Polling.Limit)),
         };
         var start = node.Start();
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
-        var versions =
-            client.Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1" }, 4);
+        var versions = client.Call<ApiVersionsResponse>(
+            new ApiVersionsRequest { ClientSoftwareName = "a", ClientSoftwareVersion = "1" },
+            4
+        );
         Assert.Equal(ErrorCode.None, versions.ErrorCode);
         Assert.Contains(versions.ApiKeys, api => api.ApiKey == (short)ApiKey.CreateTopics);
         Assert.Equal(ErrorCode.NotController, CreateTopic(client));
@@ -77,13 +79,32 @@ public sealed class ControllerListenerTests
     private static TestNode Node(TransportKind kind, int controllerPort)
     {
         var node = TestNode.With(
-            ["data"], $"barnabas.network.transport={(kind == TransportKind.Epoll ? "epoll" : "sockets")}",
-            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}");
+            ["data"],
+            $"barnabas.network.transport={(kind == TransportKind.Epoll ? "epoll" : "sockets")}",
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}"
+        );
         node.OpensController = true;
         return node;
     }
 
-    private static ErrorCode CreateTopic(TestClient client) => client.Call<CreateTopicsResponse>(
-        new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] },
-        7).Topics[0].ErrorCode;
+    private static ErrorCode CreateTopic(TestClient client) =>
+        client
+            .Call<CreateTopicsResponse>(
+                new CreateTopicsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = "t",
+                            NumPartitions = 1,
+                            ReplicationFactor = 1,
+                        },
+                    ],
+                },
+                7
+            )
+            .Topics[0]
+            .ErrorCode;
 }

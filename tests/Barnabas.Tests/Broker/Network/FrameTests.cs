@@ -79,7 +79,7 @@ public sealed class FrameTests
         var stream = bodies.SelectMany((body, i) => TestClient.Frame(ApiKey.Heartbeat, 0, i, body)).ToArray();
         var sender = Task.Run(() =>
         {
-            for (var at = 0; at < stream.Length;)
+            for (var at = 0; at < stream.Length; )
             {
                 var piece = Math.Min(stream.Length - at, 1 + random.Next(random.Next(2) == 0 ? 10 : 200_000));
                 client.Send(stream.AsSpan(at, piece));
@@ -152,7 +152,10 @@ public sealed class FrameTests
     public async Task Invalid_frame_closes_only_its_connection(string hex)
     {
         var table = TestServer.Table(
-            new EchoHandler(ApiKey.Heartbeat), new EchoHandler(ApiKey.ApiVersions), new EchoHandler(ApiKey.Metadata));
+            new EchoHandler(ApiKey.Heartbeat),
+            new EchoHandler(ApiKey.ApiVersions),
+            new EchoHandler(ApiKey.Metadata)
+        );
         await using var server = new TestServer(TransportKind.Sockets, table);
         using var good = server.Connect();
         using var bad = server.Connect();

@@ -24,9 +24,11 @@ public sealed class KeepAliveTests
     }
 
     /// <summary>Returns the kernel's active timer type for a connection.</summary>
-    private static string? GetKernelTimer(int localPort, int remotePort) => File.ReadLines("/proc/net/tcp")
-        .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
-        .FirstOrDefault(f => f[1].EndsWith($":{localPort:X4}", StringComparison.Ordinal)
-            && f[2].EndsWith($":{remotePort:X4}", StringComparison.Ordinal))
-        ?[5].Split(':')[0];
+    private static string? GetKernelTimer(int localPort, int remotePort) =>
+        File.ReadLines("/proc/net/tcp")
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .FirstOrDefault(f =>
+                f[1].EndsWith($":{localPort:X4}", StringComparison.Ordinal) && f[2].EndsWith($":{remotePort:X4}", StringComparison.Ordinal)
+            )
+            ?[5].Split(':')[0];
 }

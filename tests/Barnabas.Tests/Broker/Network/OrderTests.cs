@@ -79,13 +79,15 @@ public sealed class OrderTests
                     pool!.Post(new ActionTask(() => Echo(request, ref inEffect)));
                     break;
                 default:
-                    pool!.Post(new ActionTask(() =>
-                    {
-                        request.Reply.WriteSpan(request.Body);
-                        Interlocked.Decrement(ref inEffect);
-                        request.MarkApplied();
-                        request.Complete();
-                    }));
+                    pool!.Post(
+                        new ActionTask(() =>
+                        {
+                            request.Reply.WriteSpan(request.Body);
+                            Interlocked.Decrement(ref inEffect);
+                            request.MarkApplied();
+                            request.Complete();
+                        })
+                    );
                     break;
             }
         });
@@ -145,11 +147,13 @@ public sealed class OrderTests
             }
             else
             {
-                pool!.Post(new ActionTask(() =>
-                {
-                    request.Reply.WriteSpan(request.Body);
-                    request.Complete();
-                }));
+                pool!.Post(
+                    new ActionTask(() =>
+                    {
+                        request.Reply.WriteSpan(request.Body);
+                        request.Complete();
+                    })
+                );
             }
         });
         await using var server = new TestServer(kind, TestServer.Table(handler));

@@ -142,10 +142,10 @@ public sealed class SliceTests
 
     private static DelegateHandler CreateSliceHandler(IByteSource file, int length, Action<IOException>? readFailed) =>
         new(ApiKey.Heartbeat, request =>
-    {
-        request.AddSlice(request.Reply.Length, file, 0, length, lease: null, readFailed);
-        request.Complete();
-    });
+        {
+            request.AddSlice(request.Reply.Length, file, 0, length, lease: null, readFailed);
+            request.Complete();
+        });
 
     private static void RespondWithSlices(Request request, IDiskFile file, CountingLease lease)
     {
@@ -184,7 +184,12 @@ public sealed class SliceTests
         var random = new Random(seed);
         for (var i = random.Next(6); i > 0; i--)
         {
-            var length = random.Next(3) switch { 0 => random.Next(20), 1 => random.Next(16_500), _ => random.Next(1_000_000) };
+            var length = random.Next(3) switch
+            {
+                0 => random.Next(20),
+                1 => random.Next(16_500),
+                _ => random.Next(1_000_000),
+            };
             yield return (random.Next(FileBytes - length), length);
         }
     }

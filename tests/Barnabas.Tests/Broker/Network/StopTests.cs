@@ -63,11 +63,13 @@ public sealed class StopTests
     {
         BackgroundPool? pool = null;
         using var gate = new ManualResetEventSlim();
-        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(new ActionTask(() =>
-        {
-            gate.Wait(Polling.Limit);
-            request.Complete();
-        })));
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request => pool!.Post(
+                new ActionTask(() =>
+                {
+                    gate.Wait(Polling.Limit);
+                    request.Complete();
+                })
+            ));
         await using var server = new TestServer(kind, TestServer.Table(handler));
         pool = server.Background;
         using var busy = server.Connect();
@@ -141,8 +143,10 @@ public sealed class StopTests
         try
         {
             var name = File.ReadAllText(commPath);
-            return name.StartsWith("io-", StringComparison.Ordinal) || name.StartsWith("control", StringComparison.Ordinal)
-                || name.StartsWith("background-", StringComparison.Ordinal) || name.StartsWith("disk-", StringComparison.Ordinal);
+            return name.StartsWith("io-", StringComparison.Ordinal)
+                || name.StartsWith("control", StringComparison.Ordinal)
+                || name.StartsWith("background-", StringComparison.Ordinal)
+                || name.StartsWith("disk-", StringComparison.Ordinal);
         }
         catch (IOException)
         {

@@ -20,16 +20,29 @@ internal sealed class TestServer : IAsyncDisposable
     private readonly SystemClock _clock;
 
     public TestServer(
-        TransportKind kind, HandlerTable handlers, NetworkLimits? limits = null, TimeProvider? time = null, IPEndPoint? at = null,
-        ListenerTls? tls = null)
+        TransportKind kind,
+        HandlerTable handlers,
+        NetworkLimits? limits = null,
+        TimeProvider? time = null,
+        IPEndPoint? at = null,
+        ListenerTls? tls = null
+    )
     {
         _clock = time is null ? SystemClock.Instance : new SystemClock(time);
         _group = IoLoopGroup.Acquire(kind, _clock, ioThreads: 2);
         Background = _group.Background;
         Loops = _group.Io.Select((host, index) => new Loop($"net-{index}", host, _clock)).ToArray();
         ITransport transport = kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
-        Server = new NetworkServer(transport, Loops, limits ?? new NetworkLimits(), new NetworkLog(
-            (what, fault) => Add(Faults, $"{what}: {fault.Message}"), warn => Add(Notices, warn), warning => Add(Warnings, warning)));
+        Server = new NetworkServer(
+            transport,
+            Loops,
+            limits ?? new NetworkLimits(),
+            new NetworkLog(
+                (what, fault) => Add(Faults, $"{what}: {fault.Message}"),
+                warn => Add(Notices, warn),
+                warning => Add(Warnings, warning)
+            )
+        );
         Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers, paused: false, tls);
     }
 
@@ -84,8 +97,7 @@ internal sealed class TestServer : IAsyncDisposable
                 var ran = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
                 loop.Post(new ActionTask(() => ran.SetResult(loop.NowUs >= nowUs)));
                 isNow = await ran.Task.WaitAsync(DrainTimeout);
-            }
-            while (!isNow);
+            } while (!isNow);
         }
     }
 

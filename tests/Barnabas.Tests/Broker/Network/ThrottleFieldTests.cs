@@ -38,12 +38,23 @@ public sealed class ThrottleFieldTests
                 var reader = new ByteReader(frame.Written[bodyAt..]);
                 var decoded = ApiTable.ReadResponse(api.Key, ref reader, version);
                 Assert.Equal(
-                    (api.Name, version, WaitMs), (api.Name, version, decoded.GetType().GetProperty("ThrottleTimeMs")!.GetValue(decoded)));
+                    (api.Name, version, WaitMs),
+                    (api.Name, version, decoded.GetType().GetProperty("ThrottleTimeMs")!.GetValue(decoded))
+                );
             }
         }
 
-        Assert.Equal(Without, string.Join(", ", without.GroupBy(entry => entry.Name).Select(versions =>
-            $"{versions.Key} {versions.First().Version}{(versions.Count() > 1 ? $" to {versions.Last().Version}" : "")}")));
+        Assert.Equal(
+            Without,
+            string.Join(
+                ", ",
+                without
+                    .GroupBy(entry => entry.Name)
+                    .Select(versions =>
+                        $"{versions.Key} {versions.First().Version}{(versions.Count() > 1 ? $" to {versions.Last().Version}" : "")}"
+                    )
+            )
+        );
     }
 
     /// <summary>The versions that predate quotas, and the APIs that only brokers and controllers use.</summary>

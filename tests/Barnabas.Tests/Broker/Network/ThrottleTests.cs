@@ -130,7 +130,8 @@ public sealed class ThrottleTests
         var join = new DelegateHandler(ApiKey.JoinGroup, request =>
         {
             request.Connection.LimitThrottleToSession(
-                MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs);
+                MessageCodec.Decode<JoinGroupRequest>(request.Body, request.ApiVersion).SessionTimeoutMs
+            );
             request.Complete(new JoinGroupResponse());
         });
         var server = new TestServer(kind, TestServer.Table(produce, heartbeat, join), limits, time);

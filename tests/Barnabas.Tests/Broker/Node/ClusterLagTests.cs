@@ -18,21 +18,35 @@ public sealed class ClusterLagTests
     public async Task Coordinator_reports_lag_of_partitions_that_other_brokers_lead()
     {
         var (controllerPort, httpPort) = (Ports.Take(), Ports.Take());
-        await using var first = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
-            $"barnabas.http.listen={httpPort}", "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=1",
-            "transaction.state.log.num.partitions=1", "transaction.state.log.replication.factor=1", "transaction.state.log.min.isr=1");
+        await using var first = TestNode.With(
+            ["data"],
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
+            $"barnabas.http.listen={httpPort}",
+            "offsets.topic.num.partitions=1",
+            "offsets.topic.replication.factor=1",
+            "transaction.state.log.num.partitions=1",
+            "transaction.state.log.replication.factor=1",
+            "transaction.state.log.min.isr=1"
+        );
         first.OpensController = true;
         await first.Start();
         using var coordinator = first.Connect();
         var find = new FindCoordinatorRequest { CoordinatorKeys = ["g"] };
         Polling.Until(() => coordinator.Call<FindCoordinatorResponse>(find, 6).Coordinators[0].ErrorCode == ErrorCode.None);
-        await using var second = TestNode.With(["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
-            $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}");
+        await using var second = TestNode.With(
+            ["data"],
+            "process.roles=broker",
+            "node.id=2",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}"
+        );
         await second.Start();
         using var other = second.Connect();
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = "t", NumPartitions = -1, ReplicationFactor = -1,
+            Name = "t",
+            NumPartitions = -1,
+            ReplicationFactor = -1,
             Assignments = [new() { PartitionIndex = 0, BrokerIds = [1] }, new() { PartitionIndex = 1, BrokerIds = [2] }],
         };
         Assert.Equal(ErrorCode.None, other.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode);
@@ -48,20 +62,28 @@ public sealed class ClusterLagTests
         var commit = new OffsetCommitRequest
         {
             GroupId = "g",
-            Topics = [new()
-            {
-                Name = "t",
-                Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }, new() { PartitionIndex = 1, CommittedOffset = 2 }],
-            }],
+            Topics =
+            [
+                new()
+                {
+                    Name = "t",
+                    Partitions = [new() { PartitionIndex = 0, CommittedOffset = 1 }, new() { PartitionIndex = 1, CommittedOffset = 2 }],
+                },
+            ],
         };
-        Polling.Until(
-            () => coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None));
+        Polling.Until(() =>
+            coordinator.Call<OffsetCommitResponse>(commit, 9).Topics[0].Partitions.TrueForAll(p => p.ErrorCode == ErrorCode.None)
+        );
 
         // A scrape omits the partitions whose leader does not respond in time.
         double? Sample(string name, string lastLabel) =>
-            Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics")).Result.Split('\n')
-            .Where(line => line.StartsWith($"kafka_consumergroup_{name}{{", StringComparison.Ordinal) && line.Contains($"{lastLabel}}} "))
-            .Select(line => (double?)double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture)).SingleOrDefault();
+            Http.GetStringAsync(new Uri($"http://127.0.0.1:{httpPort}/metrics"))
+                .Result.Split('\n')
+                .Where(line =>
+                    line.StartsWith($"kafka_consumergroup_{name}{{", StringComparison.Ordinal) && line.Contains($"{lastLabel}}} ")
+                )
+                .Select(line => (double?)double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture))
+                .SingleOrDefault();
         const string Remote = "partition=\"1\"";
         Polling.Until(() => Sample("lag", Remote) == 3);
         Polling.Until(() => Sample("lag_sum", "topic=\"t\"") == 7);
@@ -69,7 +91,8 @@ public sealed class ClusterLagTests
 
         var trim = new DeleteRecordsRequest
         {
-            TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 1, Offset = 4 }] }],
+            TimeoutMs = 30_000,
+            Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 1, Offset = 4 }] }],
         };
         Assert.Equal(ErrorCode.None, other.Call<DeleteRecordsResponse>(trim, 2).Topics[0].Partitions[0].ErrorCode);
         commit.Topics[0].Partitions[1].CommittedOffset = 3;
@@ -78,7 +101,8 @@ public sealed class ClusterLagTests
 
         // Kafka counts a transaction marker as lag, but it has no age.
         await using var producer = new Client.Producer<string, string>(
-            new Client.ProducerOptions { BootstrapServers = $"127.0.0.1:{first.Port}", TransactionalId = "x" });
+            new Client.ProducerOptions { BootstrapServers = $"127.0.0.1:{first.Port}", TransactionalId = "x" }
+        );
         await using (var transaction = await producer.BeginTransactionAsync())
         {
             await producer.SendAsync(new Client.ProduceRecord<string, string>("t", "k", "v") { Partition = 1 });

@@ -20,11 +20,16 @@ namespace Barnabas.Tests.Broker.Node;
 /// </summary>
 public sealed class ContainmentTests : IAsyncLifetime
 {
-    private const int Records = 30, ValueBytes = 100_000;
+    private const int Records = 30,
+        ValueBytes = 100_000;
     private readonly FaultyDisk _disk = new(new FileDisk());
     private readonly TestNode _node = TestNode.With(
-        ["data"], "log.segment.bytes=1048576", "offsets.topic.num.partitions=1", "log.initial.task.delay.ms=0",
-        "log.retention.check.interval.ms=100");
+        ["data"],
+        "log.segment.bytes=1048576",
+        "offsets.topic.num.partitions=1",
+        "log.initial.task.delay.ms=0",
+        "log.retention.check.interval.ms=100"
+    );
 
     private string FirstSegment => _node.At($"data/t-0/{0:D20}.log");
 
@@ -92,8 +97,8 @@ public sealed class ContainmentTests : IAsyncLifetime
     public async Task Exception_in_an_append_takes_the_replica_offline_until_a_restart_recovers_it()
     {
         // The flush of an earlier segment may still be running.
-        _disk.Before = (call, path) => Throw(
-            call == "write" && path.EndsWith(".log", StringComparison.Ordinal) ? path : "", new InvalidOperationException("bug"));
+        _disk.Before = (call, path) =>
+            Throw(call == "write" && path.EndsWith(".log", StringComparison.Ordinal) ? path : "", new InvalidOperationException("bug"));
         Assert.Equal(ErrorCode.KafkaStorageError, Produce(0));
         _disk.Before = null;
         await Polling.Until(() => FindLeader() == -1, () => Task.Delay(10));
@@ -108,9 +113,11 @@ public sealed class ContainmentTests : IAsyncLifetime
     [Theory, InlineData("denied", ""), InlineData("denied", ".log"), InlineData("bug", ""), InlineData("bug", ".log")]
     public async Task Exception_in_a_flush_takes_the_replica_offline_until_a_restart_recovers_it(string cause, string suffix)
     {
-        _disk.Before = (call, path) => Throw(
-            call == "sync" && path.EndsWith(suffix, StringComparison.Ordinal) ? path : "",
-            cause == "bug" ? new InvalidOperationException(cause) : new DiskAccessException(cause));
+        _disk.Before = (call, path) =>
+            Throw(
+                call == "sync" && path.EndsWith(suffix, StringComparison.Ordinal) ? path : "",
+                cause == "bug" ? new InvalidOperationException(cause) : new DiskAccessException(cause)
+            );
         Produce(0, valueBytes: 1_000_000);
         await AssertContained("t-0 is offline on broker 1", cause);
         _disk.Before = null;
@@ -166,8 +173,11 @@ public sealed class ContainmentTests : IAsyncLifetime
     [Fact]
     public async Task Exception_in_a_background_request_closes_only_its_connection()
     {
-        _disk.Before = (call, _) => Throw(call == "space" && Thread.CurrentThread.Name!.StartsWith("background", StringComparison.Ordinal)
-            ? FirstSegment : "", new InvalidOperationException("bug"));
+        _disk.Before = (call, _) =>
+            Throw(
+                call == "space" && Thread.CurrentThread.Name!.StartsWith("background", StringComparison.Ordinal) ? FirstSegment : "",
+                new InvalidOperationException("bug")
+            );
         using var client = _node.Connect();
         client.SendMessage(new DescribeLogDirsRequest(), 4);
         Assert.Null(client.Receive());
@@ -230,7 +240,8 @@ public sealed class ContainmentTests : IAsyncLifetime
         string[] delete = ["topic", "delete", "T", "--brokers", $"127.0.0.1:{_node.Port}", "-X", "default.api.timeout.ms=1000"];
         await Polling.Until(
             () => errors.Contains("cannot count the records of T", StringComparison.Ordinal),
-            async () => errors = (await InProcessCommands.RunAsync(delete)).Errors);
+            async () => errors = (await InProcessCommands.RunAsync(delete)).Errors
+        );
         await using var admin = new Admin(new() { BootstrapServers = $"127.0.0.1:{_node.Port}" });
         await admin.Topics.DeleteAsync(["T"]);
         Assert.Equal(before, FolderFingerprint.Compute(_node.At("data/t-0")));
@@ -263,7 +274,8 @@ public sealed class ContainmentTests : IAsyncLifetime
         var findings = new List<Finding>();
         await Polling.Until(
             () => findings.Exists(found => found.IsProblem && found.Message.StartsWith(finding, StringComparison.Ordinal)),
-            async () => findings = await new ClusterDiagnosis(admin).RunAsync(default).ToListAsync());
+            async () => findings = await new ClusterDiagnosis(admin).RunAsync(default).ToListAsync()
+        );
         Assert.Contains(cause, findings.Find(found => found.Message.StartsWith(finding, StringComparison.Ordinal))!.Message);
         Assert.Contains(cause, _node.Log);
         Assert.False(_node.Failed.IsCompleted, _node.Log);
@@ -279,12 +291,18 @@ public sealed class ContainmentTests : IAsyncLifetime
     private FetchResponse.PartitionData Fetch(int partition, long offset) =>
         Call<FetchResponse>(PartitionServer.Fetch(0, (partition, offset)), 12).Responses[0].Partitions[0];
 
-    private ErrorCode FindOffset(long timestamp) => Call<ListOffsetsResponse>(
-        new ListOffsetsRequest
-        {
-            ReplicaId = -1, Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = timestamp }] }],
-        },
-        7).Topics[0].Partitions[0].ErrorCode;
+    private ErrorCode FindOffset(long timestamp) =>
+        Call<ListOffsetsResponse>(
+            new ListOffsetsRequest
+            {
+                ReplicaId = -1,
+                Topics = [new() { Name = "t", Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = timestamp }] }],
+            },
+            7
+        )
+            .Topics[0]
+            .Partitions[0]
+            .ErrorCode;
 
     private int FindLeader() =>
         Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 12).Topics[0].Partitions[0].LeaderId;

@@ -19,7 +19,10 @@ public sealed class CopiedDirectoryTests
         LiveFolder.Copy(node.At("old"), node.At("new"));
         node.SetDirectories(directories.Split(','));
         Assert.Contains(
-            "one is a copy of the other; remove the copy from log.dirs", await node.AssertStartupFails(), StringComparison.Ordinal);
+            "one is a copy of the other; remove the copy from log.dirs",
+            await node.AssertStartupFails(),
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]
@@ -30,7 +33,10 @@ public sealed class CopiedDirectoryTests
         {
             var exception = await Assert.ThrowsAsync<StartupException>(node.Start);
             Assert.Contains(
-                "is older than this broker's last shutdown, and lacks 1 of its partitions", exception.Message, StringComparison.Ordinal);
+                "is older than this broker's last shutdown, and lacks 1 of its partitions",
+                exception.Message,
+                StringComparison.Ordinal
+            );
         }
 
         await AssertRecordsReturnWithNewMetadata(node);

@@ -25,9 +25,17 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
     {
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 11}@127.0.0.1:{port}"));
-        var controllers = ports.Select((port, index) => Add(
-            "process.roles=controller", $"node.id={index + 11}", $"listeners=CONTROLLER://127.0.0.1:{port}",
-            $"controller.quorum.voters={voters}")).ToList();
+        var controllers = ports
+            .Select(
+                (port, index) =>
+                    Add(
+                        "process.roles=controller",
+                        $"node.id={index + 11}",
+                        $"listeners=CONTROLLER://127.0.0.1:{port}",
+                        $"controller.quorum.voters={voters}"
+                    )
+            )
+            .ToList();
         var broker = Add("process.roles=broker", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0", $"controller.quorum.voters={voters}");
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         foreach (var controller in controllers)
@@ -47,12 +55,18 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
         var (port, brokerPort) = (Ports.Take(), Ports.Take());
         var http = Ports.Take();
         var controller = Add(
-            "process.roles=controller", "node.id=11", $"listeners=CONTROLLER://127.0.0.1:{port}", $"barnabas.http.listen={http}",
-            "inter.broker.listener.name=PLAINTEXT");
+            "process.roles=controller",
+            "node.id=11",
+            $"listeners=CONTROLLER://127.0.0.1:{port}",
+            $"barnabas.http.listen={http}",
+            "inter.broker.listener.name=PLAINTEXT"
+        );
         controller.ClusterId = Cluster;
         await controller.Start();
         var properties = controller.At("kafka.properties");
-        File.WriteAllText(properties, $"""
+        File.WriteAllText(
+            properties,
+            $"""
             process.roles=broker
             node.id=1
             listeners=PLAINTEXT://127.0.0.1:{brokerPort}
@@ -60,16 +74,31 @@ public sealed class DedicatedControllersTests : IAsyncLifetime
             controller.quorum.bootstrap.servers=127.0.0.1:{port}
             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
             log.dirs={controller.At("kafka")}
-            """);
+            """
+        );
         KafkaServerProcess.Run("storage", "format", "--no-initial-controllers", "--cluster-id", Cluster, "--config", properties);
         using var kafka = KafkaServerProcess.Start(properties, brokerPort);
         using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, brokerPort));
-        var request =
-            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = "t",
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                },
+            ],
+        };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         using var httpClient = new HttpClient();
         Assert.Contains(
-            "\nkafka_brokers 1\n", await httpClient.GetStringAsync($"http://127.0.0.1:{http}/metrics"), StringComparison.Ordinal);
+            "\nkafka_brokers 1\n",
+            await httpClient.GetStringAsync($"http://127.0.0.1:{http}/metrics"),
+            StringComparison.Ordinal
+        );
         Assert.Equal("ready\n", await httpClient.GetStringAsync($"http://127.0.0.1:{http}/health/ready"));
         kafka.Stop();
     }

@@ -9,8 +9,7 @@ namespace Barnabas.Tests.Broker.Node;
 [Trait("Category", "Slow")]
 public sealed class FormattedByKafkaTests : IAsyncLifetime
 {
-    private readonly int[] _ports =
-        [Ports.Take(), Ports.Take(), Ports.Take()];
+    private readonly int[] _ports = [Ports.Take(), Ports.Take(), Ports.Take()];
     private readonly List<TestNode> _nodes = [];
 
     public ValueTask InitializeAsync() => ValueTask.CompletedTask;
@@ -39,7 +38,9 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         var node = CreateNode(1);
         var properties = node.At("kafka.properties");
         File.WriteAllLines(
-            properties, node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(votersSetting));
+            properties,
+            node.Settings.Select(setting => setting.Replace("127.0.0.1:0", $"127.0.0.1:{port}")).Append(votersSetting)
+        );
         KafkaServerProcess.Run("storage", "format", "--cluster-id", "1P25tydhShOuY3Xde4NhoQ", "--config", properties);
         using (var kafka = KafkaServerProcess.Start(properties, port))
         {
@@ -55,8 +56,9 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
             await node.Start();
             using (var client = node.Connect())
             {
-                Assert.Contains(
-                    client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics, topic => topic.Name == "kept");
+                Assert.Contains(client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics, topic =>
+                    topic.Name == "kept"
+                );
             }
 
             node.CreateTopic(setting.Split('=')[0]);
@@ -78,11 +80,14 @@ public sealed class FormattedByKafkaTests : IAsyncLifetime
         var node = TestNode.With(
             ["data"],
             [
-                $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+                $"node.id={id}",
+                $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
                 "process.roles=broker,controller",
-                "controller.listener.names=CONTROLLER", "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
+                "controller.listener.names=CONTROLLER",
+                "listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT",
                 .. settings,
-            ]);
+            ]
+        );
         node.OpensController = true;
         _nodes.Add(node);
         return node;

@@ -12,8 +12,10 @@ namespace Barnabas.Tests.Broker.Node;
 /// </summary>
 public sealed class InternalTopicTests : IAsyncLifetime
 {
-    private const string Offsets = "__consumer_offsets", Transactions = "__transaction_state";
-    private const sbyte TopicResource = 2, BrokerResource = 4;
+    private const string Offsets = "__consumer_offsets",
+        Transactions = "__transaction_state";
+    private const sbyte TopicResource = 2,
+        BrokerResource = 4;
 
     private static readonly string[] Small = ["offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=2"];
 
@@ -30,7 +32,8 @@ public sealed class InternalTopicTests : IAsyncLifetime
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
         var voters = string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}"));
         await Task.WhenAll(
-            ports.Select((port, index) => AddCombined(index + 1, port, $"controller.quorum.voters={voters}").Start()).ToList());
+            ports.Select((port, index) => AddCombined(index + 1, port, $"controller.quorum.voters={voters}").Start()).ToList()
+        );
         using var client = _nodes[0].Connect();
         CreateInternalTopics(client);
 
@@ -61,8 +64,18 @@ public sealed class InternalTopicTests : IAsyncLifetime
         for (var count = 2; count <= 3; count++)
         {
             Assert.Equal("1", Describe(client, TopicResource, Transactions, "min.insync.replicas").Value);
-            _nodes.Add(TestNode.With(["data"], [.. Small, "process.roles=broker", $"node.id={count}", "listeners=PLAINTEXT://127.0.0.1:0",
-                $"controller.quorum.bootstrap.servers=127.0.0.1:{port}"]));
+            _nodes.Add(
+                TestNode.With(
+                    ["data"],
+                    [
+                        .. Small,
+                        "process.roles=broker",
+                        $"node.id={count}",
+                        "listeners=PLAINTEXT://127.0.0.1:0",
+                        $"controller.quorum.bootstrap.servers=127.0.0.1:{port}",
+                    ]
+                )
+            );
             await _nodes[^1].Start();
             Polling.Until(() => Partitions(client).TrueForAll(partition => partition.IsrNodes.Count == count));
         }
@@ -72,8 +85,10 @@ public sealed class InternalTopicTests : IAsyncLifetime
 
     private TestNode AddCombined(int id, int controllerPort, params string[] settings)
     {
-        var node = TestNode.With(["data"],
-            [.. Small, .. settings, $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}"]);
+        var node = TestNode.With(
+            ["data"],
+            [.. Small, .. settings, $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}"]
+        );
         node.OpensController = true;
         _nodes.Add(node);
         return node;
@@ -90,15 +105,28 @@ public sealed class InternalTopicTests : IAsyncLifetime
 
     private static List<MetadataResponse.MetadataResponsePartition> Partitions(TestClient client)
     {
-        var request =
-            new MetadataRequest { Topics = [new() { Name = Offsets }, new() { Name = Transactions }], AllowAutoTopicCreation = false };
+        var request = new MetadataRequest
+        {
+            Topics = [new() { Name = Offsets }, new() { Name = Transactions }],
+            AllowAutoTopicCreation = false,
+        };
         return [.. client.Call<MetadataResponse>(request, 9).Topics.SelectMany(topic => topic.Partitions)];
     }
 
     private static (string? Value, ConfigSource Source) Describe(TestClient client, sbyte type, string name, string key)
     {
-        var request =
-            new DescribeConfigsRequest { Resources = [new() { ResourceType = type, ResourceName = name, ConfigurationKeys = [key] }] };
+        var request = new DescribeConfigsRequest
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = type,
+                    ResourceName = name,
+                    ConfigurationKeys = [key],
+                },
+            ],
+        };
         var config = client.Call<DescribeConfigsResponse>(request, 4).Results[0].Configs.Single();
         return (config.Value, (ConfigSource)config.ConfigSource);
     }

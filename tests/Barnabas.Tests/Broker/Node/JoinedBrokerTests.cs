@@ -36,10 +36,14 @@ public sealed class JoinedBrokerTests
         Assert.Equal(GetClusterId(firstClient), GetClusterId(secondClient));
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = "both", NumPartitions = 2, ReplicationFactor = 2, Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
+            Name = "both",
+            NumPartitions = 2,
+            ReplicationFactor = 2,
+            Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
         };
-        var created =
-            secondClient.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0];
+        var created = secondClient.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[
+            0
+        ];
         Assert.Equal(ErrorCode.None, created.ErrorCode);
 
         // Each broker leads one partition, and acknowledges a record once the other has replicated it.
@@ -47,9 +51,12 @@ public sealed class JoinedBrokerTests
         {
             var (index, batch) = (partition, LogFixture.Batch(3, new BatchOptions()));
             var errors = Polling.Retry(
-                () => (TestClient[])[firstClient, secondClient] is var clients
-                    ? clients.Select(client => client.Produce("both", index, batch).ErrorCode).ToList() : [],
-                codes => !codes.Contains(ErrorCode.None));
+                () =>
+                    (TestClient[])[firstClient, secondClient] is var clients
+                        ? clients.Select(client => client.Produce("both", index, batch).ErrorCode).ToList()
+                        : [],
+                codes => !codes.Contains(ErrorCode.None)
+            );
             Assert.Equal([ErrorCode.None, ErrorCode.NotLeaderOrFollower], errors.Order());
         }
     }
@@ -61,8 +68,19 @@ public sealed class JoinedBrokerTests
         node.OpensController = true;
         await node.Start();
         using var controller = new TestClient(new IPEndPoint(IPAddress.Loopback, _port));
-        var creation =
-            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "a", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var creation = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = "a",
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                },
+            ],
+        };
         var response = Send(controller, creation, 7);
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         var created = FrameCodec.DecodeResponse<CreateTopicsResponse>(response.ResponseData, 7, out var correlationId);
@@ -84,9 +102,14 @@ public sealed class JoinedBrokerTests
         Assert.Contains("remove it from listeners", await node.AssertStartupFails(), StringComparison.Ordinal);
     }
 
-    private TestNode CreateBroker() => TestNode.With(
-        ["data"], "process.roles=broker", "node.id=2", "listeners=PLAINTEXT://127.0.0.1:0",
-        $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}");
+    private TestNode CreateBroker() =>
+        TestNode.With(
+            ["data"],
+            "process.roles=broker",
+            "node.id=2",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}"
+        );
 
     private static string GetClusterId(TestClient client) =>
         client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 0).ClusterId;
@@ -97,7 +120,8 @@ public sealed class JoinedBrokerTests
         FrameCodec.WriteRequest(frame, request, version, correlationId: 5, "client");
         var envelope = new EnvelopeRequest
         {
-            RequestData = frame.Written.ToArray(), RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous),
+            RequestData = frame.Written.ToArray(),
+            RequestPrincipal = principal ?? ForwardedPrincipal.Write(Principal.Anonymous),
             ClientHostAddress = [127, 0, 0, 1],
         };
         return controller.Call<EnvelopeResponse>(envelope, 0);

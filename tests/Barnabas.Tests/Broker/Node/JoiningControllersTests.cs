@@ -12,16 +12,21 @@ public sealed class JoiningControllersTests : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly List<TestNode> _nodes = [];
-    private readonly int[] _ports =
-        [Ports.Take(), Ports.Take(), Ports.Take()];
+    private readonly int[] _ports = [Ports.Take(), Ports.Take(), Ports.Take()];
 
     public ValueTask InitializeAsync()
     {
         for (var id = 1; id <= _ports.Length; id++)
         {
             var node = TestNode.With(
-                ["data"], $"node.id={id}", "broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=200",
-                "controller.quorum.auto.join.enable=true", "", "");
+                ["data"],
+                $"node.id={id}",
+                "broker.session.timeout.ms=2000",
+                "broker.heartbeat.interval.ms=200",
+                "controller.quorum.auto.join.enable=true",
+                "",
+                ""
+            );
             node.OpensController = true;
             node.ClusterId = Cluster;
             _nodes.Add(node);
@@ -75,14 +80,17 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         }
 
         Task[] early = [_nodes[0].Start(), _nodes[2].Start()];
-        Polling.Until(() => _nodes[0].Log.Contains(
-            "a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal));
+        Polling.Until(() =>
+            _nodes[0]
+                .Log.Contains("a new cluster is bootstrapped once all controllers confirm that they are empty", StringComparison.Ordinal)
+        );
         Assert.All(early, start => Assert.False(start.IsCompleted));
         await _nodes[1].Start();
         await Task.WhenAll(early);
         Polling.Until(() => Voters().Count == 3);
-        Assert.All(_nodes,
-            node => Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal));
+        Assert.All(_nodes, node =>
+            Assert.Contains(Cluster, File.ReadAllText(Path.Join(node.At("data"), "meta.properties")), StringComparison.Ordinal)
+        );
         Create("together", 3);
 
         // All addresses change, so the log lists only addresses at which nothing listens.
@@ -101,8 +109,9 @@ public sealed class JoiningControllersTests : IAsyncLifetime
     private void SetAddresses(int id, params int[] ports)
     {
         var settings = _nodes[id - 1].Settings;
-        settings.RemoveAll(setting => setting.Length == 0 || setting.StartsWith("listeners=")
-            || setting.StartsWith("controller.quorum.bootstrap.servers="));
+        settings.RemoveAll(setting =>
+            setting.Length == 0 || setting.StartsWith("listeners=") || setting.StartsWith("controller.quorum.bootstrap.servers=")
+        );
         settings.Add($"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}");
         settings.Add($"controller.quorum.bootstrap.servers={string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))}");
     }
@@ -120,7 +129,8 @@ public sealed class JoiningControllersTests : IAsyncLifetime
                 return partition.CurrentVoters.ToDictionary(
                     voter => voter.ReplicaId,
                     voter =>
-                        (voter.ReplicaDirectoryId, (int)response.Nodes.Single(entry => entry.NodeId == voter.ReplicaId).Listeners[0].Port));
+                        (voter.ReplicaDirectoryId, (int)response.Nodes.Single(entry => entry.NodeId == voter.ReplicaId).Listeners[0].Port)
+                );
             }
         }
 
@@ -132,7 +142,16 @@ public sealed class JoiningControllersTests : IAsyncLifetime
         using var client = _nodes[0].Connect();
         var request = new CreateTopicsRequest
         {
-            TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 1, ReplicationFactor = replicas }],
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    NumPartitions = 1,
+                    ReplicationFactor = replicas,
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }

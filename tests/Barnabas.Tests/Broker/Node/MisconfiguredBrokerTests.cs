@@ -18,8 +18,13 @@ public sealed class MisconfiguredBrokerTests
 {
     private const string DuplicateIdAdvice = "give the newer of the two a different node.id and directory";
     private static readonly string[] ShortTimeouts =
-        ["replica.lag.time.max.ms=10", "replica.fetch.wait.max.ms=10", "replica.fetch.backoff.ms=10"];
-    private readonly int _controllerPort = Ports.Take(), _deadPort = Ports.Take();
+    [
+        "replica.lag.time.max.ms=10",
+        "replica.fetch.wait.max.ms=10",
+        "replica.fetch.backoff.ms=10",
+    ];
+    private readonly int _controllerPort = Ports.Take(),
+        _deadPort = Ports.Take();
 
     [Fact]
     [ConfigKey("initial.broker.registration.timeout.ms")]
@@ -40,8 +45,10 @@ public sealed class MisconfiguredBrokerTests
         duplicate.Settings[duplicate.Settings.IndexOf("node.id=2")] = "node.id=3";
         Assert.Contains("belongs to node 2, but node.id is 3", await AssertStartupFails(duplicate));
         File.WriteAllText(file, copied.Replace("node.id=2", "node.id=3", StringComparison.Ordinal));
-        Assert.Matches("is a copy of a directory of broker 2 .*; keep it for broker 2, and give node 3 another directory$",
-            await AssertStartupFails(duplicate));
+        Assert.Matches(
+            "is a copy of a directory of broker 2 .*; keep it for broker 2, and give node 3 another directory$",
+            await AssertStartupFails(duplicate)
+        );
 
         using var client = first.Connect();
         var brokers = client.Call<MetadataResponse>(new MetadataRequest(), 9).Brokers;
@@ -59,8 +66,10 @@ public sealed class MisconfiguredBrokerTests
         LogDirectory.Format(first.Disk, first.Data, new MetaProperties(id.ToString(), 1, id));
         await first.Start();
         await using var second = CreateBroker(2);
-        Assert.StartsWith("the cluster uses share.version 99, which this version of Barnabas does not support; run a version that does",
-            await AssertStartupFails(second));
+        Assert.StartsWith(
+            "the cluster uses share.version 99, which this version of Barnabas does not support; run a version that does",
+            await AssertStartupFails(second)
+        );
     }
 
     [Theory]
@@ -76,8 +85,10 @@ public sealed class MisconfiguredBrokerTests
         CreateOnBoth(first);
         Polling.Until(() => second.Log.Contains("Cannot replicate from", StringComparison.Ordinal));
         await second.Stop();
-        Assert.StartsWith(reason.Replace("PORT", $"{_deadPort}", StringComparison.Ordinal),
-            Assert.Single(second.Log.Split("Cannot replicate from broker 1: ")[1..]));
+        Assert.StartsWith(
+            reason.Replace("PORT", $"{_deadPort}", StringComparison.Ordinal),
+            Assert.Single(second.Log.Split("Cannot replicate from broker 1: ")[1..])
+        );
     }
 
     [Fact]
@@ -98,8 +109,8 @@ public sealed class MisconfiguredBrokerTests
         Polling.Until(() =>
         {
             time.Advance(TimeSpan.FromMilliseconds(++steps < 2_900 ? 10 : 0));
-            return client.Call<MetadataResponse>(
-                new MetadataRequest { Topics = [new() { Name = "t" }] }, 9).Topics[0].Partitions is [{ IsrNodes: [1] }];
+            return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 9).Topics[0].Partitions
+                is [{ IsrNodes: [1] }];
         });
         ErrorCode Write() => client.Produce("t", 0, LogFixture.Batch(1, new BatchOptions())).ErrorCode;
         Polling.Until(() => Write() == ErrorCode.NotEnoughReplicas);
@@ -111,35 +122,53 @@ public sealed class MisconfiguredBrokerTests
         (await Assert.ThrowsAsync<StartupException>(() => node.Start().WaitAsync(Polling.Limit))).Message;
 
     private static string[] Listeners(string inner, int advertisedPort, string more = "") =>
-    [
-        $"listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:0{more}", $"inter.broker.listener.name={inner}",
-        $"advertised.listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:{advertisedPort}",
-        $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{inner}:PLAINTEXT",
-    ];
+        [
+            $"listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:0{more}",
+            $"inter.broker.listener.name={inner}",
+            $"advertised.listeners=PLAINTEXT://127.0.0.1:0,{inner}://127.0.0.1:{advertisedPort}",
+            $"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,{inner}:PLAINTEXT",
+        ];
 
     private static void CreateOnBoth(TestNode first)
     {
         using var client = first.Connect();
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = "t", NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [1, 2] }],
+            Name = "t",
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [1, 2] }],
         };
-        Assert.Equal(ErrorCode.None,
-            client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            client.Call<CreateTopicsResponse>(new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [topic] }, 7).Topics[0].ErrorCode
+        );
     }
 
     // This node advertises an inter-broker port at which nothing listens, and has a session timeout that never expires.
     private TestNode CreateFirstNode(params string[] settings)
     {
         var node = TestNode.With(
-            ["data"], [.. Listeners("INNER", _deadPort, $",CONTROLLER://127.0.0.1:{_controllerPort}"), "broker.session.timeout.ms=3600000",
-                .. settings]);
+            ["data"],
+            [
+                .. Listeners("INNER", _deadPort, $",CONTROLLER://127.0.0.1:{_controllerPort}"),
+                "broker.session.timeout.ms=3600000",
+                .. settings,
+            ]
+        );
         node.OpensController = true;
         return node;
     }
 
-    private TestNode CreateBroker(int id, params string[] settings) => TestNode.With(
-        ["data"],
-        ["process.roles=broker", $"node.id={id}", "listeners=PLAINTEXT://127.0.0.1:0",
-            $"controller.quorum.bootstrap.servers=127.0.0.1:{_controllerPort}", .. settings]);
+    private TestNode CreateBroker(int id, params string[] settings) =>
+        TestNode.With(
+            ["data"],
+            [
+                "process.roles=broker",
+                $"node.id={id}",
+                "listeners=PLAINTEXT://127.0.0.1:0",
+                $"controller.quorum.bootstrap.servers=127.0.0.1:{_controllerPort}",
+                .. settings,
+            ]
+        );
 }

@@ -26,7 +26,8 @@ public sealed class MovedScheduleTests
         Polling.Until(() => client.Produce("later", 0, batch).ErrorCode == ErrorCode.None);
         var deletion = new DeleteRecordsRequest
         {
-            TimeoutMs = 30_000, Topics = [new() { Name = "later", Partitions = [new() { Offset = 2 }] }],
+            TimeoutMs = 30_000,
+            Topics = [new() { Name = "later", Partitions = [new() { Offset = 2 }] }],
         };
         Assert.Equal(ErrorCode.None, client.Call<DeleteRecordsResponse>(deletion, 2).Topics[0].Partitions[0].ErrorCode);
 
@@ -41,7 +42,9 @@ public sealed class MovedScheduleTests
             }
         };
         client.Call<AlterReplicaLogDirsResponse>(
-            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = to, Topics = [new() { Name = "later", Partitions = [0] }] }] }, 2);
+            new AlterReplicaLogDirsRequest { Dirs = [new() { Path = to, Topics = [new() { Name = "later", Partitions = [0] }] }] },
+            2
+        );
         Assert.Contains("later 0 2", await atRename.Task.WaitAsync(Polling.Limit));
     }
 }

@@ -24,12 +24,14 @@ public sealed class OldDirectoryTests : IAsyncLifetime
             var node = TestNode.With(
                 ["data"],
                 [
-                    .. HistorySettings.BrokerSettings.Select(setting => $"{setting.Key}={setting.Value}"), $"node.id={id}",
+                    .. HistorySettings.BrokerSettings.Select(setting => $"{setting.Key}={setting.Value}"),
+                    $"node.id={id}",
                     $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
                     "controller.quorum.bootstrap.servers="
                         + (id == 1 ? $"127.0.0.1:{ports[0]}" : string.Join(',', ports.Select(port => $"127.0.0.1:{port}"))),
                     "controller.quorum.auto.join.enable=true",
-                ]);
+                ]
+            );
             node.OpensController = true;
             _nodes.Add(node);
         }
@@ -66,10 +68,14 @@ public sealed class OldDirectoryTests : IAsyncLifetime
                     .. topics.Select(topic => new AlterPartitionReassignmentsRequest.ReassignableTopic
                     {
                         Name = topic.Name!,
-                        Partitions = [.. topic.Partitions.Select(p => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                        {
-                            PartitionIndex = p.PartitionIndex, Replicas = [2, 1, 3],
-                        })],
+                        Partitions =
+                        [
+                            .. topic.Partitions.Select(p => new AlterPartitionReassignmentsRequest.ReassignablePartition
+                            {
+                                PartitionIndex = p.PartitionIndex,
+                                Replicas = [2, 1, 3],
+                            }),
+                        ],
                     }),
                 ],
             };
@@ -89,17 +95,20 @@ public sealed class OldDirectoryTests : IAsyncLifetime
             client.Call<ElectLeadersResponse>(new ElectLeadersRequest { TopicPartitions = null, TimeoutMs = 30_000 }, 2);
             return Topics(_nodes[1]).TrueForAll(topic => topic.Partitions.TrueForAll(partition => partition.LeaderId == 2));
         });
-        var difference =
-            DumpComparison.AfterRestart(WithoutDeletedProducers(before), WithoutDeletedProducers(BrokerDump.Capture(_nodes[1].Port)));
+        var difference = DumpComparison.AfterRestart(
+            WithoutDeletedProducers(before),
+            WithoutDeletedProducers(BrokerDump.Capture(_nodes[1].Port))
+        );
         Assert.True(difference.Length == 0, difference);
     }
 
     // A new replica does not learn of producers whose records were deleted.
     private static List<string> WithoutDeletedProducers(List<string> picture)
     {
-        var trimmedPrefixes = picture.Where(
-            line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
-            .Select(line => $"producer {line.Split(' ')[1]} ").ToList();
+        var trimmedPrefixes = picture
+            .Where(line => line.StartsWith("partition ", StringComparison.Ordinal) && !line.Contains(" start=0 ", StringComparison.Ordinal))
+            .Select(line => $"producer {line.Split(' ')[1]} ")
+            .ToList();
         return picture.FindAll(line => !trimmedPrefixes.Exists(start => line.StartsWith(start, StringComparison.Ordinal)));
     }
 

@@ -14,8 +14,7 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class RecoverQuorumTests : IAsyncLifetime
 {
     private readonly List<TestNode> _nodes = [];
-    private readonly int[] _ports =
-        [Ports.Take(), Ports.Take(), Ports.Take()];
+    private readonly int[] _ports = [Ports.Take(), Ports.Take(), Ports.Take()];
 
     public ValueTask InitializeAsync()
     {
@@ -23,9 +22,14 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
         for (var id = 1; id <= _ports.Length; id++)
         {
             var node = TestNode.With(
-                ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
-                $"controller.quorum.voters={voters}", "broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=200",
-                "controller.quorum.auto.join.enable=true");
+                ["data"],
+                $"node.id={id}",
+                $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+                $"controller.quorum.voters={voters}",
+                "broker.session.timeout.ms=2000",
+                "broker.heartbeat.interval.ms=200",
+                "controller.quorum.auto.join.enable=true"
+            );
             node.OpensController = true;
             _nodes.Add(node);
         }
@@ -44,7 +48,16 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
         {
             var request = new CreateTopicsRequest
             {
-                TimeoutMs = 30_000, Topics = [new() { Name = "kept", NumPartitions = 3, ReplicationFactor = 3 }],
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "kept",
+                        NumPartitions = 3,
+                        ReplicationFactor = 3,
+                    },
+                ],
             };
             Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
         }
@@ -90,12 +103,18 @@ public sealed class RecoverQuorumTests : IAsyncLifetime
 
     private static (int Code, string Text) Recover(TestNode node, string command, params string[] more)
     {
-        var result =
-            InProcessCommands.Run(["cluster", command, .. node.Settings.SelectMany(setting => (string[])["--config", setting]), .. more]);
+        var result = InProcessCommands.Run([
+            "cluster",
+            command,
+            .. node.Settings.SelectMany(setting => (string[])["--config", setting]),
+            .. more,
+        ]);
         return (result.Code, result.Output);
     }
 
     private static MetadataResponse.MetadataResponsePartition DescribePartition(TestClient client) =>
-        client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions.Single(
-            p => p.PartitionIndex == 0);
+        client
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12)
+            .Topics[0]
+            .Partitions.Single(p => p.PartitionIndex == 0);
 }

@@ -19,7 +19,8 @@ public sealed class RecreatedTopicCheckpointTests
             Assert.Equal(ErrorCode.None, client.Produce("t", 0, LogFixture.Batch(3, new BatchOptions())).ErrorCode);
             var deletion = new DeleteRecordsRequest
             {
-                TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }],
+                TimeoutMs = 30_000,
+                Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }],
             };
             Assert.Equal(ErrorCode.None, client.Call<DeleteRecordsResponse>(deletion, 2).Topics[0].Partitions[0].ErrorCode);
         }
@@ -38,6 +39,10 @@ public sealed class RecreatedTopicCheckpointTests
     }
 
     private static List<string> ReadCheckpointEntries(TestNode node) =>
-        [.. Directory.GetFiles(node.Data, "*-checkpoint").SelectMany(File.ReadAllLines)
-            .Where(line => line.StartsWith("t 0 ", StringComparison.Ordinal))];
+        [
+            .. Directory
+                .GetFiles(node.Data, "*-checkpoint")
+                .SelectMany(File.ReadAllLines)
+                .Where(line => line.StartsWith("t 0 ", StringComparison.Ordinal)),
+        ];
 }

@@ -13,18 +13,20 @@ namespace Barnabas.Tests.Broker.Node;
 public sealed class RejectedRegistrationTests : IAsyncLifetime
 {
     private readonly int _port = Ports.Take();
-    private readonly ConcurrentQueue<IMessage> _heartbeatResponses = new(), _registrationResponses = new();
+    private readonly ConcurrentQueue<IMessage> _heartbeatResponses = new(),
+        _registrationResponses = new();
     private readonly List<TestNode> _nodes = [];
 
     public async ValueTask InitializeAsync()
     {
         var controller = Add("process.roles=controller", "node.id=11", $"listeners=CONTROLLER://127.0.0.1:{_port}");
-        controller.WrapControllerHandler = handler => handler.Key switch
-        {
-            ApiKey.BrokerHeartbeat => new RejectingHandler(handler, _heartbeatResponses),
-            ApiKey.ControllerRegistration => new RejectingHandler(handler, _registrationResponses),
-            _ => handler,
-        };
+        controller.WrapControllerHandler = handler =>
+            handler.Key switch
+            {
+                ApiKey.BrokerHeartbeat => new RejectingHandler(handler, _heartbeatResponses),
+                ApiKey.ControllerRegistration => new RejectingHandler(handler, _registrationResponses),
+                _ => handler,
+            };
         await controller.Start();
     }
 
@@ -70,8 +72,11 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
         _registrationResponses.Enqueue(new ControllerRegistrationResponse { ErrorCode = ErrorCode.RequestTimedOut });
         _registrationResponses.Enqueue(new ControllerRegistrationResponse { ErrorCode = ErrorCode.ClusterAuthorizationFailed });
         var observer = Add(
-            "process.roles=controller", "node.id=12", $"listeners=CONTROLLER://127.0.0.1:{Ports.Take()}",
-            $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}");
+            "process.roles=controller",
+            "node.id=12",
+            $"listeners=CONTROLLER://127.0.0.1:{Ports.Take()}",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}"
+        );
         await observer.Start();
         Assert.Contains("rejected the registration of controller 12 (CLUSTER_AUTHORIZATION_FAILED)", observer.Log);
     }
@@ -84,8 +89,13 @@ public sealed class RejectedRegistrationTests : IAsyncLifetime
         }
     }
 
-    private TestNode AddBroker() => Add(
-        "process.roles=broker", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0", $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}");
+    private TestNode AddBroker() =>
+        Add(
+            "process.roles=broker",
+            "node.id=1",
+            "listeners=PLAINTEXT://127.0.0.1:0",
+            $"controller.quorum.bootstrap.servers=127.0.0.1:{_port}"
+        );
 
     private TestNode Add(params string[] settings)
     {

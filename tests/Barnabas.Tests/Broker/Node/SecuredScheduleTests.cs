@@ -22,15 +22,20 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
     private static readonly string[] Authentication =
     [
         "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INSIDE:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
-        "inter.broker.listener.name=INSIDE", "controller.listener.names=CONTROLLER", "sasl.enabled.mechanisms=PLAIN",
-        "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
-        $"listener.name.inside.plain.sasl.jaas.config={PlainLogin}", $"listener.name.controller.plain.sasl.jaas.config={PlainLogin}",
+        "inter.broker.listener.name=INSIDE",
+        "controller.listener.names=CONTROLLER",
+        "sasl.enabled.mechanisms=PLAIN",
+        "sasl.mechanism.inter.broker.protocol=PLAIN",
+        "sasl.mechanism.controller.protocol=PLAIN",
+        $"listener.name.inside.plain.sasl.jaas.config={PlainLogin}",
+        $"listener.name.controller.plain.sasl.jaas.config={PlainLogin}",
     ];
 
     // Clients are User:ANONYMOUS, which may access the resources that have no ACL.
     private static readonly string[] Authorization =
     [
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:node",
+        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "super.users=User:node",
         "allow.everyone.if.no.acl.found=true",
     ];
 
@@ -48,11 +53,18 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
         var (voters, httpPort) = (string.Join(',', ports.Select((port, index) => $"{index + 1}@127.0.0.1:{port}")), Ports.Take());
         for (var id = 1; id <= ports.Length; id++)
         {
-            _nodes.Add(TestNode.With(["data"],
-            [
-                .. Authentication, .. Authorization, $"node.id={id}", $"controller.quorum.voters={voters}",
-                $"listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
-            ]));
+            _nodes.Add(
+                TestNode.With(
+                    ["data"],
+                    [
+                        .. Authentication,
+                        .. Authorization,
+                        $"node.id={id}",
+                        $"controller.quorum.voters={voters}",
+                        $"listeners=PLAINTEXT://127.0.0.1:0,INSIDE://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
+                    ]
+                )
+            );
             _nodes[^1].OpensController = true;
         }
 
@@ -68,7 +80,8 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
                 TimeoutMs = 60_000,
                 Topics = [OnBroker("orders", 2, []), OnBroker("later", 1, [new() { Name = ScheduleSettings.TargetKey, Value = "orders" }])],
             },
-            7);
+            7
+        );
         Assert.All(created.Topics, topic => Assert.Equal(ErrorCode.None, topic.ErrorCode));
 
         // A broker that knows the topics also knows the earlier quota.
@@ -81,8 +94,10 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
         Produce(_nodes[0], "later", "producer");
         Polling.Until(() => GetEndOffset(targetClient, "orders") == 2);
         using var http = new HttpClient();
-        Assert.Contains("\nkafka_server_produce_throttle_time{user=\"node\",client_id=\"\"} 0\n",
-            await http.GetStringAsync($"http://127.0.0.1:{httpPort}/metrics"));
+        Assert.Contains(
+            "\nkafka_server_produce_throttle_time{user=\"node\",client_id=\"\"} 0\n",
+            await http.GetStringAsync($"http://127.0.0.1:{httpPort}/metrics")
+        );
     }
 
     [Fact]
@@ -111,18 +126,30 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
         Assert.Equal(0, Produce(node, "orders", GetReleaseClientId(node)));
         var acl = new CreateAclsRequest.AclCreation
         {
-            ResourceType = (sbyte)ResourceKind.Cluster, ResourceName = ResourceKinds.ClusterName, Principal = "User:node", Host = "*",
-            Operation = (sbyte)AclOperationCode.ClusterAction, PermissionType = 3,
+            ResourceType = (sbyte)ResourceKind.Cluster,
+            ResourceName = ResourceKinds.ClusterName,
+            Principal = "User:node",
+            Host = "*",
+            Operation = (sbyte)AclOperationCode.ClusterAction,
+            PermissionType = 3,
         };
         Assert.Equal(ErrorCode.None, client.Call<CreateAclsResponse>(new CreateAclsRequest { Creations = [acl] }, 3).Results[0].ErrorCode);
         Assert.NotEqual(0, Produce(node, "orders", GetReleaseClientId(node)));
     }
 
     private static CreateTopicsRequest.CreatableTopic OnBroker(
-        string name, int broker, List<CreateTopicsRequest.CreatableTopicConfig> configs) => new()
-    {
-        Name = name, NumPartitions = -1, ReplicationFactor = -1, Assignments = [new() { BrokerIds = [broker] }], Configs = configs,
-    };
+        string name,
+        int broker,
+        List<CreateTopicsRequest.CreatableTopicConfig> configs
+    ) =>
+        new()
+        {
+            Name = name,
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+            Assignments = [new() { BrokerIds = [broker] }],
+            Configs = configs,
+        };
 
     // One batch exceeds this quota for every user, including the brokers' principal.
     private static void SetDefaultQuota(TestClient client)
@@ -133,7 +160,8 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
             [
                 new()
                 {
-                    Entity = [new() { EntityType = "user", EntityName = null }], Ops = [new() { Key = "producer_byte_rate", Value = 1 }],
+                    Entity = [new() { EntityType = "user", EntityName = null }],
+                    Ops = [new() { Key = "producer_byte_rate", Value = 1 }],
                 },
             ],
         };
@@ -149,12 +177,19 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
     }
 
     // Returns -1 while the broker does not lead the partition.
-    private static long GetEndOffset(TestClient client, string topic) => client.Call<ListOffsetsResponse>(
-        new ListOffsetsRequest
-        {
-            ReplicaId = -1, Topics = [new() { Name = topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = -1 }] }],
-        },
-        7).Topics[0].Partitions[0].Offset;
+    private static long GetEndOffset(TestClient client, string topic) =>
+        client
+            .Call<ListOffsetsResponse>(
+                new ListOffsetsRequest
+                {
+                    ReplicaId = -1,
+                    Topics = [new() { Name = topic, Partitions = [new() { CurrentLeaderEpoch = -1, Timestamp = -1 }] }],
+                },
+                7
+            )
+            .Topics[0]
+            .Partitions[0]
+            .Offset;
 
     // Returns the throttle time in milliseconds. Each request has a new connection, because a throttled connection is muted.
     private static int Produce(TestNode node, string topic, string clientId)
@@ -163,7 +198,9 @@ public sealed class SecuredScheduleTests : IAsyncLifetime
         var batch = ConfiguredBroker.Batch(1000, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), new BatchOptions());
         var request = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 60_000, TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
+            Acks = -1,
+            TimeoutMs = 60_000,
+            TopicData = [new() { Name = topic, PartitionData = [new() { Records = batch }] }],
         };
         client.Send(TestClient.Frame(ApiKey.Produce, 9, 1, MessageCodec.Encode(request, 9), clientId));
         var response = client.ReceiveMessage<ProduceResponse>(9);

@@ -43,7 +43,9 @@ public sealed class StaticQuorumWithKafkaTests
     private string WriteKafkaProperties(int id, string directory)
     {
         var properties = $"{directory}.properties";
-        File.WriteAllText(properties, $"""
+        File.WriteAllText(
+            properties,
+            $"""
             process.roles=controller
             node.id={id}
             listeners=CONTROLLER://127.0.0.1:{_ports[id - 1]}
@@ -51,15 +53,19 @@ public sealed class StaticQuorumWithKafkaTests
             controller.quorum.voters={Voters}
             listener.security.protocol.map=CONTROLLER:PLAINTEXT
             log.dirs={directory}
-            """);
+            """
+        );
         return properties;
     }
 
     private TestNode CreateNode(int id)
     {
         var node = TestNode.With(
-            ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
-            $"controller.quorum.voters={Voters}");
+            ["data"],
+            $"node.id={id}",
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+            $"controller.quorum.voters={Voters}"
+        );
         (node.OpensController, node.ClusterId) = (true, Cluster);
         return node;
     }

@@ -20,8 +20,13 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         for (var id = 1; id <= ports.Length; id++)
         {
             var node = TestNode.With(
-                ["data"], $"node.id={id}", $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
-                $"controller.quorum.voters={voters}", "broker.session.timeout.ms=2000", "broker.heartbeat.interval.ms=200");
+                ["data"],
+                $"node.id={id}",
+                $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{ports[id - 1]}",
+                $"controller.quorum.voters={voters}",
+                "broker.session.timeout.ms=2000",
+                "broker.heartbeat.interval.ms=200"
+            );
             node.OpensController = true;
             _nodes.Add(node);
         }
@@ -62,7 +67,16 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         {
             var update = new UpdateFeaturesRequest
             {
-                TimeoutMs = 30_000, FeatureUpdates = [new() { Feature = "kraft.version", MaxVersionLevel = 1, UpgradeType = 1 }],
+                TimeoutMs = 30_000,
+                FeatureUpdates =
+                [
+                    new()
+                    {
+                        Feature = "kraft.version",
+                        MaxVersionLevel = 1,
+                        UpgradeType = 1,
+                    },
+                ],
             };
             Polling.Until(() => client.Call<UpdateFeaturesResponse>(update, 2).ErrorCode == ErrorCode.None);
         }
@@ -73,16 +87,24 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         Assert.NotEqual(Uuid.Zero, removed.ReplicaDirectoryId);
         using (var client = _nodes[1].Connect())
         {
-            var remove = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 3, VoterDirectoryId = removed.ReplicaDirectoryId };
+            var remove = new RemoveRaftVoterRequest
+            {
+                ClusterId = null,
+                VoterId = 3,
+                VoterDirectoryId = removed.ReplicaDirectoryId,
+            };
             Assert.Equal(ErrorCode.None, client.Call<RemoveRaftVoterResponse>(remove, 0).ErrorCode);
         }
 
         await Task.WhenAll(_nodes.Select(node => node.Stop()));
-        _nodes.ForEach(
-            node => node.Settings[2] = Regex.Replace(node.Settings[2].Replace("quorum.voters", "quorum.bootstrap.servers"), @"\d@", ""));
+        _nodes.ForEach(node =>
+            node.Settings[2] = Regex.Replace(node.Settings[2].Replace("quorum.voters", "quorum.bootstrap.servers"), @"\d@", "")
+        );
         await Task.WhenAll(_nodes.Select(node => node.Start()));
         Assert.Equal(
-            [1, 2], Polling.Retry(() => _nodes.Voters(), remaining => remaining.Count == 0).Select(voter => voter.ReplicaId).Order());
+            [1, 2],
+            Polling.Retry(() => _nodes.Voters(), remaining => remaining.Count == 0).Select(voter => voter.ReplicaId).Order()
+        );
         Create(_nodes[2], "after");
     }
 
@@ -97,8 +119,9 @@ public sealed class ThreeControllersTests : IAsyncLifetime
         await Task.WhenAll(_nodes.Skip(1).Select(node => node.Stop()));
         Directory.Delete(_nodes[0].At("data"), recursive: true);
         Task[] starts = [_nodes[0].Start(), _nodes[1].Start()];
-        Polling.Until(() => _nodes[0].Log.Contains(
-            "once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal));
+        Polling.Until(() =>
+            _nodes[0].Log.Contains("once a majority of the controllers has the complete metadata log without it", StringComparison.Ordinal)
+        );
         Assert.All(starts, start => Assert.False(start.IsCompleted));
         await _nodes[2].Start();
         await Task.WhenAll(starts);
@@ -106,9 +129,12 @@ public sealed class ThreeControllersTests : IAsyncLifetime
 
         // Its replicas are restored too, on the empty disk.
         using var client = _nodes[1].Connect();
-        Polling.Until(
-            () => client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12).Topics[0].Partitions
-            .TrueForAll(partition => partition.IsrNodes.Count == 2));
+        Polling.Until(() =>
+            client
+                .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "kept" }] }, 12)
+                .Topics[0]
+                .Partitions.TrueForAll(partition => partition.IsrNodes.Count == 2)
+        );
     }
 
     private bool IsLeader(TestNode node)
@@ -120,8 +146,19 @@ public sealed class ThreeControllersTests : IAsyncLifetime
     private static void Create(TestNode node, string topic)
     {
         using var client = node.Connect();
-        var request =
-            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = topic, NumPartitions = 3, ReplicationFactor = 2 }] };
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = topic,
+                    NumPartitions = 3,
+                    ReplicationFactor = 2,
+                },
+            ],
+        };
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(request, 7).Topics[0].ErrorCode);
     }
 

@@ -16,7 +16,8 @@ namespace Barnabas.Tests.Broker.Peers;
 /// <summary>Tests peer connections that require SASL authentication.</summary>
 public sealed class PeerAuthenticationTests : IAsyncLifetime
 {
-    private readonly List<string> _reports = [], _principals = [];
+    private readonly List<string> _reports = [],
+        _principals = [];
     private readonly ManualTime _time = new();
     private readonly TestServer _server;
     private readonly Loop _loop;
@@ -32,13 +33,22 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
 
             request.Complete(new HeartbeatResponse());
         });
-        _server = new TestServer(IoLoopGroup.DefaultKind, TestServer.Table(
-            new SaslHandshakeHandler(), new ApiVersionsHandler(() => FeatureView.Empty), new SaslAuthenticateHandler(), heartbeat),
-            time: _time);
+        _server = new TestServer(
+            IoLoopGroup.DefaultKind,
+            TestServer.Table(
+                new SaslHandshakeHandler(),
+                new ApiVersionsHandler(() => FeatureView.Empty),
+                new SaslAuthenticateHandler(),
+                heartbeat
+            ),
+            time: _time
+        );
         _loop = new Loop("links", _server.Group.Io[0], new SystemClock(_time));
         var passwords = new Dictionary<string, string> { ["node"] = "pw" };
         _server.Listener.Sasl = new SaslListenerOptions(
-            [new ListenerMechanism("PLAIN", MaxSessionMs: 1000, () => new PlainServer(passwords))], (_, _, _, _) => { });
+            [new ListenerMechanism("PLAIN", MaxSessionMs: 1000, () => new PlainServer(passwords))],
+            (_, _, _, _) => { }
+        );
     }
 
     /// <summary>Sessions last one second, so the connection re-authenticates between calls.</summary>
@@ -67,11 +77,14 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
         {
             // The peer delays its failure response. The test clock must not outrun real time, or the call would time out on a busy host.
             var result = Send(connection);
-            await Polling.Until(() => result.IsCompleted, between: async () =>
-            {
-                _time.Advance(TimeSpan.FromMilliseconds(1));
-                await Task.Delay(1);
-            });
+            await Polling.Until(
+                () => result.IsCompleted,
+                between: async () =>
+                {
+                    _time.Advance(TimeSpan.FromMilliseconds(1));
+                    await Task.Delay(1);
+                }
+            );
             Assert.Equal(PeerFailure.NotLoggedIn, await result);
         }
 
@@ -87,10 +100,13 @@ public sealed class PeerAuthenticationTests : IAsyncLifetime
     {
         ITransport transport = OperatingSystem.IsLinux() ? new EpollTransport() : new SocketTransport();
         var slow = new Loop("slow", _server.Group.Io[1], SystemClock.Instance);
-        return new PeerConnection(new PeerConnectionPool(transport, _loop, new Randomness(1), "test")
-        {
-            Authentication = new PeerAuthentication("node", new PlainMechanism("node", password), slow, _reports.Add),
-        }, new HostAndPort("127.0.0.1", _server.Listener.EndPoint.Port));
+        return new PeerConnection(
+            new PeerConnectionPool(transport, _loop, new Randomness(1), "test")
+            {
+                Authentication = new PeerAuthentication("node", new PlainMechanism("node", password), slow, _reports.Add),
+            },
+            new HostAndPort("127.0.0.1", _server.Listener.EndPoint.Port)
+        );
     }
 
     private Task<PeerFailure> Send(PeerConnection connection)

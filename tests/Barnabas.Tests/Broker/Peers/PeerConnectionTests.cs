@@ -30,7 +30,8 @@ public sealed class PeerConnectionTests
         var results = Enumerable.Range(0, 500).Select(_ => local.Send(connection)).ToArray();
         Assert.Equal(
             Enumerable.Range(1, 500).Select(i => (i, PeerFailure.None)),
-            (await Task.WhenAll(results)).Select(result => (result.Reply!.ThrottleTimeMs, result.Fault)));
+            (await Task.WhenAll(results)).Select(result => (result.Reply!.ThrottleTimeMs, result.Fault))
+        );
         Assert.Equal(1, server.Server.AcceptedCount);
         await local.RunOnLoop(connection.Close);
         Assert.Equal(PeerFailure.Closed, (await local.Send(connection)).Fault);
@@ -46,8 +47,7 @@ public sealed class PeerConnectionTests
         var connection = local.CreateConnection(port);
         Assert.Equal((null, PeerFailure.Refused), await local.Send(connection));
         Assert.Equal((null, PeerFailure.Refused), await local.Send(connection));
-        await using var server = new TestServer(
-            kind, Table(CreateCountingHandler()), at: new IPEndPoint(IPAddress.Loopback, port));
+        await using var server = new TestServer(kind, Table(CreateCountingHandler()), at: new IPEndPoint(IPAddress.Loopback, port));
         Assert.Equal(PeerFailure.None, (await local.Send(connection)).Fault);
         Assert.Equal((PeerFailure.None, true), (connection.LastFailure, connection.IsOpen));
     }
@@ -93,8 +93,7 @@ public sealed class PeerConnectionTests
         {
             // On a slow host, the timeout can expire before the request is sent.
             Assert.Equal((null, PeerFailure.TimedOut), await local.Send(connection, timeoutMs: 100));
-        }
-        while (Volatile.Read(ref requestCount) == 0);
+        } while (Volatile.Read(ref requestCount) == 0);
         Assert.Equal(PeerFailure.None, (await local.Send(connection)).Fault);
         Assert.True(server.Server.AcceptedCount > 1);
     }
@@ -107,8 +106,9 @@ public sealed class PeerConnectionTests
         using var local = new LocalNode(kind);
         var connection = local.CreateConnection(server.Listener.EndPoint.Port);
         var result = new TaskCompletionSource<PeerFailure>();
-        await local.RunOnLoop(
-            () => connection.Send(new PeerCall<VoteResponse>(new VoteRequest(), (_, fault) => result.SetResult(fault)), 10_000));
+        await local.RunOnLoop(() =>
+            connection.Send(new PeerCall<VoteResponse>(new VoteRequest(), (_, fault) => result.SetResult(fault)), 10_000)
+        );
         Assert.Equal(PeerFailure.Unsupported, await result.Task);
         Assert.Equal(PeerFailure.None, (await local.Send(connection)).Fault);
     }
@@ -133,20 +133,18 @@ public sealed class PeerConnectionTests
     public async Task Connection_closed_in_a_failure_callback_stays_closed(TransportKind kind)
     {
         await using var server = Server(kind, new DelegateHandler(ApiKey.Heartbeat, request =>
-        {
-            request.Reply.WriteUInt8(0);
-            request.Complete();
-        }));
+            {
+                request.Reply.WriteUInt8(0);
+                request.Complete();
+            }));
         using var local = new LocalNode(kind);
         var connection = local.CreateConnection(server.Listener.EndPoint.Port);
         var result = new TaskCompletionSource<PeerFailure>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await local.RunOnLoop(() => connection.Send(
-            new PeerCall<HeartbeatResponse>(new HeartbeatRequest(), (_, fault) =>
-            {
-                connection.Close();
-                result.SetResult(fault);
-            }),
-            30_000));
+        await local.RunOnLoop(() => connection.Send(new PeerCall<HeartbeatResponse>(new HeartbeatRequest(), (_, fault) =>
+                {
+                    connection.Close();
+                    result.SetResult(fault);
+                }), 30_000));
         Assert.Equal(PeerFailure.Malformed, await result.Task.WaitAsync(TimeSpan.FromSeconds(60)));
         Assert.Equal((null, PeerFailure.Closed), await local.Send(connection));
     }
@@ -154,8 +152,9 @@ public sealed class PeerConnectionTests
     private static DelegateHandler CreateCountingHandler()
     {
         var count = 0;
-        return new DelegateHandler(
-            ApiKey.Heartbeat, request => request.Complete(new HeartbeatResponse { ThrottleTimeMs = Interlocked.Increment(ref count) }));
+        return new DelegateHandler(ApiKey.Heartbeat, request =>
+            request.Complete(new HeartbeatResponse { ThrottleTimeMs = Interlocked.Increment(ref count) })
+        );
     }
 
     private static HandlerTable Table(IRequestHandler handler) =>
@@ -176,9 +175,10 @@ public sealed class PeerConnectionTests
         {
             _group = IoLoopGroup.Acquire(kind, SystemClock.Instance, ioThreads: 2);
             _loop = new Loop("links", _group.Io[0], SystemClock.Instance);
-            ITransport transport = kind == TransportKind.Epoll
-                ? new EpollTransport { Resolver = LoopbackResolver.Resolve }
-                : new SocketTransport { Resolver = LoopbackResolver.Resolve };
+            ITransport transport =
+                kind == TransportKind.Epoll
+                    ? new EpollTransport { Resolver = LoopbackResolver.Resolve }
+                    : new SocketTransport { Resolver = LoopbackResolver.Resolve };
             _shared = new PeerConnectionPool(transport, _loop, new Randomness(1), "test");
         }
 
@@ -195,11 +195,13 @@ public sealed class PeerConnectionTests
         public async Task RunOnLoop(Action action)
         {
             var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _loop.Post(new ActionTask(() =>
-            {
-                action();
-                done.SetResult();
-            }));
+            _loop.Post(
+                new ActionTask(() =>
+                {
+                    action();
+                    done.SetResult();
+                })
+            );
             await done.Task;
         }
 

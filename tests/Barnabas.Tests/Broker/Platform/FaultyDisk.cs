@@ -104,9 +104,7 @@ internal sealed class FaultyDisk(IDisk inner) : IDisk
     {
         public void Sync() => disk.Intercept("sync-all", path);
 
-        public void Dispose()
-        {
-        }
+        public void Dispose() { }
     }
 
     private sealed unsafe class FaultyFile(FaultyDisk disk, IDiskFile file) : IDiskFile, IKernelFile

@@ -163,8 +163,10 @@ public sealed unsafe class FileDiskTests : IDisposable
         using var file = new FileDisk().Open("/dev/full", FileOpen.ReadWrite);
         Assert.Contains("ENOSPC", Assert.Throws<DiskFullException>(() => file.Write("x"u8, 0)).Message);
         var bytes = stackalloc byte[2];
-        Assert.Contains("pwritev /dev/full: ENOSPC",
-            Assert.Throws<DiskFullException>(() => file.Write([new BytePiece(bytes, 1), new BytePiece(bytes, 1)], 0)).Message);
+        Assert.Contains(
+            "pwritev /dev/full: ENOSPC",
+            Assert.Throws<DiskFullException>(() => file.Write([new BytePiece(bytes, 1), new BytePiece(bytes, 1)], 0)).Message
+        );
     }
 
     [PeerFact(Need.Linux)]
@@ -228,22 +230,25 @@ public sealed unsafe class FileDiskTests : IDisposable
     [Theory]
     [InlineData(0, 0, true, 0), InlineData(45, 0, true, 1), InlineData(22, 0, true, 1), InlineData(25, 5, false, 1)]
     [InlineData(5, 0, false, 0), InlineData(28, 0, false, 0)]
-    public void Full_sync_falls_back_to_fsync_only_if_it_is_unsupported(
-        int fullError, int error, bool isSynced, int syncs)
+    public void Full_sync_falls_back_to_fsync_only_if_it_is_unsupported(int fullError, int error, bool isSynced, int syncs)
     {
         var (syncCalls, interrupted) = (0, false);
-        Assert.Equal(isSynced, PortableSync.FullSyncOrFallBack(
-            () =>
-            {
-                // The first call fails with EINTR, and must be retried.
-                (var isFirst, interrupted) = (!interrupted, true);
-                return isFirst ? Fail(4) : Fail(fullError);
-            },
-            () =>
-            {
-                syncCalls++;
-                return Fail(error);
-            }));
+        Assert.Equal(
+            isSynced,
+            PortableSync.FullSyncOrFallBack(
+                () =>
+                {
+                    // The first call fails with EINTR, and must be retried.
+                    (var isFirst, interrupted) = (!interrupted, true);
+                    return isFirst ? Fail(4) : Fail(fullError);
+                },
+                () =>
+                {
+                    syncCalls++;
+                    return Fail(error);
+                }
+            )
+        );
         Assert.Equal(syncs, syncCalls);
 
         static int Fail(int error)

@@ -39,8 +39,8 @@ public sealed partial class ListenSocketTests
     }
 
     // No listener exposes its socket, and a network listener reaches it through the transport's listener.
-    private static Socket GetSocket(object owner) => owner as Socket
-        ?? GetSocket(owner.GetType().GetField("_socket", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!);
+    private static Socket GetSocket(object owner) =>
+        owner as Socket ?? GetSocket(owner.GetType().GetField("_socket", BindingFlags.Instance | BindingFlags.NonPublic)!.GetValue(owner)!);
 
     [LibraryImport("libc", EntryPoint = "dup")]
     private static partial int Duplicate(int descriptor);

@@ -12,7 +12,10 @@ namespace Barnabas.Tests.Broker.Platform;
 /// </summary>
 public sealed unsafe partial class PageCacheTests : IDisposable
 {
-    private const int FileBytes = 8 << 20, DontNeed = 4, DoNotCache = 0x80, CacheStat = 451;
+    private const int FileBytes = 8 << 20,
+        DontNeed = 4,
+        DoNotCache = 0x80,
+        CacheStat = 451;
     private readonly string _path = Path.Combine(AppContext.BaseDirectory, $"page-cache-{Environment.ProcessId}");
     private readonly byte[] _bytes = new byte[FileBytes];
     private readonly IDiskFile _file;
@@ -160,14 +163,15 @@ public sealed unsafe partial class PageCacheTests : IDisposable
     {
         var first = position / Environment.SystemPageSize;
         var pageCount = ((position + length - 1) / Environment.SystemPageSize) - first + 1;
-        bool before, reported, after;
+        bool before,
+            reported,
+            after;
         do
         {
             before = CountResidentPages(position, length) == pageCount;
             reported = _file.IsResident(position, length);
             after = CountResidentPages(position, length) == pageCount;
-        }
-        while (before != after);
+        } while (before != after);
         Assert.Equal(before || !SupportsCacheStat() || !PageCache.ReportsResidency(AppContext.BaseDirectory), reported);
     }
 

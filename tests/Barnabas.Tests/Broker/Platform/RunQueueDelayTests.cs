@@ -10,15 +10,18 @@ public sealed class RunQueueDelayTests
     public void Oversubscribed_threads_accumulate_wait_time()
     {
         var waitedUs = 0L;
-        var threads = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(_ => new Thread(() =>
-        {
-            RunQueueDelay.TakeUs();
-            while (Volatile.Read(ref waitedUs) < 10_000)
+        var threads = Enumerable
+            .Range(0, Environment.ProcessorCount + 1)
+            .Select(_ => new Thread(() =>
             {
-                Thread.SpinWait(10_000);
-                Interlocked.Add(ref waitedUs, RunQueueDelay.TakeUs());
-            }
-        })).ToArray();
+                RunQueueDelay.TakeUs();
+                while (Volatile.Read(ref waitedUs) < 10_000)
+                {
+                    Thread.SpinWait(10_000);
+                    Interlocked.Add(ref waitedUs, RunQueueDelay.TakeUs());
+                }
+            }))
+            .ToArray();
         Array.ForEach(threads, thread => thread.Start());
         Assert.True(Array.TrueForAll(threads, thread => thread.Join(Polling.Limit)));
     }

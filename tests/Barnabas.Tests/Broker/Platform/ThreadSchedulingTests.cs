@@ -29,13 +29,15 @@ public sealed class ThreadSchedulingTests
         var attributes = new byte[48];
         using (var pool = new BackgroundPool(1, "share", isLowPriority))
         {
-            pool.Post(new ActionTask(() =>
-            {
-                if (GetAttributes(315, 0, attributes, (uint)attributes.Length, 0) != 0)
+            pool.Post(
+                new ActionTask(() =>
                 {
-                    attributes.AsSpan().Fill(0xFF);
-                }
-            }));
+                    if (GetAttributes(315, 0, attributes, (uint)attributes.Length, 0) != 0)
+                    {
+                        attributes.AsSpan().Fill(0xFF);
+                    }
+                })
+            );
         }
 
         var nice = BinaryPrimitives.ReadInt32LittleEndian(attributes.AsSpan(16));

@@ -13,7 +13,8 @@ namespace Barnabas.Tests.Broker.Platform;
 /// <summary>Fetches documents from a local server that sends one scripted response.</summary>
 public sealed class WebDocumentTests : IDisposable
 {
-    private readonly TcpListener _server = new(IPAddress.Loopback, 0), _elsewhere = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _server = new(IPAddress.Loopback, 0),
+        _elsewhere = new(IPAddress.Loopback, 0);
 
     public WebDocumentTests()
     {
@@ -49,8 +50,10 @@ public sealed class WebDocumentTests : IDisposable
         using var folder = new TempFolder();
         var (authority, other) = (new TestCertificateAuthority(), new TestCertificateAuthority("other"));
         File.WriteAllText(folder.At("authority.pem"), authority.Pem);
-        var request = new WebDocumentRequest(
-            new Uri($"https://{_server.LocalEndpoint}/keys")) { TrustedCas = new TruststoreFile(folder.At("authority.pem"), null) };
+        var request = new WebDocumentRequest(new Uri($"https://{_server.LocalEndpoint}/keys"))
+        {
+            TrustedCas = new TruststoreFile(folder.At("authority.pem"), null),
+        };
         Assert.Equal(("keys", null), await Fetch("200 OK", "Content-Length: 4", "keys", request, authority.Issue()));
         var (document, error) = await Fetch("200 OK", "Content-Length: 4", "keys", request, other.Issue());
         Assert.Null(document);
@@ -89,8 +92,10 @@ public sealed class WebDocumentTests : IDisposable
 
     /// <summary>Only the OAuth error code of a response is quoted.</summary>
     [Theory]
-    [InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"), InlineData(
-        """{"error":"a\nb"}""", "returned HTTP 401")]
+    [
+        InlineData("""{"error":"invalid_client","error_description":"x"}""", "returned HTTP 401: invalid_client"),
+        InlineData("""{"error":"a\nb"}""", "returned HTTP 401")
+    ]
     [InlineData("<html>", "returned HTTP 401")]
     public async Task Error_includes_only_a_valid_OAuth_error_code(string body, string end) =>
         Assert.EndsWith(end, (await Fetch("401 Unauthorized", $"Content-Length: {body.Length}", body)).Error);
@@ -102,11 +107,17 @@ public sealed class WebDocumentTests : IDisposable
     }
 
     private async Task<(string? Document, string? Error)> Fetch(
-        string status, string headers, string body, WebDocumentRequest? customRequest = null, X509Certificate2? certificate = null)
+        string status,
+        string headers,
+        string body,
+        WebDocumentRequest? customRequest = null,
+        X509Certificate2? certificate = null
+    )
     {
         var fetched = new TaskCompletionSource<(string?, string?)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        WebDocument.Fetch(customRequest ?? new WebDocumentRequest(new Uri($"http://{_server.LocalEndpoint}/keys")),
-            (bytes, error) => fetched.SetResult((bytes is null ? null : Encoding.ASCII.GetString(bytes), error)));
+        WebDocument.Fetch(customRequest ?? new WebDocumentRequest(new Uri($"http://{_server.LocalEndpoint}/keys")), (bytes, error) =>
+            fetched.SetResult((bytes is null ? null : Encoding.ASCII.GetString(bytes), error))
+        );
         using var connection = await _server.AcceptTcpClientAsync();
         await using Stream stream = certificate is null ? connection.GetStream() : new SslStream(connection.GetStream());
         var request = new byte[4096];

@@ -8,7 +8,8 @@ namespace Barnabas.Tests.Broker.Quotas;
 /// <summary>Checks how clients map to quota accounts, and when accounts are evicted.</summary>
 public sealed class ClientQuotasTests
 {
-    private const long Second = 1_000_000, Start = 77 * Second;
+    private const long Second = 1_000_000,
+        Start = 77 * Second;
 
     [Fact]
     public void Connections_with_the_same_client_id_share_an_account()
@@ -111,8 +112,10 @@ public sealed class ClientQuotasTests
         Assert.False(quotas.HasClientQuotas);
         Assert.Equal(50, quotas.GetConnectionAccount(IPAddress.Loopback, Start)!.MaxBurst);
         Assert.Equal(20, quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start)!.MaxBurst);
-        Assert.NotSame(quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start),
-            quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.2"), Start));
+        Assert.NotSame(
+            quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.1"), Start),
+            quotas.GetConnectionAccount(IPAddress.Parse("10.0.0.2"), Start)
+        );
         Assert.Null(CreateQuotas(("producer_byte_rate", 1, [("user", "a")])).GetConnectionAccount(IPAddress.Loopback, Start));
     }
 

@@ -15,12 +15,21 @@ internal static class QuotaRecords
         var builder = new ImageBuilder();
         foreach (var (key, value, entity) in quotas)
         {
-            builder.Apply(new MetadataRecord(ClientQuotaRecord.RecordType, 0, new ClientQuotaRecord
-            {
-                Entity = [.. entity.Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name })],
-                Key = key,
-                Value = value,
-            }));
+            builder.Apply(
+                new MetadataRecord(
+                    ClientQuotaRecord.RecordType,
+                    0,
+                    new ClientQuotaRecord
+                    {
+                        Entity =
+                        [
+                            .. entity.Select(part => new ClientQuotaRecord.EntityData { EntityType = part.Type, EntityName = part.Name }),
+                        ],
+                        Key = key,
+                        Value = value,
+                    }
+                )
+            );
         }
 
         return builder.Build(quotas.Length, 1, 1);

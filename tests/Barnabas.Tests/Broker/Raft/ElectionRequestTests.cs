@@ -101,19 +101,23 @@ public sealed class ElectionRequestTests : IDisposable
         SendVote("vote on another topic", vote => vote.Topics[0].TopicName = "a");
         SendVote("vote on another partition", vote => GetPartition(vote).PartitionIndex = 1);
         SendVote("vote for another node", vote => (vote.VoterId, GetPartition(vote).ReplicaEpoch) = (7, _epoch));
-        SendVote("vote for another directory", vote => (GetPartition(vote).VoterDirectoryId, GetPartition(vote).ReplicaEpoch) =
-            (new Uuid(9, 9), _epoch));
+        SendVote("vote for another directory", vote =>
+            (GetPartition(vote).VoterDirectoryId, GetPartition(vote).ReplicaEpoch) = (new Uuid(9, 9), _epoch)
+        );
         SendVote("vote of an older epoch", _ => { });
         SendVote("vote of an older epoch for another node", vote => vote.VoterId = 7);
         SendVote("vote without a node ID", vote => (GetPartition(vote).ReplicaId, GetPartition(vote).ReplicaEpoch) = (-1, _epoch));
         SendVote("vote with a log of its own epoch", vote =>
-            (GetPartition(vote).PreVote, GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (false, _epoch, _epoch));
-        SendVote("vote with a negative end offset", vote => (GetPartition(vote).LastOffset, GetPartition(vote).ReplicaEpoch) =
-            (-1, _epoch));
+            (GetPartition(vote).PreVote, GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (false, _epoch, _epoch)
+        );
+        SendVote("vote with a negative end offset", vote =>
+            (GetPartition(vote).LastOffset, GetPartition(vote).ReplicaEpoch) = (-1, _epoch)
+        );
         SendVote("vote with an impossible log of an older epoch", vote => GetPartition(vote).LastOffset = -1);
         SendVote("pre-vote", vote => (GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (_epoch, _epoch));
-        SendVote("pre-vote with a log of a future epoch", vote => (GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) =
-            (_epoch + 1, _epoch));
+        SendVote("pre-vote with a log of a future epoch", vote =>
+            (GetPartition(vote).LastOffsetEpoch, GetPartition(vote).ReplicaEpoch) = (_epoch + 1, _epoch)
+        );
         SendBegin("begin of another cluster", begin => begin.ClusterId = "AAAAAAAAAAAAAAAAAAAAAQ");
         SendBegin("begin without a topic", begin => begin.Topics = []);
         SendBegin("begin for another node", begin => begin.VoterId = 7);
@@ -140,7 +144,15 @@ public sealed class ElectionRequestTests : IDisposable
                 ClusterId = _cluster,
                 VoterId = 1,
                 Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { LeaderId = 1, LeaderEpoch = _epoch }] }],
-                LeaderEndpoints = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = 9 }],
+                LeaderEndpoints =
+                [
+                    new()
+                    {
+                        Name = "CONTROLLER",
+                        Host = "127.0.0.1",
+                        Port = 9,
+                    },
+                ],
             };
             change(request);
             var response = _client.Call<BeginQuorumEpochResponse>(request, 1);
@@ -154,7 +166,15 @@ public sealed class ElectionRequestTests : IDisposable
             {
                 ClusterId = _cluster,
                 Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { LeaderId = 1, LeaderEpoch = _epoch }] }],
-                LeaderEndpoints = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = 9 }],
+                LeaderEndpoints =
+                [
+                    new()
+                    {
+                        Name = "CONTROLLER",
+                        Host = "127.0.0.1",
+                        Port = 9,
+                    },
+                ],
             };
             change(request);
             var response = _client.Call<EndQuorumEpochResponse>(request, 1);
@@ -177,7 +197,16 @@ public sealed class ElectionRequestTests : IDisposable
                 new()
                 {
                     TopicName = TopicNames.ClusterMetadata,
-                    Partitions = [new() { ReplicaId = 2, ReplicaDirectoryId = new Uuid(2, 2), LastOffset = 1_000_000, PreVote = true }],
+                    Partitions =
+                    [
+                        new()
+                        {
+                            ReplicaId = 2,
+                            ReplicaDirectoryId = new Uuid(2, 2),
+                            LastOffset = 1_000_000,
+                            PreVote = true,
+                        },
+                    ],
                 },
             ],
         };

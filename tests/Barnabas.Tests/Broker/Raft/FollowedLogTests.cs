@@ -50,7 +50,8 @@ public sealed class FollowedLogTests
         private readonly MetadataPublisher _publisher = new();
         private MemoryDisk _synced;
         private MetadataReplica _replica;
-        private int _epoch, _topics;
+        private int _epoch,
+            _topics;
 
         public Scenario(ulong seed, Dictionary<string, int> seen)
         {
@@ -127,10 +128,11 @@ public sealed class FollowedLogTests
         }
 
         private static byte[] ReadLog(IDisk disk, string directory) =>
-        [
-            .. disk.List(directory).Where(entry => entry.Name.EndsWith(".log", StringComparison.Ordinal))
-                .SelectMany(entry => ((MemoryDisk)disk).Get(Path.Join(directory, entry.Name))),
-        ];
+            [
+                .. disk.List(directory)
+                    .Where(entry => entry.Name.EndsWith(".log", StringComparison.Ordinal))
+                    .SelectMany(entry => ((MemoryDisk)disk).Get(Path.Join(directory, entry.Name))),
+            ];
 
         private MetadataReplica Load() =>
             MetadataLoader.Load(new MetadataLocation(_disk, FollowerRoot, new MetadataLogConfig(), Assert.Fail), _publisher, 1).Replica;
@@ -177,15 +179,17 @@ public sealed class FollowedLogTests
         private MetadataFetchResult FetchFromLeader()
         {
             MetadataFetchResult? result = null;
-            _leader.Driver.Fetches.Submit(new MetadataFetchCall
-            {
-                From = new ReplicaKey(2, new Uuid(8, 8)),
-                Request = new LogFetch(_epoch, _replica.Log.EndOffset, _replica.LastEpoch),
-                HighWatermark = _replica.Log.HighWatermark,
-                MaxWaitMs = 0,
-                MaxBytes = _random.Next(3000),
-                Done = response => result = response,
-            });
+            _leader.Driver.Fetches.Submit(
+                new MetadataFetchCall
+                {
+                    From = new ReplicaKey(2, new Uuid(8, 8)),
+                    Request = new LogFetch(_epoch, _replica.Log.EndOffset, _replica.LastEpoch),
+                    HighWatermark = _replica.Log.HighWatermark,
+                    MaxWaitMs = 0,
+                    MaxBytes = _random.Next(3000),
+                    Done = response => result = response,
+                }
+            );
             _leader.Host.Run(_leader.Driver.Loop);
             _leader.Host.Run(_leader.Driver.ReadLoop);
             _leader.Host.Run(_leader.Driver.Loop);
@@ -200,13 +204,15 @@ public sealed class FollowedLogTests
             while (!download.IsDone)
             {
                 var (from, to) = ((int)download.Position, (int)Math.Min(file.Length, download.Position + 700));
-                download.WriteChunk(new()
-                {
-                    SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
-                    Size = file.Length,
-                    Position = from,
-                    UnalignedRecords = file[from..to],
-                });
+                download.WriteChunk(
+                    new()
+                    {
+                        SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
+                        Size = file.Length,
+                        Position = from,
+                        UnalignedRecords = file[from..to],
+                    }
+                );
             }
         }
 

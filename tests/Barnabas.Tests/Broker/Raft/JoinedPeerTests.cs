@@ -30,25 +30,54 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
         var controllerAddress = $"127.0.0.1:{port}";
         Polling.Until(() => Describe(controllerAddress).Contains("\"id\": 2", StringComparison.Ordinal));
         KafkaServerProcess.Run(
-            "metadata-quorum", "--command-config", kafkaProperties, "--bootstrap-controller", controllerAddress, "add-controller");
+            "metadata-quorum",
+            "--command-config",
+            kafkaProperties,
+            "--bootstrap-controller",
+            controllerAddress,
+            "add-controller"
+        );
         Assert.Matches("CurrentVoters:.*\"id\": 1,.*\"id\": 2", Describe(controllerAddress));
         node.CreateTopic("second");
 
         // This request goes through the broker, which forwards it to the controller.
         KafkaServerProcess.Run(
-            "metadata-quorum", "--bootstrap-server", $"127.0.0.1:{node.Port}", "remove-controller", "--controller-id", "1",
-            "--controller-directory-id", ReadDirectoryId(node.At("data")));
+            "metadata-quorum",
+            "--bootstrap-server",
+            $"127.0.0.1:{node.Port}",
+            "remove-controller",
+            "--controller-id",
+            "1",
+            "--controller-directory-id",
+            ReadDirectoryId(node.At("data"))
+        );
         controllerAddress = AwaitLeader(2, peerPort);
-        Polling.Until(
-            () => Describe(controllerAddress) is var status && status.Contains("LeaderId:               2", StringComparison.Ordinal)
-            && status.Contains("CurrentObservers:       [{\"id\": 1,", StringComparison.Ordinal));
+        Polling.Until(() =>
+            Describe(controllerAddress) is var status
+            && status.Contains("LeaderId:               2", StringComparison.Ordinal)
+            && status.Contains("CurrentObservers:       [{\"id\": 1,", StringComparison.Ordinal)
+        );
         Assert.DoesNotMatch("CurrentVoters:.*\"id\": 1,", Describe(controllerAddress));
         node.CreateTopic("third");
 
         KafkaServerProcess.Run(
-            "metadata-quorum", "--command-config", barnabasProperties, "--bootstrap-controller", controllerAddress, "add-controller");
-        KafkaServerProcess.Run("metadata-quorum", "--bootstrap-controller", controllerAddress, "remove-controller", "--controller-id", "2",
-            "--controller-directory-id", ReadDirectoryId(node.At("kafka")));
+            "metadata-quorum",
+            "--command-config",
+            barnabasProperties,
+            "--bootstrap-controller",
+            controllerAddress,
+            "add-controller"
+        );
+        KafkaServerProcess.Run(
+            "metadata-quorum",
+            "--bootstrap-controller",
+            controllerAddress,
+            "remove-controller",
+            "--controller-id",
+            "2",
+            "--controller-directory-id",
+            ReadDirectoryId(node.At("kafka"))
+        );
         controllerAddress = AwaitLeader(1, port);
         Assert.Contains("LeaderId:               1", Describe(controllerAddress), StringComparison.Ordinal);
         peer.Stop();
@@ -56,8 +85,11 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
         using var client = node.Connect();
         Assert.Equal(
             ["first", "fourth", "second", "third"],
-            client.Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12).Topics.Select(topic => topic.Name)
-                .Order(StringComparer.Ordinal));
+            client
+                .Call<MetadataResponse>(new MetadataRequest { Topics = null }, 12)
+                .Topics.Select(topic => topic.Name)
+                .Order(StringComparer.Ordinal)
+        );
     }
 
     /// <summary>
@@ -83,7 +115,9 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
     private static string Properties(TestNode node, int id, int port, int server, string data)
     {
         var path = node.At($"{id}.properties");
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             process.roles=controller
             node.id={id}
             listeners=CONTROLLER://127.0.0.1:{port}
@@ -91,7 +125,8 @@ public sealed class JoinedPeerTests(ITestOutputHelper output)
             controller.quorum.bootstrap.servers=127.0.0.1:{server}
             listener.security.protocol.map=CONTROLLER:PLAINTEXT
             log.dirs={node.At(data)}
-            """);
+            """
+        );
         return path;
     }
 }

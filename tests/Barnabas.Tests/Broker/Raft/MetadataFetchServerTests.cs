@@ -73,7 +73,9 @@ public sealed class MetadataFetchServerTests : IDisposable
         Fetch(End, epoch: 2);
         Fetch(-1, epoch: 0, lastEpoch: 0);
         Assert.Equal(
-            [ErrorCode.FencedLeaderEpoch, ErrorCode.UnknownLeaderEpoch, ErrorCode.InvalidRequest], _results.Select(result => result.Error));
+            [ErrorCode.FencedLeaderEpoch, ErrorCode.UnknownLeaderEpoch, ErrorCode.InvalidRequest],
+            _results.Select(result => result.Error)
+        );
         _results.Clear();
         Fetch(End);
         _fixture.Stop();
@@ -152,7 +154,13 @@ public sealed class MetadataFetchServerTests : IDisposable
     }
 
     private MetadataFetchCall Fetch(
-        long offset, int epoch = 1, int lastEpoch = 1, long highWatermark = long.MaxValue, int maxWaitMs = 500, int from = 2)
+        long offset,
+        int epoch = 1,
+        int lastEpoch = 1,
+        long highWatermark = long.MaxValue,
+        int maxWaitMs = 500,
+        int from = 2
+    )
     {
         var call = Begin(offset, epoch, lastEpoch, highWatermark, maxWaitMs, from);
         _fixture.Host.Pump();
@@ -160,7 +168,13 @@ public sealed class MetadataFetchServerTests : IDisposable
     }
 
     private MetadataFetchCall Begin(
-        long offset, int epoch = 1, int lastEpoch = 1, long highWatermark = long.MaxValue, int maxWaitMs = 500, int from = 2)
+        long offset,
+        int epoch = 1,
+        int lastEpoch = 1,
+        long highWatermark = long.MaxValue,
+        int maxWaitMs = 500,
+        int from = 2
+    )
     {
         var call = new MetadataFetchCall
         {

@@ -65,13 +65,14 @@ public sealed class MetadataFetcherTests : IDisposable
     private Task<BrokerNode> Start(params (string Key, string Value)[] settings) => Start(_port, "leader", settings);
 
     private Task<BrokerNode> Start(int port, string folder, params (string Key, string Value)[] settings) =>
-        BrokerNode.StartAsync(new BrokerNodeOptions
-    {
-        Config = BrokerConfig.FromSettings(
-        [
-            KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"),
-            KeyValuePair.Create("log.dirs", Path.Join(_root.Path, folder)),
-            .. settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)),
-        ]),
-    });
+        BrokerNode.StartAsync(
+            new BrokerNodeOptions
+            {
+                Config = BrokerConfig.FromSettings([
+                    KeyValuePair.Create("listeners", $"PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"),
+                    KeyValuePair.Create("log.dirs", Path.Join(_root.Path, folder)),
+                    .. settings.Select(setting => KeyValuePair.Create(setting.Key, setting.Value)),
+                ]),
+            }
+        );
 }

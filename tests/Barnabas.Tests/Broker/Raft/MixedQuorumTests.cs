@@ -16,13 +16,15 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Cluster = "1P25tydhShOuY3Xde4NhoQ";
     private readonly TempFolder _root = new();
-    private readonly VoterSet _voters = new(
-    [
-        .. Enumerable.Range(1, 3).Select(id => new Voter(
-            new ReplicaKey(id, new Uuid(0x4000, 0x8000_0000_0000_0000UL + (ulong)id)),
-            [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)Ports.Take())],
-            0,
-            1)),
+    private readonly VoterSet _voters = new([
+        .. Enumerable
+            .Range(1, 3)
+            .Select(id => new Voter(
+                new ReplicaKey(id, new Uuid(0x4000, 0x8000_0000_0000_0000UL + (ulong)id)),
+                [new VoterEndpoint("CONTROLLER", "127.0.0.1", (ushort)Ports.Take())],
+                0,
+                1
+            )),
     ]);
 
     private readonly Dictionary<int, VoterNode> _nodes = [];
@@ -128,23 +130,26 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
         return leader;
     }
 
-    private static IncrementalAlterConfigsRequest Request(string group) => new()
-    {
-        Resources =
-        [
-            new()
-            {
-                ResourceType = (sbyte)ConfigKind.Group,
-                ResourceName = group,
-                Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
-            },
-        ],
-    };
+    private static IncrementalAlterConfigsRequest Request(string group) =>
+        new()
+        {
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = (sbyte)ConfigKind.Group,
+                    ResourceName = group,
+                    Configs = [new() { Name = "consumer.session.timeout.ms", Value = "50000" }],
+                },
+            ],
+        };
 
     private string Format()
     {
         var properties = Path.Join(_root.Path, "kafka.properties");
-        File.WriteAllText(properties, $"""
+        File.WriteAllText(
+            properties,
+            $"""
             process.roles=controller
             node.id=1
             listeners=CONTROLLER://{Address(1)}
@@ -152,7 +157,8 @@ public sealed class MixedQuorumTests(ITestOutputHelper output) : IAsyncLifetime
             controller.quorum.bootstrap.servers={Address(1)},{Address(2)},{Address(3)}
             listener.security.protocol.map=CONTROLLER:PLAINTEXT
             log.dirs={Path.Join(_root.Path, "kafka")}
-            """);
+            """
+        );
         var voters = string.Join(',', _voters.Voters.Select(voter => $"{voter.Key.Id}@{Address(voter.Key.Id)}:{voter.Key.DirectoryId}"));
         KafkaServerProcess.Run("storage", "format", "--cluster-id", Cluster, "--initial-controllers", voters, "--config", properties);
         return properties;

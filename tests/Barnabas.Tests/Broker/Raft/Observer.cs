@@ -25,28 +25,32 @@ internal sealed class Observer : IDisposable
     {
         Directory = directory;
         using var settings = new QuorumFixture();
-        Driver = new QuorumDriver(new QuorumDriverDependencies(
-            new MetadataNodeDependencies
+        Driver = new QuorumDriver(
+            new QuorumDriverDependencies(
+                new MetadataNodeDependencies
+                {
+                    Disk = new FileDisk(),
+                    LogDirectory = directory,
+                    Raft = new RaftSettings(new Voter(new ReplicaKey(2, new Uuid(7, 7)), [], 0, 1), VoterSet.Empty),
+                    Controller = settings.Settings,
+                    HasPeers = true,
+                },
+                _group.Control,
+                _group.BackgroundLoops,
+                SystemClock.Instance,
+                _failed.SetResult
+            )
             {
-                Disk = new FileDisk(),
-                LogDirectory = directory,
-                Raft = new RaftSettings(new Voter(new ReplicaKey(2, new Uuid(7, 7)), [], 0, 1), VoterSet.Empty),
-                Controller = settings.Settings,
-                HasPeers = true,
-            },
-            _group.Control,
-            _group.BackgroundLoops,
-            SystemClock.Instance,
-            _failed.SetResult)
-        {
-            Peers = new QuorumPeers(
-                _group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport(),
-                new Randomness(1),
-                clusterId,
-                [.. ports.Select(port => new HostAndPort("127.0.0.1", port))],
-                FetchTimeoutMs: 2_000,
-                RetryBackoffMs: 20),
-        });
+                Peers = new QuorumPeers(
+                    _group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport(),
+                    new Randomness(1),
+                    clusterId,
+                    [.. ports.Select(port => new HostAndPort("127.0.0.1", port))],
+                    FetchTimeoutMs: 2_000,
+                    RetryBackoffMs: 20
+                ),
+            }
+        );
         Driver.Load();
         Driver.Start(_ready.SetResult);
     }

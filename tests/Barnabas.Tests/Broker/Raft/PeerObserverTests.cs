@@ -23,8 +23,10 @@ public sealed class PeerObserverTests
     {
         var (controllerPort, port) = (Ports.Take(), Ports.Take());
         await using var node = TestNode.With(
-            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
-            $"metadata.log.max.record.bytes.between.snapshots={(hasSnapshot ? 1 : 1 << 20)}");
+            ["data"],
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{controllerPort}",
+            $"metadata.log.max.record.bytes.between.snapshots={(hasSnapshot ? 1 : 1 << 20)}"
+        );
         node.OpensController = true;
         await node.Start();
         node.CreateTopic("before", 20);
@@ -45,15 +47,26 @@ public sealed class PeerObserverTests
 
         Assert.Equal(hasSnapshot ? 1 : 0, Snapshots(observerDirectory).Length);
         Assert.All(Snapshots(observerDirectory), file =>
-            Assert.Equal(File.ReadAllBytes(Path.Join(leaderDirectory, Path.GetFileName(file))), File.ReadAllBytes(file)));
+            Assert.Equal(File.ReadAllBytes(Path.Join(leaderDirectory, Path.GetFileName(file))), File.ReadAllBytes(file))
+        );
         if (!hasSnapshot)
         {
             // The leader learns the observer's progress only from its next fetch.
             var withoutLag = new Regex($@"(?m)^{ObserverId}\s+\S+\s+\d+\s+0\s+\d+\s+\d+\s+Observer");
-            Assert.Matches(withoutLag, Polling.Retry(
-                () => KafkaServerProcess.Run(
-                    "metadata-quorum", "--bootstrap-controller", $"127.0.0.1:{controllerPort}", "describe", "--replication"),
-                replicas => !withoutLag.IsMatch(replicas)));
+            Assert.Matches(
+                withoutLag,
+                Polling.Retry(
+                    () =>
+                        KafkaServerProcess.Run(
+                            "metadata-quorum",
+                            "--bootstrap-controller",
+                            $"127.0.0.1:{controllerPort}",
+                            "describe",
+                            "--replication"
+                        ),
+                    replicas => !withoutLag.IsMatch(replicas)
+                )
+            );
         }
     }
 
@@ -73,17 +86,21 @@ public sealed class PeerObserverTests
         using var kafkaClient = new TestClient(new IPEndPoint(IPAddress.Loopback, port));
         var produced = Polling.Retry(
             () => kafkaClient.Produce("both", leaders.IndexOf(ObserverId), new RawBatch { Records = [new()] }.ToArray()),
-            response => response.ErrorCode is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower);
+            response => response.ErrorCode is ErrorCode.UnknownTopicOrPartition or ErrorCode.NotLeaderOrFollower
+        );
         Assert.Equal((ErrorCode.None, 0), (produced.ErrorCode, produced.BaseOffset));
         peer.Stop();
         Assert.Equal([-1, 1], Leaders(client).Order());
     }
 
     private static List<int> Leaders(TestClient client) =>
-    [
-        .. client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "both" }] }, 12).Topics[0].Partitions
-            .OrderBy(partition => partition.PartitionIndex).Select(partition => partition.LeaderId),
-    ];
+        [
+            .. client
+                .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "both" }] }, 12)
+                .Topics[0]
+                .Partitions.OrderBy(partition => partition.PartitionIndex)
+                .Select(partition => partition.LeaderId),
+        ];
 
     private static string Metadata(string directory) => Path.Join(directory, "__cluster_metadata-0");
 
@@ -104,9 +121,13 @@ public sealed class PeerObserverTests
         var data = Directory.CreateDirectory(node.At("kafka")).FullName;
         var cluster = File.ReadAllLines(Path.Join(node.At("data"), "meta.properties")).Single(line => line.StartsWith("cluster.id="));
         File.WriteAllText(
-            Path.Join(data, "meta.properties"), $"version=1\n{cluster}\nnode.id={ObserverId}\ndirectory.id=CTbQxffvTIC4GmjmVeBCgg\n");
+            Path.Join(data, "meta.properties"),
+            $"version=1\n{cluster}\nnode.id={ObserverId}\ndirectory.id=CTbQxffvTIC4GmjmVeBCgg\n"
+        );
         var path = node.At("kafka.properties");
-        File.WriteAllText(path, $"""
+        File.WriteAllText(
+            path,
+            $"""
             process.roles=broker
             node.id={ObserverId}
             listeners=PLAINTEXT://127.0.0.1:{port}
@@ -114,7 +135,8 @@ public sealed class PeerObserverTests
             controller.quorum.bootstrap.servers=127.0.0.1:{controllerPort}
             listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
             log.dirs={data}
-            """);
+            """
+        );
         return path;
     }
 }

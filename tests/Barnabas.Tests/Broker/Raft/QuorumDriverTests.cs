@@ -20,15 +20,21 @@ public sealed class QuorumDriverTests : IDisposable
         Assert.Equal(30, _fixture.Image.Features.MetadataVersion.Level);
         Assert.Equal(
             [
-                "eligible.leader.replicas.version", "group.version", "metadata.version", "share.version", "streams.version",
+                "eligible.leader.replicas.version",
+                "group.version",
+                "metadata.version",
+                "share.version",
+                "streams.version",
                 "transaction.version",
             ],
-            _fixture.Image.Features.All.Select(feature => feature.Name));
+            _fixture.Image.Features.All.Select(feature => feature.Name)
+        );
         Assert.Equal((1, 1), (_fixture.Driver.Status.LeaderId, _fixture.Driver.Status.LeaderEpoch));
         Assert.Equal(_fixture.Driver.Status.EndOffset, _fixture.Driver.Status.HighWatermark);
         Assert.Equal(
             "{\"leaderId\":1,\"leaderEpoch\":1,\"votedId\":-1,\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"data_version\":1}",
-            File.ReadAllText(Path.Join(_fixture.MetadataDirectory, "quorum-state")));
+            File.ReadAllText(Path.Join(_fixture.MetadataDirectory, "quorum-state"))
+        );
     }
 
     [Fact]
@@ -36,7 +42,10 @@ public sealed class QuorumDriverTests : IDisposable
     {
         File.Delete(Path.Join(_fixture.Root, "bootstrap.checkpoint"));
         MetadataRecord[] levels =
-            [ImageRecords.CreateFeatureLevel("metadata.version", 33), ImageRecords.CreateFeatureLevel("share.version", 2)];
+        [
+            ImageRecords.CreateFeatureLevel("metadata.version", 33),
+            ImageRecords.CreateFeatureLevel("share.version", 2),
+        ];
         var head = new SnapshotHead(1, 1, new VoterSet([_fixture.Self]));
         SnapshotWriter.Write(_fixture.Disk, _fixture.MetadataDirectory, SnapshotId.Bootstrap, head, levels);
         for (var start = 0; start < 2; start++)
@@ -208,5 +217,16 @@ public sealed class QuorumDriverTests : IDisposable
     }
 
     private static CreateTopicsRequest Request(string name) =>
-        new() { Topics = [new() { Name = name, NumPartitions = 1, ReplicationFactor = 1 }] };
+        new()
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = name,
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                },
+            ],
+        };
 }

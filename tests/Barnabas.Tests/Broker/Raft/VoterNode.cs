@@ -41,35 +41,51 @@ internal sealed class VoterNode : IAsyncDisposable
         ITransport transport = _group.Kind == TransportKind.Epoll ? new EpollTransport() : new SocketTransport();
         var config = BrokerConfig.FromSettings([KeyValuePair.Create("node.id", $"{id}")]);
         var live = new LiveConfig(config);
-        Driver = new QuorumDriver(new QuorumDriverDependencies(
-            new MetadataNodeDependencies
+        Driver = new QuorumDriver(
+            new QuorumDriverDependencies(
+                new MetadataNodeDependencies
+                {
+                    Disk = disk,
+                    LogDirectory = directory,
+                    Raft = new RaftSettings(self, VoterSet.Empty) { Seed = (ulong)id },
+                    Controller = ControllerSettingsFactory.Create(
+                        config,
+                        live,
+                        new Randomness((ulong)id),
+                        clusterId,
+                        new Uuid(1, (ulong)id)
+                    ),
+                    HasPeers = true,
+                },
+                _group.Control,
+                _group.BackgroundLoops,
+                SystemClock.Instance,
+                exception => _failed.TrySetResult(exception)
+            )
             {
-                Disk = disk,
-                LogDirectory = directory,
-                Raft = new RaftSettings(self, VoterSet.Empty) { Seed = (ulong)id },
-                Controller = ControllerSettingsFactory.Create(config, live, new Randomness((ulong)id), clusterId, new Uuid(1, (ulong)id)),
-                HasPeers = true,
-            },
-            _group.Control,
-            _group.BackgroundLoops,
-            SystemClock.Instance,
-            exception => _failed.TrySetResult(exception))
-        {
-            Peers = new QuorumPeers(
-                transport,
-                new Randomness((ulong)id),
-                clusterId,
-                [.. voters.Voters.Where(voter => voter != self).Select(voter => new HostAndPort("127.0.0.1", voter.Endpoints[0].Port))],
-                FetchTimeoutMs: 2000,
-                RetryBackoffMs: 20),
-        });
+                Peers = new QuorumPeers(
+                    transport,
+                    new Randomness((ulong)id),
+                    clusterId,
+                    [.. voters.Voters.Where(voter => voter != self).Select(voter => new HostAndPort("127.0.0.1", voter.Endpoints[0].Port))],
+                    FetchTimeoutMs: 2000,
+                    RetryBackoffMs: 20
+                ),
+            }
+        );
         Driver.Load();
         var apis = new HandlerTable(ApiListeners.Controller);
-        ApiHandlers.Register(apis, new AdminContext(
-            id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, _, applied) => applied()));
+        ApiHandlers.Register(
+            apis,
+            new AdminContext(id, clusterId, Driver, ControllerChannel.Local(Driver), () => live.Broker, (_, _, applied) => applied())
+        );
         var loop = new Loop("network-control", _group.Control, SystemClock.Instance);
         _server = new NetworkServer(
-            transport, [loop], new NetworkLimits(), new NetworkLog((_, exception) => _failed.TrySetResult(exception)));
+            transport,
+            [loop],
+            new NetworkLimits(),
+            new NetworkLog((_, exception) => _failed.TrySetResult(exception))
+        );
         _server.Listen("CONTROLLER", new IPEndPoint(IPAddress.Loopback, self.Endpoints[0].Port), apis);
         Driver.Start(() => { });
     }

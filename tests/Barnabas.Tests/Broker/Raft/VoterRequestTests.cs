@@ -56,8 +56,7 @@ public sealed class VoterRequestTests : IDisposable
     public async Task Invalid_voter_changes_are_rejected()
     {
         var port = Ports.Take();
-        await using var node = TestNode.With(
-            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
+        await using var node = TestNode.With(["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}");
         node.OpensController = true;
         await node.Start();
         Assert.Equal(Expected + BarnabasOnlyExpected, SendAll(port, isKafka: false));
@@ -80,14 +79,24 @@ public sealed class VoterRequestTests : IDisposable
             ClusterId = null,
             VoterId = 2,
             VoterDirectoryId = Other,
-            Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = (ushort)((IPEndPoint)silent.LocalEndpoint).Port }],
+            Listeners =
+            [
+                new()
+                {
+                    Name = "CONTROLLER",
+                    Host = "127.0.0.1",
+                    Port = (ushort)((IPEndPoint)silent.LocalEndpoint).Port,
+                },
+            ],
         };
         var first = Task.Run(() => client.Call<AddRaftVoterResponse>(request, 1));
         using (await silent.AcceptTcpClientAsync())
         {
             var second = other.Call<AddRaftVoterResponse>(request, 1);
             Assert.Equal(
-                (ErrorCode.RequestTimedOut, "Another voter change is in progress; try again"), (second.ErrorCode, second.ErrorMessage));
+                (ErrorCode.RequestTimedOut, "Another voter change is in progress; try again"),
+                (second.ErrorCode, second.ErrorMessage)
+            );
             Assert.Equal(ErrorCode.RequestTimedOut, (await first).ErrorCode);
         }
     }
@@ -150,7 +159,15 @@ public sealed class VoterRequestTests : IDisposable
                 TimeoutMs = 1000,
                 VoterId = 2,
                 VoterDirectoryId = Other,
-                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = unusedPort }],
+                Listeners =
+                [
+                    new()
+                    {
+                        Name = "CONTROLLER",
+                        Host = "127.0.0.1",
+                        Port = unusedPort,
+                    },
+                ],
             };
             change(request);
             results.Append($"add {label}: {(int)client.Call<AddRaftVoterResponse>(request, 1).ErrorCode}\n");
@@ -158,7 +175,12 @@ public sealed class VoterRequestTests : IDisposable
 
         void Remove(string label, Action<RemoveRaftVoterRequest> change)
         {
-            var request = new RemoveRaftVoterRequest { ClusterId = null, VoterId = 2, VoterDirectoryId = Other };
+            var request = new RemoveRaftVoterRequest
+            {
+                ClusterId = null,
+                VoterId = 2,
+                VoterDirectoryId = Other,
+            };
             change(request);
             results.Append($"remove {label}: {(int)client.Call<RemoveRaftVoterResponse>(request, 0).ErrorCode}\n");
         }
@@ -171,7 +193,15 @@ public sealed class VoterRequestTests : IDisposable
                 CurrentLeaderEpoch = epoch,
                 VoterId = 1,
                 VoterDirectoryId = self,
-                Listeners = [new() { Name = "CONTROLLER", Host = "127.0.0.1", Port = (ushort)port }],
+                Listeners =
+                [
+                    new()
+                    {
+                        Name = "CONTROLLER",
+                        Host = "127.0.0.1",
+                        Port = (ushort)port,
+                    },
+                ],
                 KRaftVersionFeature = { MaxSupportedVersion = 1 },
             };
             change(request);

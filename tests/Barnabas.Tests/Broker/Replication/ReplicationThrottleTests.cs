@@ -31,8 +31,13 @@ public sealed class ReplicationThrottleTests : IDisposable
     }
 
     [Theory]
-    [InlineData("*", 3, true), InlineData("5:1, 0:1", 3, true), InlineData("0:1", 2, false), InlineData(
-        "0:11,10:1,1:1", 3, false), InlineData("", 3, false)]
+    [
+        InlineData("*", 3, true),
+        InlineData("5:1, 0:1", 3, true),
+        InlineData("0:1", 2, false),
+        InlineData("0:11,10:1,1:1", 3, false),
+        InlineData("", 3, false)
+    ]
     public void Only_listed_replicas_outside_the_ISR_are_throttled(string replicas, int follower, bool isThrottled)
     {
         var throttle = Throttle(replicas);
@@ -54,7 +59,8 @@ public sealed class ReplicationThrottleTests : IDisposable
     {
         var builder = new ImageBuilder();
         builder.Apply(
-            Records.Config(ConfigKind.Topic, _fixture.Replica.Partition.Topic, "leader.replication.throttled.replicas", replicas));
+            Records.Config(ConfigKind.Topic, _fixture.Replica.Partition.Topic, "leader.replication.throttled.replicas", replicas)
+        );
         var image = builder.Build(1, 1, 1);
         return new ReplicationThrottle("leader", 1, key => key == "leader.replication.throttled.rate" ? _rate : null, () => image);
     }

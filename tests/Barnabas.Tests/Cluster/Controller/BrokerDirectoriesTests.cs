@@ -115,7 +115,9 @@ public sealed class BrokerDirectoriesTests : IDisposable
         };
         var request = new AssignReplicasToDirsRequest
         {
-            BrokerId = 1, BrokerEpoch = _epoch, Directories = [new() { Id = directory, Topics = [topic] }],
+            BrokerId = 1,
+            BrokerEpoch = _epoch,
+            Directories = [new() { Id = directory, Topics = [topic] }],
         };
         return _fixture.Send<AssignReplicasToDirsResponse>(request);
     }

@@ -28,7 +28,10 @@ public sealed class BrokerHeartbeatTests : IDisposable
         var epoch = Register();
         AssertResponse(_fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantFence = true), isCaughtUp: true, isFenced: true);
         AssertResponse(
-            _fixture.SendHeartbeat(epoch, heartbeat => heartbeat.CurrentMetadataOffset = epoch - 1), isCaughtUp: false, isFenced: true);
+            _fixture.SendHeartbeat(epoch, heartbeat => heartbeat.CurrentMetadataOffset = epoch - 1),
+            isCaughtUp: false,
+            isFenced: true
+        );
         Assert.True(Broker.IsFenced);
         AssertResponse(_fixture.SendHeartbeat(epoch), isCaughtUp: true, isFenced: false);
         Assert.False(Broker.IsFenced);
@@ -76,7 +79,9 @@ public sealed class BrokerHeartbeatTests : IDisposable
         lifecycle.ReportCordoned([new Uuid(7, 7)]);
         _fixture.Host.Pump();
         Assert.Equal(
-            (true, new Uuid(7, 7), new Uuid(7, 7)), (Broker.IsFenced, Broker.Directories.Single(), Broker.CordonedDirectories.Single()));
+            (true, new Uuid(7, 7), new Uuid(7, 7)),
+            (Broker.IsFenced, Broker.Directories.Single(), Broker.CordonedDirectories.Single())
+        );
     }
 
     [Fact]
@@ -97,8 +102,13 @@ public sealed class BrokerHeartbeatTests : IDisposable
     public void Broker_detects_that_its_session_expired()
     {
         var lifecycle = new BrokerLifecycle(
-            QuorumFixture.NodeId, ControllerChannel.Local(_fixture.Driver), _fixture.Driver, intervalMs: 2000, isSingleNode: false,
-            sessionTimeoutMs: 9000);
+            QuorumFixture.NodeId,
+            ControllerChannel.Local(_fixture.Driver),
+            _fixture.Driver,
+            intervalMs: 2000,
+            isSingleNode: false,
+            sessionTimeoutMs: 9000
+        );
         lifecycle.Register(_fixture.CreateRegistration(), remainingMs: 0, (_, _) => { });
         _fixture.Host.Pump();
         Assert.False(lifecycle.HasValidSession);
@@ -118,6 +128,8 @@ public sealed class BrokerHeartbeatTests : IDisposable
     private long Register() => _fixture.Send<BrokerRegistrationResponse>(_fixture.CreateRegistration()).BrokerEpoch;
 
     private static void AssertResponse(BrokerHeartbeatResponse response, bool isCaughtUp, bool isFenced) =>
-        Assert.Equal((ErrorCode.None, isCaughtUp, isFenced, false),
-            (response.ErrorCode, response.IsCaughtUp, response.IsFenced, response.ShouldShutDown));
+        Assert.Equal(
+            (ErrorCode.None, isCaughtUp, isFenced, false),
+            (response.ErrorCode, response.IsCaughtUp, response.IsFenced, response.ShouldShutDown)
+        );
 }

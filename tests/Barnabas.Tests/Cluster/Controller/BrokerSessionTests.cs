@@ -125,8 +125,10 @@ public sealed class BrokerSessionTests : IDisposable
         var epoch = _brokers.GetEpoch(2);
         request.Listeners[0].Port = 7777;
         Assert.Equal(ErrorCode.None, _brokers.Register(request));
-        Assert.Equal((epoch, epoch, false, (ushort)7777),
-            (_brokers.GetEpoch(2), _brokers.Find(2)!.Epoch, _brokers.Find(2)!.IsFenced, _brokers.Find(2)!.Endpoints[0].Port));
+        Assert.Equal(
+            (epoch, epoch, false, (ushort)7777),
+            (_brokers.GetEpoch(2), _brokers.Find(2)!.Epoch, _brokers.Find(2)!.IsFenced, _brokers.Find(2)!.Endpoints[0].Port)
+        );
     }
 
     [Fact]
@@ -145,7 +147,14 @@ public sealed class BrokerSessionTests : IDisposable
         AssertRegistrationError(ErrorCode.InvalidRegistration);
         request.LogDirs = [new Uuid(77, 3)];
         AssertRegistrationError(ErrorCode.UnsupportedVersion);
-        request.Features.Add(new() { Name = SupportedFeatures.GroupVersion, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
+        request.Features.Add(
+            new()
+            {
+                Name = SupportedFeatures.GroupVersion,
+                MinSupportedVersion = 0,
+                MaxSupportedVersion = 1,
+            }
+        );
         AssertRegistrationError(ErrorCode.None);
 
         void AssertRegistrationError(ErrorCode expected) => Assert.Equal(expected, _brokers.Register(request));
@@ -160,11 +169,22 @@ public sealed class BrokerSessionTests : IDisposable
     [InlineData("unheard.of", 0, 2, ErrorCode.None)]
     [InlineData("unheard.of", 1, 2, ErrorCode.UnsupportedVersion)]
     public void Registration_requires_support_for_every_finalized_feature_level(
-        string feature, short lowest, short highest, ErrorCode expected)
+        string feature,
+        short lowest,
+        short highest,
+        ErrorCode expected
+    )
     {
         var request = _brokers.CreateRegistration(2);
         request.Features.RemoveAll(range => range.Name == feature);
-        request.Features.Add(new() { Name = feature, MinSupportedVersion = lowest, MaxSupportedVersion = highest });
+        request.Features.Add(
+            new()
+            {
+                Name = feature,
+                MinSupportedVersion = lowest,
+                MaxSupportedVersion = highest,
+            }
+        );
         Assert.Equal(expected, _brokers.Register(request));
     }
 

@@ -78,7 +78,9 @@ public sealed class ControllerCrashTests
                 {
                     var heartbeat = new BrokerHeartbeatRequest
                     {
-                        BrokerId = 1, BrokerEpoch = response.BrokerEpoch, CurrentMetadataOffset = response.BrokerEpoch,
+                        BrokerId = 1,
+                        BrokerEpoch = response.BrokerEpoch,
+                        CurrentMetadataOffset = response.BrokerEpoch,
                     };
                     fixture.BeginSend<BrokerHeartbeatResponse>(heartbeat, (_, _) => { });
                 }

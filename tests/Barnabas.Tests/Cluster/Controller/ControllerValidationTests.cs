@@ -30,7 +30,18 @@ public sealed class ControllerValidationTests : IDisposable
     public void Invalid_topic_is_rejected(string name, int partitions, short factor, short code, string message)
     {
         var end = _fixture.Image.EndOffset;
-        var request = new CreateTopicsRequest { Topics = [new() { Name = name, NumPartitions = partitions, ReplicationFactor = factor }] };
+        var request = new CreateTopicsRequest
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = name,
+                    NumPartitions = partitions,
+                    ReplicationFactor = factor,
+                },
+            ],
+        };
         var result = _fixture.Send<CreateTopicsResponse>(request).Topics[0];
         Assert.Equal(((ErrorCode)code, message), (result.ErrorCode, result.ErrorMessage));
         Assert.Equal(end, _fixture.Image.EndOffset);
@@ -44,15 +55,22 @@ public sealed class ControllerValidationTests : IDisposable
     [InlineData("0:1 2:1", "The assignment skips a partition. Number them from 0 without gaps.")]
     public void Invalid_replica_assignment_is_rejected(string assignments, string message)
     {
-        var topic = new CreateTopicsRequest.CreatableTopic { Name = "t", NumPartitions = -1, ReplicationFactor = -1 };
+        var topic = new CreateTopicsRequest.CreatableTopic
+        {
+            Name = "t",
+            NumPartitions = -1,
+            ReplicationFactor = -1,
+        };
         foreach (var part in assignments.Split(' '))
         {
             var (partition, brokers) = (part.Split(':')[0], part.Split(':')[1]);
-            topic.Assignments.Add(new()
-            {
-                PartitionIndex = int.Parse(partition),
-                BrokerIds = [.. brokers.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)],
-            });
+            topic.Assignments.Add(
+                new()
+                {
+                    PartitionIndex = int.Parse(partition),
+                    BrokerIds = [.. brokers.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(int.Parse)],
+                }
+            );
         }
 
         var request = new CreateTopicsRequest { Topics = [topic] };
@@ -62,19 +80,28 @@ public sealed class ControllerValidationTests : IDisposable
 
     [Theory]
     [InlineData("nope", 1, 1, "Cannot set nope to 1. Controller 1 lacks this feature. Check the name, or upgrade the node.")]
+    [InlineData("metadata.version", 34, 1, "Cannot set metadata.version to 34. Local controller 1 only supports versions 7-33")]
     [InlineData(
-        "metadata.version", 34, 1,
-        "Cannot set metadata.version to 34. Local controller 1 only supports versions 7-33")]
-    [InlineData(
-        "metadata.version", 29, 2,
-        "metadata.version cannot go back from 30 to 29. The older format could lose metadata. Keep the current level.")]
+        "metadata.version",
+        29,
+        2,
+        "metadata.version cannot go back from 30 to 29. The older format could lose metadata. Keep the current level."
+    )]
     [InlineData("group.version", -1, 2, "Cannot set group.version to -1. The level is negative. Use 0 or more.")]
     [InlineData(
-        "group.version", 0, 9,
-        "Cannot set group.version to 0. Upgrade type 9 is unknown. Use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade).")]
+        "group.version",
+        0,
+        9,
+        "Cannot set group.version to 0. Upgrade type 9 is unknown. Use 1 (upgrade), 2 (safe downgrade) or 3 (unsafe downgrade)."
+    )]
     public void Invalid_feature_update_is_rejected(string feature, short level, sbyte type, string message)
     {
-        var update = new UpdateFeaturesRequest.FeatureUpdateKey { Feature = feature, MaxVersionLevel = level, UpgradeType = type };
+        var update = new UpdateFeaturesRequest.FeatureUpdateKey
+        {
+            Feature = feature,
+            MaxVersionLevel = level,
+            UpgradeType = type,
+        };
         var request = new UpdateFeaturesRequest { FeatureUpdates = [update] };
         var response = _fixture.Send<UpdateFeaturesResponse>(request);
         Assert.Equal(ErrorCode.InvalidUpdateVersion, response.ErrorCode);

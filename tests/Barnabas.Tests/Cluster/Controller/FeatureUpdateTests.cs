@@ -30,7 +30,14 @@ public sealed class FeatureUpdateTests : IDisposable
     {
         var request = _brokers.CreateRegistration(5);
         request.Features.RemoveAll(feature => feature.Name == Share);
-        request.Features.Add(new() { Name = Share, MinSupportedVersion = lowest, MaxSupportedVersion = highest });
+        request.Features.Add(
+            new()
+            {
+                Name = Share,
+                MinSupportedVersion = lowest,
+                MaxSupportedVersion = highest,
+            }
+        );
         Assert.Equal(ErrorCode.None, _brokers.Register(request));
         AssertUpgradeResult(level, expectedError);
         _fixture.Send<UnregisterBrokerResponse>(new UnregisterBrokerRequest { BrokerId = 5 });
@@ -43,19 +50,31 @@ public sealed class FeatureUpdateTests : IDisposable
         var registration = new ControllerRegistrationRequest { ControllerId = 200, IncarnationId = new Uuid(3, 3) };
         _fixture.Send<ControllerRegistrationResponse>(registration);
         AssertUpgradeResult(1, "Controller 200 lacks this feature. Upgrade that node.");
-        registration.Features.Add(new() { Name = Share, MinSupportedVersion = 0, MaxSupportedVersion = 1 });
+        registration.Features.Add(
+            new()
+            {
+                Name = Share,
+                MinSupportedVersion = 0,
+                MaxSupportedVersion = 1,
+            }
+        );
         _fixture.Send<ControllerRegistrationResponse>(registration);
         AssertUpgradeResult(1, null);
     }
 
     private void AssertUpgradeResult(short level, string? expectedError)
     {
-        var update = new UpdateFeaturesRequest.FeatureUpdateKey { Feature = Share, MaxVersionLevel = level, UpgradeType = 1 };
+        var update = new UpdateFeaturesRequest.FeatureUpdateKey
+        {
+            Feature = Share,
+            MaxVersionLevel = level,
+            UpgradeType = 1,
+        };
         var response = _fixture.Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [update] });
         Assert.Equal(expectedError is null ? ErrorCode.None : ErrorCode.InvalidUpdateVersion, response.ErrorCode);
         Assert.Equal(
-            expectedError is null ? null
-                : $"No feature was changed. Cannot set {Share} to {level}. {expectedError}",
-            response.ErrorMessage);
+            expectedError is null ? null : $"No feature was changed. Cannot set {Share} to {level}. {expectedError}",
+            response.ErrorMessage
+        );
     }
 }

@@ -61,8 +61,10 @@ public sealed class InternalTopicReplicasTests : IDisposable
         [.. _fixture.Image.Topics.Find(Topic)!.Partitions.Select(partition => string.Join(',', partition.Replicas))];
 
     private void Reassign(int partition, params int[] replicas) =>
-        _fixture.Send<AlterPartitionReassignmentsResponse>(new AlterPartitionReassignmentsRequest
-    {
-        Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = partition, Replicas = [.. replicas] }] }],
-    });
+        _fixture.Send<AlterPartitionReassignmentsResponse>(
+            new AlterPartitionReassignmentsRequest
+            {
+                Topics = [new() { Name = Topic, Partitions = [new() { PartitionIndex = partition, Replicas = [.. replicas] }] }],
+            }
+        );
 }

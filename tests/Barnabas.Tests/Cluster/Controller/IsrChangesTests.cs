@@ -34,7 +34,8 @@ public sealed class IsrChangesTests : IDisposable
             var response = Alter(CreateProposal(isr, partitionEpoch: requestEpoch));
             Assert.Equal(
                 (ErrorCode.None, 1, 0, (sbyte)0, partitionEpoch),
-                (response.ErrorCode, response.LeaderId, response.LeaderEpoch, response.LeaderRecoveryState, response.PartitionEpoch));
+                (response.ErrorCode, response.LeaderId, response.LeaderEpoch, response.LeaderRecoveryState, response.PartitionEpoch)
+            );
             Assert.Equal(isr, response.Isr);
             Assert.Equal($"leader 1 epoch 0 isr {string.Join(',', isr)}", _brokers.DescribePartition("t"));
             Assert.Equal(partitionEpoch, _fixture.Image.Topics.Find("t")!.Partitions[0].PartitionEpoch);
@@ -45,10 +46,20 @@ public sealed class IsrChangesTests : IDisposable
     public void Replica_removed_below_min_ISR_stays_eligible_until_min_ISR_is_restored()
     {
         _brokers.Create("t", [1, 2, 3]);
-        _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
-        {
-            Resources = [new() { ResourceType = 2, ResourceName = "t", Configs = [new() { Name = "min.insync.replicas", Value = "2" }] }],
-        });
+        _fixture.Send<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 2,
+                        ResourceName = "t",
+                        Configs = [new() { Name = "min.insync.replicas", Value = "2" }],
+                    },
+                ],
+            }
+        );
         AssertEligible([1, 2], 0, []);
         AssertEligible([1], 1, [2]);
         AssertEligible([1, 3], 2, []);
@@ -76,7 +87,12 @@ public sealed class IsrChangesTests : IDisposable
     [InlineData(0, 1, new[] { 1, 2, 3 }, 0, ErrorCode.IneligibleReplica)]
     [InlineData(0, 1, new[] { 1 }, 0, ErrorCode.None)]
     public void Invalid_ISR_change_returns_the_first_applicable_error(
-        int leaderEpoch, int partitionEpoch, int[] isr, sbyte recovery, ErrorCode expected)
+        int leaderEpoch,
+        int partitionEpoch,
+        int[] isr,
+        sbyte recovery,
+        ErrorCode expected
+    )
     {
         _brokers.Create("t", [1, 2, 3]);
         _brokers.SendHeartbeat(3, heartbeat => heartbeat.WantFence = true);
@@ -123,15 +139,17 @@ public sealed class IsrChangesTests : IDisposable
         _brokers.SendHeartbeat(5);
         _brokers.Create("t", [1, 5]);
         var topic = _fixture.Image.Topics.Find("t")!.Id;
-        _fixture.Send<AssignReplicasToDirsResponse>(new AssignReplicasToDirsRequest
-        {
-            BrokerId = 5,
-            BrokerEpoch = _brokers.GetEpoch(5),
-            Directories = [new()
+        _fixture.Send<AssignReplicasToDirsResponse>(
+            new AssignReplicasToDirsRequest
             {
-                Id = new Uuid(5, 2), Topics = [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }],
-            }],
-        });
+                BrokerId = 5,
+                BrokerEpoch = _brokers.GetEpoch(5),
+                Directories =
+                [
+                    new() { Id = new Uuid(5, 2), Topics = [new() { TopicId = topic, Partitions = [new() { PartitionIndex = 0 }] }] },
+                ],
+            }
+        );
         _brokers.SendHeartbeat(5, heartbeat => heartbeat.OfflineLogDirs = [new Uuid(5, 2)]);
         Assert.Equal("leader 1 epoch 0 isr 1", _brokers.DescribePartition("t"));
         Assert.Equal(ErrorCode.IneligibleReplica, Alter(CreateProposal([1, 5], partitionEpoch: 2)).ErrorCode);
@@ -156,24 +174,27 @@ public sealed class IsrChangesTests : IDisposable
         Assert.False(_fixture.Image.Topics.Find("t")!.Partitions[0].IsRecovering);
     }
 
-    private AlterPartitionRequest.PartitionData CreateProposal(int[] isr, int leaderEpoch = 0, int partitionEpoch = 0) => new()
-    {
-        LeaderEpoch = leaderEpoch,
-        PartitionEpoch = partitionEpoch,
-        NewIsrWithEpochs = [.. isr.Select(id => new AlterPartitionRequest.BrokerState
+    private AlterPartitionRequest.PartitionData CreateProposal(int[] isr, int leaderEpoch = 0, int partitionEpoch = 0) =>
+        new()
         {
-            BrokerId = id, BrokerEpoch = _brokers.Find(id)?.Epoch ?? 0,
-        })],
-    };
+            LeaderEpoch = leaderEpoch,
+            PartitionEpoch = partitionEpoch,
+            NewIsrWithEpochs =
+            [
+                .. isr.Select(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = _brokers.Find(id)?.Epoch ?? 0 }),
+            ],
+        };
 
     private AlterPartitionResponse.PartitionData Alter(AlterPartitionRequest.PartitionData proposal, Uuid? topic = null, int from = 1)
     {
-        var response = _fixture.Send<AlterPartitionResponse>(new AlterPartitionRequest
-        {
-            BrokerId = from,
-            BrokerEpoch = _brokers.GetEpoch(from),
-            Topics = [new() { TopicId = topic ?? _fixture.Image.Topics.Find("t")!.Id, Partitions = [proposal] }],
-        });
+        var response = _fixture.Send<AlterPartitionResponse>(
+            new AlterPartitionRequest
+            {
+                BrokerId = from,
+                BrokerEpoch = _brokers.GetEpoch(from),
+                Topics = [new() { TopicId = topic ?? _fixture.Image.Topics.Find("t")!.Id, Partitions = [proposal] }],
+            }
+        );
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return response.Topics[0].Partitions[0];
     }

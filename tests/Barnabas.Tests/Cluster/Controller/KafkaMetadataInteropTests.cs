@@ -26,11 +26,22 @@ public sealed class KafkaMetadataInteropTests : IDisposable
 
         var log = Path.Join(fixture.MetadataDirectory, "00000000000000000000.log");
         var dump = KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", log);
-        foreach (var kind in new[]
-        {
-            "LeaderChange", "KRaftVersion", "KRaftVoters", "BEGIN_TRANSACTION_RECORD", "FEATURE_LEVEL_RECORD", "END_TRANSACTION_RECORD",
-            "REGISTER_BROKER_RECORD", "BROKER_REGISTRATION_CHANGE_RECORD", "TOPIC_RECORD", "PARTITION_RECORD", "CONFIG_RECORD",
-        })
+        foreach (
+            var kind in new[]
+            {
+                "LeaderChange",
+                "KRaftVersion",
+                "KRaftVoters",
+                "BEGIN_TRANSACTION_RECORD",
+                "FEATURE_LEVEL_RECORD",
+                "END_TRANSACTION_RECORD",
+                "REGISTER_BROKER_RECORD",
+                "BROKER_REGISTRATION_CHANGE_RECORD",
+                "TOPIC_RECORD",
+                "PARTITION_RECORD",
+                "CONFIG_RECORD",
+            }
+        )
         {
             Assert.Contains(kind, dump, StringComparison.Ordinal);
         }
@@ -39,8 +50,11 @@ public sealed class KafkaMetadataInteropTests : IDisposable
         var snapshot = Directory.GetFiles(fixture.MetadataDirectory, "*.checkpoint").Order(StringComparer.Ordinal).Last();
         var copy = Path.Join(_root.Path, Path.GetFileName(snapshot));
         File.Copy(snapshot, copy);
-        Assert.Contains("\"retention.ms\"", KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy),
-            StringComparison.Ordinal);
+        Assert.Contains(
+            "\"retention.ms\"",
+            KafkaServerProcess.Run("dump-log", "--cluster-metadata-decoder", "--files", copy),
+            StringComparison.Ordinal
+        );
         AssertShellOutput("first", copy, "ls", "/image/topics/byName");
         AssertShellOutput("4.3-IV0", copy, "cat", "/image/features/metadataVersion");
     }
@@ -68,8 +82,10 @@ public sealed class KafkaMetadataInteropTests : IDisposable
         var id = fixture.Image.Topics.Find("first")!.Id;
         fixture.SendHeartbeat(epoch, heartbeat => heartbeat.WantShutDown = true);
         fixture.Stop();
-        File.WriteAllText(Path.Join(Data, "meta.properties"),
-            $"version=1\ncluster.id=1P25tydhShOuY3Xde4NhoQ\nnode.id=1\ndirectory.id={QuorumFixture.DirectoryId}\n");
+        File.WriteAllText(
+            Path.Join(Data, "meta.properties"),
+            $"version=1\ncluster.id=1P25tydhShOuY3Xde4NhoQ\nnode.id=1\ndirectory.id={QuorumFixture.DirectoryId}\n"
+        );
 
         using (var kafka = KafkaServerProcess.Start(properties, port))
         {
@@ -100,10 +116,26 @@ public sealed class KafkaMetadataInteropTests : IDisposable
         {
             KafkaServerProcess.Run("topics", "--bootstrap-server", kafka.Address, "--create", "--topic", "kafkas", "--partitions", "4");
             KafkaServerProcess.Run(
-                "configs", "--bootstrap-server", kafka.Address, "--alter", "--topic", "kafkas", "--add-config", "retention.ms=77");
+                "configs",
+                "--bootstrap-server",
+                kafka.Address,
+                "--alter",
+                "--topic",
+                "kafkas",
+                "--add-config",
+                "retention.ms=77"
+            );
             KafkaServerProcess.Run(
-                "configs", "--bootstrap-server", kafka.Address, "--alter", "--add-config", "producer_byte_rate=9", "--entity-type",
-                "users", "--entity-default");
+                "configs",
+                "--bootstrap-server",
+                kafka.Address,
+                "--alter",
+                "--add-config",
+                "producer_byte_rate=9",
+                "--entity-type",
+                "users",
+                "--entity-default"
+            );
             kafka.Stop();
         }
 

@@ -49,13 +49,20 @@ public sealed class LeaderBalanceTests : IDisposable
         _brokers.SendHeartbeat(3, heartbeat => heartbeat.WantFence = true);
         _brokers.SendHeartbeat(2, heartbeat => heartbeat.WantFence = true);
         _brokers.SendHeartbeat(3);
-        _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
-        {
-            Resources = [new()
+        _fixture.Send<IncrementalAlterConfigsResponse>(
+            new IncrementalAlterConfigsRequest
             {
-                ResourceType = 2, ResourceName = "t", Configs = [new() { Name = "unclean.leader.election.enable", Value = "true" }],
-            }],
-        });
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 2,
+                        ResourceName = "t",
+                        Configs = [new() { Name = "unclean.leader.election.enable", Value = "true" }],
+                    },
+                ],
+            }
+        );
         Assert.Equal("leader -1 epoch 1 isr ", _brokers.DescribePartition("t"));
         _brokers.AdvanceSeconds(11, 3);
         Assert.Equal("leader 3 epoch 2 isr 3", _brokers.DescribePartition("t"));
@@ -65,7 +72,8 @@ public sealed class LeaderBalanceTests : IDisposable
     {
         var config = BrokerConfig.FromSettings(
             KeyValuePair.Create("auto.leader.rebalance.enable", isEnabled ? "true" : "false"),
-            KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10"));
+            KeyValuePair.Create("leader.imbalance.check.interval.seconds", "10")
+        );
         var configured = ControllerSettingsFactory.Create(config, new LiveConfig(config), _fixture.Settings.Random, "", default);
         _fixture.Settings = _fixture.Settings with
         {

@@ -24,8 +24,13 @@ public sealed class LeaderElectionTests : IDisposable
     }
 
     [Theory]
-    [InlineData("in-sync", 0), InlineData("eligible", 1), InlineData("minimum", 1), InlineData("unclean-in-sync", 0), InlineData(
-        "unclean-eligible", 1)]
+    [
+        InlineData("in-sync", 0),
+        InlineData("eligible", 1),
+        InlineData("minimum", 1),
+        InlineData("unclean-in-sync", 0),
+        InlineData("unclean-eligible", 1)
+    ]
     public void Elections_match_Kafka(string events, short eligibleLevel)
     {
         _fixture.SetEligibleLeaderReplicas(eligibleLevel > 0);
@@ -37,7 +42,7 @@ public sealed class LeaderElectionTests : IDisposable
         }
 
         var lines = File.ReadAllLines(Checkout.At($"tests/Barnabas.Tests/Cluster/Controller/kafka-4.3.1.{events}.elections"));
-        for (var i = 0; i < lines.Length;)
+        for (var i = 0; i < lines.Length; )
         {
             var before = _fixture.Image;
             var cause = lines[i++];
@@ -91,18 +96,20 @@ public sealed class LeaderElectionTests : IDisposable
                 Change(words[1], new PartitionChangeRecord { Leader = ParseIds(words[2])[0] });
                 break;
             case "unclean":
-                _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
-                {
-                    Resources =
-                    [
-                        new()
-                        {
-                            ResourceType = (sbyte)(words[1] == "*" ? 4 : 2),
-                            ResourceName = words[1] == "*" ? "" : words[1],
-                            Configs = [new() { Name = "unclean.leader.election.enable", Value = words[2] }],
-                        },
-                    ],
-                });
+                _fixture.Send<IncrementalAlterConfigsResponse>(
+                    new IncrementalAlterConfigsRequest
+                    {
+                        Resources =
+                        [
+                            new()
+                            {
+                                ResourceType = (sbyte)(words[1] == "*" ? 4 : 2),
+                                ResourceName = words[1] == "*" ? "" : words[1],
+                                Configs = [new() { Name = "unclean.leader.election.enable", Value = words[2] }],
+                            },
+                        ],
+                    }
+                );
                 break;
             case "elect":
                 Elect(words[1], words[2], string.Join(' ', words[4..]));
@@ -122,17 +129,21 @@ public sealed class LeaderElectionTests : IDisposable
     // The line ends with the top-level error code and the error code of each partition.
     private void Elect(string type, string partition, string expected)
     {
-        var response = _fixture.Send<ElectLeadersResponse>(new ElectLeadersRequest
-        {
-            ElectionType = (sbyte)(type == "preferred" ? 0 : 1),
-            TopicPartitions = partition == "*"
-                ? null
-                : [new() { Topic = partition.Split('-')[0], Partitions = ParseIds(partition.Split('-')[1]) }],
-        });
+        var response = _fixture.Send<ElectLeadersResponse>(
+            new ElectLeadersRequest
+            {
+                ElectionType = (sbyte)(type == "preferred" ? 0 : 1),
+                TopicPartitions =
+                    partition == "*" ? null : [new() { Topic = partition.Split('-')[0], Partitions = ParseIds(partition.Split('-')[1]) }],
+            }
+        );
         var results = response.ReplicaElectionResults.SelectMany(topic =>
-            topic.PartitionResult.Select(result => $"{topic.Topic}-{result.PartitionId}:{(short)result.ErrorCode}"));
+            topic.PartitionResult.Select(result => $"{topic.Topic}-{result.PartitionId}:{(short)result.ErrorCode}")
+        );
         Assert.Equal(
-            expected.Split(' ').Order(), [.. results.Append(((short)response.ErrorCode).ToString(CultureInfo.InvariantCulture)).Order()]);
+            expected.Split(' ').Order(),
+            [.. results.Append(((short)response.ErrorCode).ToString(CultureInfo.InvariantCulture)).Order()]
+        );
     }
 
     private void Create(string name, string minInsync, string[] partitions)
@@ -142,8 +153,12 @@ public sealed class LeaderElectionTests : IDisposable
             Name = name,
             NumPartitions = -1,
             ReplicationFactor = -1,
-            Assignments = [.. partitions.Select(
-                (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = ParseIds(ids) })],
+            Assignments =
+            [
+                .. partitions.Select(
+                    (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = ParseIds(ids) }
+                ),
+            ],
             Configs = minInsync == "-" ? [] : [new() { Name = "min.insync.replicas", Value = minInsync }],
         };
         var response = _fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] });
@@ -152,8 +167,10 @@ public sealed class LeaderElectionTests : IDisposable
 
     private void Change(string partition, PartitionChangeRecord change)
     {
-        (change.TopicId, change.PartitionId) =
-            (_fixture.Image.Topics.Find(partition.Split('-')[0])!.Id, ParseIds(partition.Split('-')[1])[0]);
+        (change.TopicId, change.PartitionId) = (
+            _fixture.Image.Topics.Find(partition.Split('-')[0])!.Id,
+            ParseIds(partition.Split('-')[1])[0]
+        );
         _fixture.Change((_, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, change)));
     }
 
@@ -161,7 +178,9 @@ public sealed class LeaderElectionTests : IDisposable
     private void Register(int id, bool isClean)
     {
         _brokers.AdvanceSeconds(
-            10, [.. _fixture.Image.Brokers.Values.Where(broker => !broker.IsFenced && broker.Id != id).Select(broker => broker.Id)]);
+            10,
+            [.. _fixture.Image.Brokers.Values.Where(broker => !broker.IsFenced && broker.Id != id).Select(broker => broker.Id)]
+        );
         Assert.Equal(ErrorCode.None, _brokers.Register(_brokers.CreateRegistration(id, isClean)));
     }
 

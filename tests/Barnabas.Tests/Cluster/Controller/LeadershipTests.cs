@@ -67,10 +67,20 @@ public sealed class LeadershipTests : IDisposable
 
         // Kafka writes this record when it starts after a crash, and may be killed immediately afterwards.
         _fixture.Change(
-            (stateMachine, decision) => decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, 2, new PartitionChangeRecord
-        {
-            TopicId = stateMachine.Image.Topics.Find("t")!.Id, PartitionId = 0, EligibleLeaderReplicas = [],
-        })));
+            (stateMachine, decision) =>
+                decision.Add(
+                    new MetadataRecord(
+                        PartitionChangeRecord.RecordType,
+                        2,
+                        new PartitionChangeRecord
+                        {
+                            TopicId = stateMachine.Image.Topics.Find("t")!.Id,
+                            PartitionId = 0,
+                            EligibleLeaderReplicas = [],
+                        }
+                    )
+                )
+        );
         AssertState(-1, [], [], [1]);
         _fixture.Register();
         AssertState(1, [1], [], [], isRecovering: true);

@@ -158,7 +158,21 @@ public sealed class MetadataDiskFullTests
         Assert.Equal("no room", results[1].ErrorMessage);
         var more = new CreatePartitionsRequest
         {
-            Topics = [new() { Name = "a", Count = 9, Assignments = null }, new() { Name = "c", Count = 4, Assignments = null }],
+            Topics =
+            [
+                new()
+                {
+                    Name = "a",
+                    Count = 9,
+                    Assignments = null,
+                },
+                new()
+                {
+                    Name = "c",
+                    Count = 4,
+                    Assignments = null,
+                },
+            ],
         };
         var extended = fixture.Send<CreatePartitionsResponse>(more).Results;
         Assert.Equal([ErrorCode.PolicyViolation, ErrorCode.None], extended.Select(topic => topic.ErrorCode));
@@ -169,8 +183,9 @@ public sealed class MetadataDiskFullTests
     {
         var (error, hasResponse) = (ErrorCode.UnknownServerError, false);
         var request = QuorumFixture.CreateTopicRequest(name);
-        fixture.BeginSend<CreateTopicsResponse>(
-            request, (code, reply) => (error, hasResponse) = (reply?.Topics[0].ErrorCode ?? code, true));
+        fixture.BeginSend<CreateTopicsResponse>(request, (code, reply) =>
+            (error, hasResponse) = (reply?.Topics[0].ErrorCode ?? code, true)
+        );
         fixture.Host.Pump();
         return (error, hasResponse);
     }
@@ -180,20 +195,20 @@ public sealed class MetadataDiskFullTests
         var fixture = new QuorumFixture(log: log) { Disk = _disk };
         fixture.Settings = fixture.Settings with
         {
-            ValidateCapacity = partitions => partitions > maxPartitions
-                ? new ApiError(ErrorCode.PolicyViolation, "no room")
-                : ApiError.None,
+            ValidateCapacity = partitions =>
+                partitions > maxPartitions ? new ApiError(ErrorCode.PolicyViolation, "no room") : ApiError.None,
         };
         fixture.Format().Start();
         fixture.Register();
         return fixture;
     }
 
-    private void FailWithDiskFull(Func<string, string, bool> predicate) => _disk.Before = (call, path) =>
-    {
-        if (predicate(call, path))
+    private void FailWithDiskFull(Func<string, string, bool> predicate) =>
+        _disk.Before = (call, path) =>
         {
-            throw new DiskFullException($"{call} {path}: ENOSPC", 28);
-        }
-    };
+            if (predicate(call, path))
+            {
+                throw new DiskFullException($"{call} {path}: ENOSPC", 28);
+            }
+        };
 }

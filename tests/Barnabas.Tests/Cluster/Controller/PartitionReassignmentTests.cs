@@ -45,7 +45,9 @@ public sealed class PartitionReassignmentTests
         using var fixture = new QuorumFixture().Format().Start();
         var isr = replicas == "1,2,3" ? (string[])["isr t-0 1"] : [];
         var script = new[] { "start 1", "start 2", "start 3", "start 4", "start 5", $"create t {replicas}" }
-            .Concat(isr).Append($"reassign t-0 {first}").Concat(next.Split('|').Select(target => $"reassign t-0 {target}"));
+            .Concat(isr)
+            .Append($"reassign t-0 {first}")
+            .Concat(next.Split('|').Select(target => $"reassign t-0 {target}"));
         Assert.Equal($"  t-0 {expected} eligible -", new ControllerScript(fixture).Run(script)[^1]);
         fixture.Stop();
     }

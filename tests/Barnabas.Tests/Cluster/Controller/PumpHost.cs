@@ -20,9 +20,7 @@ internal sealed class PumpHost : ILoopHost, IClock
     /// <summary>Runs loops until none is scheduled.</summary>
     public void Pump()
     {
-        while (Step())
-        {
-        }
+        while (Step()) { }
     }
 
     /// <summary>Runs one turn of the next loop. Returns false if none is scheduled.</summary>

@@ -27,8 +27,12 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         Self = new Voter(new ReplicaKey(NodeId, DirectoryId), [new VoterEndpoint("CONTROLLER", "127.0.0.1", port)], 0, 1);
         Settings = new ControllerSettings
         {
-            NodeId = NodeId, IncarnationId = Uuid.Zero, ClusterId = ClusterId, ValidateConfig = ValidateConfig,
-            Features = SupportedFeatures.All, Random = new Randomness(seed),
+            NodeId = NodeId,
+            IncarnationId = Uuid.Zero,
+            ClusterId = ClusterId,
+            ValidateConfig = ValidateConfig,
+            Features = SupportedFeatures.All,
+            Random = new Randomness(seed),
         };
     }
 
@@ -69,16 +73,23 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         IsReady = false;
         Host = new PumpHost();
         Settings = Settings with { IncarnationId = new Uuid(9, (ulong)Interlocked.Increment(ref _incarnations)) };
-        Driver = new QuorumDriver(new QuorumDriverDependencies(
-            new MetadataNodeDependencies
-            {
-                Disk = Disk, LogDirectory = Root, Raft = new RaftSettings(Self, VoterSet.Empty), Controller = Settings, Log = Log,
-                Report = Reports.Add,
-            },
-            Host,
-            Host,
-            Host,
-            Failures.Add));
+        Driver = new QuorumDriver(
+            new QuorumDriverDependencies(
+                new MetadataNodeDependencies
+                {
+                    Disk = Disk,
+                    LogDirectory = Root,
+                    Raft = new RaftSettings(Self, VoterSet.Empty),
+                    Controller = Settings,
+                    Log = Log,
+                    Report = Reports.Add,
+                },
+                Host,
+                Host,
+                Host,
+                Failures.Add
+            )
+        );
         Driver.Load();
         Driver.Start(() => IsReady = true);
         if (pump)
@@ -116,13 +127,18 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     /// <summary>Applies a change to the controller that no request can cause.</summary>
     public void Change(Action<ControllerStateMachine, Decision<MetadataRecord>> change)
     {
-        Driver.Post(() => Driver.Decide(new ControllerOperation<object>(
-            (stateMachine, decision) =>
-            {
-                change(stateMachine, decision);
-                return stateMachine;
-            },
-            (_, _) => { })));
+        Driver.Post(() =>
+            Driver.Decide(
+                new ControllerOperation<object>(
+                    (stateMachine, decision) =>
+                    {
+                        change(stateMachine, decision);
+                        return stateMachine;
+                    },
+                    (_, _) => { }
+                )
+            )
+        );
         Host.Pump();
     }
 
@@ -141,7 +157,8 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     {
         var level = new UpdateFeaturesRequest.FeatureUpdateKey
         {
-            Feature = SupportedFeatures.EligibleLeaderReplicas, MaxVersionLevel = (short)(isEnabled ? 1 : 0),
+            Feature = SupportedFeatures.EligibleLeaderReplicas,
+            MaxVersionLevel = (short)(isEnabled ? 1 : 0),
             UpgradeType = (sbyte)(isEnabled ? 1 : 2),
         };
         Assert.Equal(ErrorCode.None, Send<UpdateFeaturesResponse>(new UpdateFeaturesRequest { FeatureUpdates = [level] }).ErrorCode);
@@ -150,7 +167,12 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     /// <summary>Sends the heartbeat of a caught-up broker. By default, it requests to be unfenced.</summary>
     public BrokerHeartbeatResponse SendHeartbeat(long epoch, Action<BrokerHeartbeatRequest>? change = null)
     {
-        var heartbeat = new BrokerHeartbeatRequest { BrokerId = NodeId, BrokerEpoch = epoch, CurrentMetadataOffset = Image.EndOffset - 1 };
+        var heartbeat = new BrokerHeartbeatRequest
+        {
+            BrokerId = NodeId,
+            BrokerEpoch = epoch,
+            CurrentMetadataOffset = Image.EndOffset - 1,
+        };
         change?.Invoke(heartbeat);
         return Send<BrokerHeartbeatResponse>(heartbeat);
     }
@@ -159,32 +181,48 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
         Send<CreateTopicsResponse>(CreateTopicRequest(name, partitions, configs)).Topics[0];
 
     /// <summary>Creates the registration request of the local broker.</summary>
-    public BrokerRegistrationRequest CreateRegistration(long previousEpoch = -1) => new()
-    {
-        BrokerId = NodeId,
-        ClusterId = ClusterId,
-        IncarnationId = Settings.IncarnationId,
-        LogDirs = [DirectoryId],
-        PreviousBrokerEpoch = previousEpoch,
-        Listeners = [new() { Name = "PLAINTEXT", Host = "localhost", Port = 9092 }],
-        Features = [.. SupportedFeatures.All.Select(f => new BrokerRegistrationRequest.Feature
+    public BrokerRegistrationRequest CreateRegistration(long previousEpoch = -1) =>
+        new()
         {
-            Name = f.Name, MinSupportedVersion = f.Lowest, MaxSupportedVersion = f.Highest,
-        })],
-    };
+            BrokerId = NodeId,
+            ClusterId = ClusterId,
+            IncarnationId = Settings.IncarnationId,
+            LogDirs = [DirectoryId],
+            PreviousBrokerEpoch = previousEpoch,
+            Listeners =
+            [
+                new()
+                {
+                    Name = "PLAINTEXT",
+                    Host = "localhost",
+                    Port = 9092,
+                },
+            ],
+            Features =
+            [
+                .. SupportedFeatures.All.Select(f => new BrokerRegistrationRequest.Feature
+                {
+                    Name = f.Name,
+                    MinSupportedVersion = f.Lowest,
+                    MaxSupportedVersion = f.Highest,
+                }),
+            ],
+        };
 
     public static CreateTopicsRequest CreateTopicRequest(string name, int partitions = 1, params (string Key, string Value)[] configs) =>
         new()
-    {
-        Topics =
-        [
-            new()
-            {
-                Name = name, NumPartitions = partitions, ReplicationFactor = 1,
-                Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
-            },
-        ],
-    };
+        {
+            Topics =
+            [
+                new()
+                {
+                    Name = name,
+                    NumPartitions = partitions,
+                    ReplicationFactor = 1,
+                    Configs = [.. configs.Select(c => new CreateTopicsRequest.CreatableTopicConfig { Name = c.Key, Value = c.Value })],
+                },
+            ],
+        };
 
     /// <summary>Returns the published image's records as text, for comparing images.</summary>
     public string Fingerprint() => Fingerprint(Image);
@@ -198,7 +236,10 @@ internal sealed class QuorumFixture : IScriptedController, IDisposable
     }
 
     private static ConfigOutcome ValidateConfig(
-        ConfigResource resource, PersistentMap<string, string> current, IReadOnlyList<ConfigChange> changes)
+        ConfigResource resource,
+        PersistentMap<string, string> current,
+        IReadOnlyList<ConfigChange> changes
+    )
     {
         var values = current.Entries.ToDictionary(entry => entry.Key, entry => entry.Value);
         foreach (var change in changes)

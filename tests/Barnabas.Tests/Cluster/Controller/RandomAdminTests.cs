@@ -50,7 +50,9 @@ public sealed class RandomAdminTests
         var snapshots = Directory.GetFiles(fixture.MetadataDirectory, "*.checkpoint").Length;
         Assert.True(snapshots is > 0 and < 6, $"{snapshots} snapshots: they were not created or not deleted");
         Assert.False(
-            File.Exists(Path.Join(fixture.MetadataDirectory, "00000000000000000000.log")), "the first log segment was never deleted");
+            File.Exists(Path.Join(fixture.MetadataDirectory, "00000000000000000000.log")),
+            "the first log segment was never deleted"
+        );
         fixture.Stop();
     }
 
@@ -100,8 +102,10 @@ public sealed class RandomAdminTests
 
         private void Create(QuorumFixture fixture, string name, int partitions)
         {
-            var expected = _topics.ContainsKey(name) ? ErrorCode.TopicAlreadyExists
-                : partitions == 0 ? ErrorCode.InvalidPartitions : ErrorCode.None;
+            var expected =
+                _topics.ContainsKey(name) ? ErrorCode.TopicAlreadyExists
+                : partitions == 0 ? ErrorCode.InvalidPartitions
+                : ErrorCode.None;
             Assert.Equal(expected, fixture.Create(name, partitions).ErrorCode);
             if (expected == ErrorCode.None)
             {
@@ -128,8 +132,17 @@ public sealed class RandomAdminTests
                 [
                     new()
                     {
-                        ResourceType = 2, ResourceName = name,
-                        Configs = [new() { Name = key, ConfigOperation = value is null ? (sbyte)1 : (sbyte)0, Value = value }],
+                        ResourceType = 2,
+                        ResourceName = name,
+                        Configs =
+                        [
+                            new()
+                            {
+                                Name = key,
+                                ConfigOperation = value is null ? (sbyte)1 : (sbyte)0,
+                                Value = value,
+                            },
+                        ],
                     },
                 ],
             };
@@ -148,10 +161,23 @@ public sealed class RandomAdminTests
 
         private void Extend(QuorumFixture fixture, string name, int count)
         {
-            var request = new CreatePartitionsRequest { Topics = [new() { Name = name, Count = count, Assignments = null }] };
+            var request = new CreatePartitionsRequest
+            {
+                Topics =
+                [
+                    new()
+                    {
+                        Name = name,
+                        Count = count,
+                        Assignments = null,
+                    },
+                ],
+            };
             var response = fixture.Send<CreatePartitionsResponse>(request);
-            var expected = !_topics.TryGetValue(name, out var now) ? ErrorCode.UnknownTopicOrPartition
-                : count <= now ? ErrorCode.InvalidPartitions : ErrorCode.None;
+            var expected =
+                !_topics.TryGetValue(name, out var now) ? ErrorCode.UnknownTopicOrPartition
+                : count <= now ? ErrorCode.InvalidPartitions
+                : ErrorCode.None;
             Assert.Equal(expected, response.Results[0].ErrorCode);
             if (expected == ErrorCode.None)
             {

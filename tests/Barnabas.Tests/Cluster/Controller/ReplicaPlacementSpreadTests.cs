@@ -23,8 +23,7 @@ public sealed class ReplicaPlacementSpreadTests : IDisposable
     [InlineData(18, 4, "A", "A", "A", "B", "B", "B")]
     [InlineData(30, 3, null, null, null, null, null)]
     [InlineData(10, 3, "A", "A", "A", "A", "B")]
-    public void Replicas_are_spread_across_racks_and_evenly_across_brokers(
-        int partitions, short replicationFactor, params string?[] racks)
+    public void Replicas_are_spread_across_racks_and_evenly_across_brokers(int partitions, short replicationFactor, params string?[] racks)
     {
         var rackOf = racks.Select((rack, i) => (Id: i + 1, Rack: rack)).ToDictionary(b => b.Id, b => b.Rack ?? "-");
         for (var i = 0; i < racks.Length; i++)
@@ -102,7 +101,9 @@ public sealed class ReplicaPlacementSpreadTests : IDisposable
         var name = $"t{_fixture.Image.Topics.All.Count()}";
         var topic = new CreateTopicsRequest.CreatableTopic
         {
-            Name = name, NumPartitions = partitions, ReplicationFactor = replicationFactor,
+            Name = name,
+            NumPartitions = partitions,
+            ReplicationFactor = replicationFactor,
         };
         Assert.Equal(ErrorCode.None, _fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0].ErrorCode);
         return [.. _fixture.Image.Topics.Find(name)!.Partitions.Select(partition => partition.Replicas.ToList())];

@@ -30,9 +30,16 @@ public sealed class ScheduleTopicTests : IDisposable
         };
         _fixture.Format().Start().Register();
         Assert.All(
-            Create(false, ("orders", 2, ""), ("checks", 1, ""), ("other", 2, ""), ("__consumer_offsets", 2, ""),
-                ("later", 2, ".target=orders .check.topic=checks")),
-            AssertSuccess);
+            Create(
+                false,
+                ("orders", 2, ""),
+                ("checks", 1, ""),
+                ("other", 2, ""),
+                ("__consumer_offsets", 2, ""),
+                ("later", 2, ".target=orders .check.topic=checks")
+            ),
+            AssertSuccess
+        );
     }
 
     public void Dispose()
@@ -51,7 +58,12 @@ public sealed class ScheduleTopicTests : IDisposable
         AssertSuccess(Alter("later", ".delay.ms=1 .delay.max.ms=2 .check.after.ms=3 .check.interval.ms=4 .check.attempts=5"));
         var expected = new ScheduleSettings("orders")
         {
-            CheckTopic = "checks", DelayMs = 1, MaxDelayMs = 2, CheckAfterMs = 3, CheckIntervalMs = 4, CheckAttempts = 5,
+            CheckTopic = "checks",
+            DelayMs = 1,
+            MaxDelayMs = 2,
+            CheckAfterMs = 3,
+            CheckIntervalMs = 4,
+            CheckAttempts = 5,
         };
         Assert.Equal(expected, GetLogConfig("later").Schedule);
         Assert.Null(GetLogConfig("orders").Schedule);
@@ -62,18 +74,23 @@ public sealed class ScheduleTopicTests : IDisposable
     {
         AssertSuccess(Alter("other", ".target=orders retention.ms=-01"));
         Assert.All(ScheduleSettings.LockedValues, locked =>
-            Assert.Equal((locked.Value, locked.Value), (Find("later", locked.Key), Find("other", locked.Key))));
+            Assert.Equal((locked.Value, locked.Value), (Find("later", locked.Key), Find("other", locked.Key)))
+        );
     }
 
     [Fact]
     public void Log_has_the_locked_values_whatever_a_Kafka_controller_stored()
     {
-        _fixture.Change((_, decision) => Parse("retention.ms=5 cleanup.policy=compact compression.type internal.segment.bytes=100")
-            .ForEach(setting => decision.Add(Records.Config(ConfigKind.Topic, "later", setting.Key, setting.Value))));
+        _fixture.Change(
+            (_, decision) =>
+                Parse("retention.ms=5 cleanup.policy=compact compression.type internal.segment.bytes=100")
+                    .ForEach(setting => decision.Add(Records.Config(ConfigKind.Topic, "later", setting.Key, setting.Value)))
+        );
         var log = GetLogConfig("later");
         Assert.Equal(
             (-1, CleanupPolicy.Delete, CompressionType.None, TimestampType.LogAppendTime, 16 << 20, 100),
-            (log.RetentionMs, log.Cleanup, log.StoredCompression, log.TimestampType, log.MaxMessageBytes, log.SegmentBytes));
+            (log.RetentionMs, log.Cleanup, log.StoredCompression, log.TimestampType, log.MaxMessageBytes, log.SegmentBytes)
+        );
     }
 
     [Theory]
@@ -220,10 +237,12 @@ public sealed class ScheduleTopicTests : IDisposable
     }
 
     private static List<(string Key, string? Value)> Parse(string settings) =>
-    [
-        .. settings.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(setting => setting.Split('=', 2))
-            .Select(parts => (parts[0].StartsWith('.') ? "barnabas.schedule" + parts[0] : parts[0], parts.ElementAtOrDefault(1))),
-    ];
+        [
+            .. settings
+                .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+                .Select(setting => setting.Split('=', 2))
+                .Select(parts => (parts[0].StartsWith('.') ? "barnabas.schedule" + parts[0] : parts[0], parts.ElementAtOrDefault(1))),
+        ];
 
     private string? Find(string topic, string key) => _fixture.Image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), key);
 
@@ -234,12 +253,26 @@ public sealed class ScheduleTopicTests : IDisposable
 
     private List<ApiError> Create(bool validateOnly, params (string Name, int Partitions, string Settings)[] topics)
     {
-        var results = _fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest
-        {
-            ValidateOnly = validateOnly,
-            Topics = [.. topics.Select(topic => QuorumFixture.CreateTopicRequest(
-                topic.Name, topic.Partitions, [.. Parse(topic.Settings).Select(setting => (setting.Key, setting.Value!))]).Topics[0])],
-        }).Topics;
+        var results = _fixture
+            .Send<CreateTopicsResponse>(
+                new CreateTopicsRequest
+                {
+                    ValidateOnly = validateOnly,
+                    Topics =
+                    [
+                        .. topics.Select(topic =>
+                            QuorumFixture
+                                .CreateTopicRequest(
+                                    topic.Name,
+                                    topic.Partitions,
+                                    [.. Parse(topic.Settings).Select(setting => (setting.Key, setting.Value!))]
+                                )
+                                .Topics[0]
+                        ),
+                    ],
+                }
+            )
+            .Topics;
         Assert.Equal(topics.Select(topic => topic.Name), results.Select(result => result.Name));
         return results.ConvertAll(result => new ApiError(result.ErrorCode, result.ErrorMessage));
     }
@@ -247,40 +280,73 @@ public sealed class ScheduleTopicTests : IDisposable
     private ApiError Alter(string topic, string settings) => Alter(false, (topic, settings))[0];
 
     private List<ApiError> Alter(bool validateOnly, params (string Name, string Settings)[] topics) =>
-        _fixture.Send<IncrementalAlterConfigsResponse>(new IncrementalAlterConfigsRequest
-        {
-            ValidateOnly = validateOnly,
-            Resources = [.. topics.Select(topic => new IncrementalAlterConfigsRequest.AlterConfigsResource
-            {
-                ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic.Name,
-                Configs = Parse(topic.Settings).ConvertAll(setting => new IncrementalAlterConfigsRequest.AlterableConfig
+        _fixture
+            .Send<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest
                 {
-                    Name = setting.Key, Value = setting.Value,
-                    ConfigOperation = (sbyte)(setting.Value is null ? ConfigChangeKind.Delete : ConfigChangeKind.Set),
-                }),
-            })],
-        }).Responses.ConvertAll(result => new ApiError(result.ErrorCode, result.ErrorMessage));
+                    ValidateOnly = validateOnly,
+                    Resources =
+                    [
+                        .. topics.Select(topic => new IncrementalAlterConfigsRequest.AlterConfigsResource
+                        {
+                            ResourceType = (sbyte)ConfigKind.Topic,
+                            ResourceName = topic.Name,
+                            Configs = Parse(topic.Settings)
+                                .ConvertAll(setting => new IncrementalAlterConfigsRequest.AlterableConfig
+                                {
+                                    Name = setting.Key,
+                                    Value = setting.Value,
+                                    ConfigOperation = (sbyte)(setting.Value is null ? ConfigChangeKind.Delete : ConfigChangeKind.Set),
+                                }),
+                        }),
+                    ],
+                }
+            )
+            .Responses.ConvertAll(result => new ApiError(result.ErrorCode, result.ErrorMessage));
 
     private ApiError Replace(string topic, string settings, bool validateOnly = false)
     {
         var configs = Parse(settings).ConvertAll(s => new AlterConfigsRequest.AlterableConfig { Name = s.Key, Value = s.Value });
-        var result = _fixture.Send<AlterConfigsResponse>(new AlterConfigsRequest
-        {
-            ValidateOnly = validateOnly,
-            Resources = [new() { ResourceType = (sbyte)ConfigKind.Topic, ResourceName = topic, Configs = configs }],
-        }).Responses[0];
+        var result = _fixture
+            .Send<AlterConfigsResponse>(
+                new AlterConfigsRequest
+                {
+                    ValidateOnly = validateOnly,
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = (sbyte)ConfigKind.Topic,
+                            ResourceName = topic,
+                            Configs = configs,
+                        },
+                    ],
+                }
+            )
+            .Responses[0];
         return new ApiError(result.ErrorCode, result.ErrorMessage);
     }
 
-    private List<ApiError> Grow(params (string Name, int Count)[] topics) => _fixture.Send<CreatePartitionsResponse>(
-        new CreatePartitionsRequest
-        {
-            Topics = [.. topics.Select(topic => new CreatePartitionsRequest.CreatePartitionsTopic
-            {
-                Name = topic.Name, Count = topic.Count, Assignments = null,
-            })],
-        }).Results.ConvertAll(result => new ApiError(result.ErrorCode, result.ErrorMessage));
+    private List<ApiError> Grow(params (string Name, int Count)[] topics) =>
+        _fixture
+            .Send<CreatePartitionsResponse>(
+                new CreatePartitionsRequest
+                {
+                    Topics =
+                    [
+                        .. topics.Select(topic => new CreatePartitionsRequest.CreatePartitionsTopic
+                        {
+                            Name = topic.Name,
+                            Count = topic.Count,
+                            Assignments = null,
+                        }),
+                    ],
+                }
+            )
+            .Results.ConvertAll(result => new ApiError(result.ErrorCode, result.ErrorMessage));
 
-    private void Delete(params string[] topics) => _fixture.Send<DeleteTopicsResponse>(
-        new DeleteTopicsRequest { Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })] });
+    private void Delete(params string[] topics) =>
+        _fixture.Send<DeleteTopicsResponse>(
+            new DeleteTopicsRequest { Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })] }
+        );
 }

@@ -19,7 +19,8 @@ public sealed class ScramChangesTests
         {
             var line = JsonDocument.Parse(text).RootElement;
             var response = fixture.Send<AlterUserScramCredentialsResponse>(
-                MessageJson.Decode<AlterUserScramCredentialsRequest>(line.GetProperty("request"), 0));
+                MessageJson.Decode<AlterUserScramCredentialsRequest>(line.GetProperty("request"), 0)
+            );
             response.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));
             var expected = MessageJson.Decode<AlterUserScramCredentialsResponse>(line.GetProperty("response"), 0);
             expected.Results.Sort((a, b) => string.CompareOrdinal(a.User, b.User));

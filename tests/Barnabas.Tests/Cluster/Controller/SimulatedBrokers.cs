@@ -80,8 +80,12 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
             Name = name,
             NumPartitions = -1,
             ReplicationFactor = -1,
-            Assignments = [.. partitions.Select(
-                (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = [.. ids] })],
+            Assignments =
+            [
+                .. partitions.Select(
+                    (ids, i) => new CreateTopicsRequest.CreatableReplicaAssignment { PartitionIndex = i, BrokerIds = [.. ids] }
+                ),
+            ],
         };
         Assert.Equal(ErrorCode.None, fixture.Send<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }).Topics[0].ErrorCode);
     }
@@ -93,14 +97,19 @@ internal sealed class SimulatedBrokers(QuorumFixture fixture)
         var partition = image.Partitions[index];
         var proposal = new AlterPartitionRequest.PartitionData
         {
-            PartitionIndex = index, LeaderEpoch = partition.LeaderEpoch, PartitionEpoch = partition.PartitionEpoch,
+            PartitionIndex = index,
+            LeaderEpoch = partition.LeaderEpoch,
+            PartitionEpoch = partition.PartitionEpoch,
             NewIsrWithEpochs = isr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = _epochs[id] }),
         };
-        var response = fixture.Send<AlterPartitionResponse>(new AlterPartitionRequest
-        {
-            BrokerId = partition.Leader, BrokerEpoch = _epochs[partition.Leader],
-            Topics = [new() { TopicId = image.Id, Partitions = [proposal] }],
-        });
+        var response = fixture.Send<AlterPartitionResponse>(
+            new AlterPartitionRequest
+            {
+                BrokerId = partition.Leader,
+                BrokerEpoch = _epochs[partition.Leader],
+                Topics = [new() { TopicId = image.Id, Partitions = [proposal] }],
+            }
+        );
         Assert.Equal(ErrorCode.None, response.Topics[0].Partitions[0].ErrorCode);
     }
 

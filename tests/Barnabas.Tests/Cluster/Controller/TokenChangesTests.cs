@@ -11,14 +11,18 @@ namespace Barnabas.Tests.Cluster.Controller;
 
 public sealed class TokenChangesTests : IDisposable
 {
-    private static readonly Principal Alice = new("User", "alice"), Bob = new("User", "bob"), Carol = new("User", "carol");
+    private static readonly Principal Alice = new("User", "alice"),
+        Bob = new("User", "bob"),
+        Carol = new("User", "carol");
 
     private readonly QuorumFixture _fixture = new();
 
     public TokenChangesTests()
     {
-        _fixture.Settings =
-            _fixture.Settings with { Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { ExpiryCheckIntervalMs = 7000 } };
+        _fixture.Settings = _fixture.Settings with
+        {
+            Tokens = new TokenSettings(new TokenKeys("k"), 100_000, 10_000) { ExpiryCheckIntervalMs = 7000 },
+        };
         _fixture.Format().Start();
     }
 
@@ -30,7 +34,8 @@ public sealed class TokenChangesTests : IDisposable
         var token = Create(Alice, requestedMs);
         Assert.Equal(
             (ErrorCode.None, grantedMs, Math.Min(grantedMs, 10_000)),
-            (token.ErrorCode, token.MaxTimestampMs - token.IssueTimestampMs, token.ExpiryTimestampMs - token.IssueTimestampMs));
+            (token.ErrorCode, token.MaxTimestampMs - token.IssueTimestampMs, token.ExpiryTimestampMs - token.IssueTimestampMs)
+        );
     }
 
     [Fact]
@@ -63,23 +68,50 @@ public sealed class TokenChangesTests : IDisposable
     public void Renewer_must_be_a_user_principal()
     {
         var request = new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "Group", PrincipalName = "x" }] };
-        Assert.Equal(ErrorCode.InvalidPrincipalType,
-            Decide((stateMachine, decision) => TokenChanges.Decide(stateMachine, request, Alice, decision)).ErrorCode);
+        Assert.Equal(
+            ErrorCode.InvalidPrincipalType,
+            Decide((stateMachine, decision) => TokenChanges.Decide(stateMachine, request, Alice, decision)).ErrorCode
+        );
     }
 
     public void Dispose() => _fixture.Dispose();
 
     private CreateDelegationTokenResponse Create(Principal principal, long lifetimeMs = -1) =>
-        Decide((stateMachine, decision) => TokenChanges.Decide(
-        stateMachine, new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }],
-            MaxLifetimeMs = lifetimeMs }, principal, decision));
+        Decide(
+            (stateMachine, decision) =>
+                TokenChanges.Decide(
+                    stateMachine,
+                    new CreateDelegationTokenRequest
+                    {
+                        Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }],
+                        MaxLifetimeMs = lifetimeMs,
+                    },
+                    principal,
+                    decision
+                )
+        );
 
-    private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) => Decide((stateMachine, decision) =>
-        TokenChanges.Decide(stateMachine, new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs }, principal, decision));
+    private RenewDelegationTokenResponse Renew(Principal principal, byte[] key, long periodMs = -1) =>
+        Decide(
+            (stateMachine, decision) =>
+                TokenChanges.Decide(
+                    stateMachine,
+                    new RenewDelegationTokenRequest { Hmac = key, RenewPeriodMs = periodMs },
+                    principal,
+                    decision
+                )
+        );
 
-    private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) => Decide((stateMachine, decision) =>
-        TokenChanges.Decide(
-            stateMachine, new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs }, principal, decision));
+    private ExpireDelegationTokenResponse Expire(Principal principal, byte[] key, long periodMs) =>
+        Decide(
+            (stateMachine, decision) =>
+                TokenChanges.Decide(
+                    stateMachine,
+                    new ExpireDelegationTokenRequest { Hmac = key, ExpiryTimePeriodMs = periodMs },
+                    principal,
+                    decision
+                )
+        );
 
     private T Decide<T>(Func<ControllerStateMachine, Decision<MetadataRecord>, T> decide)
     {

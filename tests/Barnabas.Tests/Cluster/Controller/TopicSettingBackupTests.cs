@@ -27,9 +27,14 @@ public sealed class TopicSettingBackupTests : IDisposable
     {
         _fixture.Create("orders", 1, (Flush, "true"));
         _fixture.Create("later", 1, (ScheduleSettings.TargetKey, "orders"), (ScheduleSettings.DelayKey, "5"));
-        var restored = Load(ImageRecords.FromImage(_fixture.Image).Where(record =>
-            record.Message is not ConfigRecord { ResourceType: (sbyte)ConfigKind.Topic } config
-            || !config.Name.StartsWith("barnabas.", StringComparison.Ordinal)));
+        var restored = Load(
+            ImageRecords
+                .FromImage(_fixture.Image)
+                .Where(record =>
+                    record.Message is not ConfigRecord { ResourceType: (sbyte)ConfigKind.Topic } config
+                    || !config.Name.StartsWith("barnabas.", StringComparison.Ordinal)
+                )
+        );
         Assert.Equal("true", restored.Configs.Find(Topic("orders"), Flush));
         Assert.True(restored.Configs.Schedules.IsTarget("orders"));
         Assert.Equal(_fixture.Fingerprint(), QuorumFixture.Fingerprint(restored));
@@ -67,17 +72,20 @@ public sealed class TopicSettingBackupTests : IDisposable
         Assert.Equal(ErrorCode.InvalidRequest, Alter(ConfigResource.ClusterDefault, backup.BrokerKey, null));
         foreach (var key in (string[])["message.max.bytes", backup.BrokerKey])
         {
-            var replaced = _fixture.Send<AlterConfigsResponse>(new AlterConfigsRequest
-            {
-                Resources =
-                [
-                    new()
-                    {
-                        ResourceType = (sbyte)ConfigKind.Broker, ResourceName = "",
-                        Configs = [new() { Name = "min.insync.replicas", Value = "1" }, new() { Name = key, Value = "1000" }],
-                    },
-                ],
-            });
+            var replaced = _fixture.Send<AlterConfigsResponse>(
+                new AlterConfigsRequest
+                {
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = (sbyte)ConfigKind.Broker,
+                            ResourceName = "",
+                            Configs = [new() { Name = "min.insync.replicas", Value = "1" }, new() { Name = key, Value = "1000" }],
+                        },
+                    ],
+                }
+            );
             Assert.Equal(ErrorCode.None, replaced.Responses[0].ErrorCode);
             Assert.Equal([backup], _fixture.Image.Configs.Backups.All);
         }
@@ -91,10 +99,11 @@ public sealed class TopicSettingBackupTests : IDisposable
         var deleted = _fixture.Create("deleted", 1, (Flush, "true")).TopicId;
         var later = _fixture.Create("later", 1, (ScheduleSettings.TargetKey, "plain")).TopicId;
         _fixture.Create("unset", 1, (Flush, "true"));
-        Append(
-        [
-            Records.Config(ConfigKind.Topic, "plain", Flush, "true"), Records.Config(ConfigKind.Topic, "changed", Flush, "true"),
-            Records.Config(ConfigKind.Topic, "unset", Flush, null), Records.Config(ConfigKind.Topic, "later", "retention.ms", "5"),
+        Append([
+            Records.Config(ConfigKind.Topic, "plain", Flush, "true"),
+            Records.Config(ConfigKind.Topic, "changed", Flush, "true"),
+            Records.Config(ConfigKind.Topic, "unset", Flush, null),
+            Records.Config(ConfigKind.Topic, "later", "retention.ms", "5"),
             new(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = deleted }),
         ]);
         _fixture.Create("deleted");
@@ -105,7 +114,11 @@ public sealed class TopicSettingBackupTests : IDisposable
 
         Restart();
         HashSet<TopicSettingBackup> expected =
-            [new(plain, Flush, "true"), new(changed, Flush, "true"), new(later, ScheduleSettings.TargetKey, "plain")];
+        [
+            new(plain, Flush, "true"),
+            new(changed, Flush, "true"),
+            new(later, ScheduleSettings.TargetKey, "plain"),
+        ];
         Assert.Equal(expected, [.. _fixture.Image.Configs.Backups.All]);
         Assert.Equal("-1", _fixture.Image.Configs.Find(Topic("later"), "retention.ms"));
     }
@@ -113,8 +126,11 @@ public sealed class TopicSettingBackupTests : IDisposable
     [Fact]
     public void Repair_continues_after_a_full_batch()
     {
-        Append(Enumerable.Range(0, TopicSettingsRepair.MaxRecords + 1)
-            .Select(i => ImageRecords.CreateBackup(new Uuid(7, (ulong)i), Flush, "true")));
+        Append(
+            Enumerable
+                .Range(0, TopicSettingsRepair.MaxRecords + 1)
+                .Select(i => ImageRecords.CreateBackup(new Uuid(7, (ulong)i), Flush, "true"))
+        );
         Assert.Equal(TopicSettingsRepair.MaxRecords + 1, _fixture.Image.Configs.Backups.All.Count());
         Restart();
         Assert.Empty(_fixture.Image.Configs.Backups.All);
@@ -137,16 +153,30 @@ public sealed class TopicSettingBackupTests : IDisposable
         _fixture.Start();
     }
 
-    private ErrorCode Alter(ConfigResource resource, string key, string? value) => _fixture.Send<IncrementalAlterConfigsResponse>(
-        new IncrementalAlterConfigsRequest
-        {
-            Resources =
-            [
-                new()
+    private ErrorCode Alter(ConfigResource resource, string key, string? value) =>
+        _fixture
+            .Send<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest
                 {
-                    ResourceType = (sbyte)resource.Kind, ResourceName = resource.Name,
-                    Configs = [new() { Name = key, Value = value, ConfigOperation = (sbyte)(value is null ? ConfigChangeKind.Delete : 0) }],
-                },
-            ],
-        }).Responses[0].ErrorCode;
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = (sbyte)resource.Kind,
+                            ResourceName = resource.Name,
+                            Configs =
+                            [
+                                new()
+                                {
+                                    Name = key,
+                                    Value = value,
+                                    ConfigOperation = (sbyte)(value is null ? ConfigChangeKind.Delete : 0),
+                                },
+                            ],
+                        },
+                    ],
+                }
+            )
+            .Responses[0]
+            .ErrorCode;
 }

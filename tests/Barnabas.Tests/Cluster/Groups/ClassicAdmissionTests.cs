@@ -136,8 +136,13 @@ public sealed class ClassicAdmissionTests
     {
         var idle = _fixture.Loop.Timers.Count;
         var (restart, _) = StartUncommittedRestart();
-        _fixture.Submit(new LeaveGroupOperation(
-            new() { GroupId = "g", Members = [new() { GroupInstanceId = "i" }] }, new GroupCaller("cl", "/127.0.0.1", 5), _ => { }));
+        _fixture.Submit(
+            new LeaveGroupOperation(
+                new() { GroupId = "g", Members = [new() { GroupInstanceId = "i" }] },
+                new GroupCaller("cl", "/127.0.0.1", 5),
+                _ => { }
+            )
+        );
         Fail(restart);
         Assert.Equal((0, idle), (Group.MemberCount, _fixture.Loop.Timers.Count));
     }
@@ -169,9 +174,20 @@ public sealed class ClassicAdmissionTests
         CreateStaticMember();
         _fixture.AutoCommit = false;
         var restart = _fixture.Join(Request("g", instance: "i"));
-        _fixture.Submit(new ConsumerHeartbeatOperation(
-            new() { GroupId = "g", MemberId = "m", RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicNames = ["t"] },
-            new GroupCaller("cl", "/127.0.0.1", 1), _ => { }));
+        _fixture.Submit(
+            new ConsumerHeartbeatOperation(
+                new()
+                {
+                    GroupId = "g",
+                    MemberId = "m",
+                    RebalanceTimeoutMs = 5_000,
+                    TopicPartitions = [],
+                    SubscribedTopicNames = ["t"],
+                },
+                new GroupCaller("cl", "/127.0.0.1", 1),
+                _ => { }
+            )
+        );
         _fixture.Commit();
         Assert.Equal(("consumer", ErrorCode.None), (_fixture.List().Single().GroupType, restart.Result.ErrorCode));
         Assert.Equal(ErrorCode.None, _fixture.Sync(Assign("g", restart.Result.MemberId, restart.Result.GenerationId)).Result.ErrorCode);

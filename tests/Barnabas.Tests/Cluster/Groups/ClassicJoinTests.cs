@@ -94,7 +94,14 @@ public sealed class ClassicJoinTests
         Assert.Equal(["rr", "rr", "rr"], new[] { rejoin.Result, b.Result, c.Result }.Select(j => j.ProtocolName));
         Assert.Equal(a, b.Result.Leader);
         Assert.Empty(b.Result.Members);
-        Assert.Equal([[2], [3], [6]], rejoin.Result.Members.Select(m => m.Metadata));
+        Assert.Equal(
+            [
+                [2],
+                [3],
+                [6],
+            ],
+            rejoin.Result.Members.Select(m => m.Metadata)
+        );
         Assert.Equal(2, rejoin.Result.GenerationId);
     }
 

@@ -18,7 +18,8 @@ public sealed class ConsumerGroupTests
         Assert.Equal("2 [a 0 1 2 3]", _fixture.JoinConsumerGroup("g", "m1", "a").Summarize("a"));
         Assert.Equal(
             ["ConsumerMemberRecord", "ConsumerEpochRecord", "ConsumerTargetRecord", "ConsumerTargetEpochRecord", "ConsumerCurrentRecord"],
-            _fixture.Log.Records.Select(record => record.GetType().Name));
+            _fixture.Log.Records.Select(record => record.GetType().Name)
+        );
         var current = ((ConsumerCurrentRecord)_fixture.Log.Records[^1]).Value!;
         Assert.Equal((2, 0, 0), (current.MemberEpoch, current.PreviousMemberEpoch, current.State));
         Assert.Equal([2, 2, 2, 2], current.AssignedPartitions[0].AssignmentEpochs!);
@@ -46,9 +47,10 @@ public sealed class ConsumerGroupTests
         // The last response was lost. The previous epoch is accepted if the member owns only partitions that are still assigned to it.
         Assert.Equal("3", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [0, 1])).Summarize());
         Assert.StartsWith(
-            "FencedMemberEpoch: The request has epoch 2, but", _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize());
-        Assert.StartsWith(
-            "FencedMemberEpoch: The request has epoch 4, but", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
+            "FencedMemberEpoch: The request has epoch 2, but",
+            _fixture.ConsumerHeartbeat("g", "m1", 2, ("a", [2])).Summarize()
+        );
+        Assert.StartsWith("FencedMemberEpoch: The request has epoch 4, but", _fixture.ConsumerHeartbeat("g", "m1", 4, null).Summarize());
     }
 
     [Fact]
@@ -68,8 +70,14 @@ public sealed class ConsumerGroupTests
         _fixture.Advance(44_999);
         Assert.Single(_fixture.DescribeConsumerGroup("g").Members);
         _fixture.Advance(1);
-        Assert.Equal(("Empty", 5, 4), (_fixture.DescribeConsumerGroup("g").GroupState, _fixture.DescribeConsumerGroup("g").GroupEpoch,
-            _fixture.DescribeConsumerGroup("g").AssignmentEpoch));
+        Assert.Equal(
+            ("Empty", 5, 4),
+            (
+                _fixture.DescribeConsumerGroup("g").GroupState,
+                _fixture.DescribeConsumerGroup("g").GroupEpoch,
+                _fixture.DescribeConsumerGroup("g").AssignmentEpoch
+            )
+        );
     }
 
     [Fact]
@@ -104,7 +112,9 @@ public sealed class ConsumerGroupTests
         Assert.StartsWith("UnreleasedInstanceId: Member m1 still holds group.instance.id 'i1'", StaticHeartbeat("m2", 0).Summarize());
         Assert.Equal("UnknownMemberId: Instance id i2 is unknown.", StaticHeartbeat("m1", 2, "i2").Summarize());
         Assert.Equal(
-            "FencedInstanceId: Member m1 replaced mX as 'i1'. Use a unique group.instance.id.", StaticHeartbeat("mX", 2).Summarize());
+            "FencedInstanceId: Member m1 replaced mX as 'i1'. Use a unique group.instance.id.",
+            StaticHeartbeat("mX", 2).Summarize()
+        );
         Assert.Equal("-2", StaticHeartbeat("m1", -2).Summarize());
         Assert.StartsWith("FencedMemberEpoch", StaticHeartbeat("m1", 2).Summarize());
         Assert.Equal("2 [a 0 1 2 3]", StaticHeartbeat("m2", 0).Summarize("a"));
@@ -157,7 +167,8 @@ public sealed class ConsumerGroupTests
         Assert.Equal("3 [a 0 1 2 3; bb 0 1; bbb 0]", _fixture.ConsumerHeartbeat("g", "m1", 2, null).Summarize("a", "bb", "bbb"));
         Assert.StartsWith(
             "InvalidRegularExpression: Cannot subscribe to the pattern '(': a group is not closed; add ')'",
-            RegexHeartbeat("m2", 0, "(").Summarize());
+            RegexHeartbeat("m2", 0, "(").Summarize()
+        );
         _fixture.ConsumerHeartbeat("g", "m1", -1, null);
         Assert.Equal(1, _fixture.Log.Records.Count(record => record is ConsumerPatternRecord { IsTombstone: true }));
     }
@@ -198,7 +209,8 @@ public sealed class ConsumerGroupTests
         fixture.JoinConsumerGroup("g", "m2", "a");
         Assert.Equal(
             "GroupMaxSizeReached: The consumer group is full (limit: 2). Remove a member, or raise the limit.",
-            fixture.JoinConsumerGroup("g", "m3", "a").Summarize());
+            fixture.JoinConsumerGroup("g", "m3", "a").Summarize()
+        );
         Assert.Equal(ErrorCode.None, fixture.JoinConsumerGroup("g", "m2", "a").ErrorCode);
     }
 
@@ -218,7 +230,8 @@ public sealed class ConsumerGroupTests
     {
         var config = new GroupConfig
         {
-            InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000,
+            InitialRebalanceDelayMs = 0,
+            MinSessionTimeoutMs = 1_000,
             Consumer = new ConsumerGroupConfig { AllowsUpgrade = false, AllowsDowngrade = false },
         };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };
@@ -240,25 +253,44 @@ public sealed class ConsumerGroupTests
     }
 
     private ConsumerGroupHeartbeatResponse StaticHeartbeat(string member, int epoch, string instance = "i1") =>
-        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = member, MemberEpoch = epoch, InstanceId = instance, RebalanceTimeoutMs = epoch == 0 ? 5_000 : -1,
-            TopicPartitions = epoch == 0 ? [] : null, SubscribedTopicNames = epoch == 0 ? ["a"] : null,
-        });
+        _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                MemberEpoch = epoch,
+                InstanceId = instance,
+                RebalanceTimeoutMs = epoch == 0 ? 5_000 : -1,
+                TopicPartitions = epoch == 0 ? [] : null,
+                SubscribedTopicNames = epoch == 0 ? ["a"] : null,
+            }
+        );
 
     private ConsumerGroupHeartbeatResponse FullHeartbeat(string member, int epoch, List<string> topics, params (string, int[])[] owned) =>
-        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 5_000, TopicPartitions = Owned(owned),
-            SubscribedTopicNames = topics,
-        });
+        _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                MemberEpoch = epoch,
+                RebalanceTimeoutMs = 5_000,
+                TopicPartitions = Owned(owned),
+                SubscribedTopicNames = topics,
+            }
+        );
 
     private ConsumerGroupHeartbeatResponse RegexHeartbeat(string member, int epoch, string pattern) =>
-        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = member, MemberEpoch = epoch, RebalanceTimeoutMs = 5_000, TopicPartitions = [],
-            SubscribedTopicRegex = pattern,
-        });
+        _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                MemberEpoch = epoch,
+                RebalanceTimeoutMs = 5_000,
+                TopicPartitions = [],
+                SubscribedTopicRegex = pattern,
+            }
+        );
 
     private ErrorCode Commit(string member, int epoch, int partition) =>
         GroupFixture.GetError(_fixture.CommitOffset("g", "a", partition, 1, member, epoch));

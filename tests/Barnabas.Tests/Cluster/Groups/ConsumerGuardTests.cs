@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Messages;
-
 using static Barnabas.Tests.Cluster.Groups.ConsumerFixture;
 
 namespace Barnabas.Tests.Cluster.Groups;
@@ -43,13 +42,21 @@ public sealed class ConsumerGuardTests
     public void Rejected_member_does_not_convert_a_classic_group(string? instance)
     {
         var (a, generation) = _fixture.CreateStableGroup(
-            "g", GroupFixture.Request("g", instance: "i1", protocols: ("range", GroupFixture.Topics("a"))));
+            "g",
+            GroupFixture.Request("g", instance: "i1", protocols: ("range", GroupFixture.Topics("a")))
+        );
         var records = _fixture.Log.Records.Count;
-        var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = "m", InstanceId = instance, RebalanceTimeoutMs = 5_000, TopicPartitions = [],
-            SubscribedTopicRegex = "(",
-        });
+        var response = _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = "m",
+                InstanceId = instance,
+                RebalanceTimeoutMs = 5_000,
+                TopicPartitions = [],
+                SubscribedTopicRegex = "(",
+            }
+        );
         Assert.StartsWith("InvalidRegularExpression", response.Summarize());
         Assert.Equal(records, _fixture.Log.Records.Count);
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", a, generation, "i1"));
@@ -72,11 +79,17 @@ public sealed class ConsumerGuardTests
         _fixture.ConsumerHeartbeat("g", "m1", 2, null);
         Assert.Equal("Reconciling", _fixture.DescribeConsumerGroup("g").GroupState);
         _fixture.Advance(3_000);
-        var reduced = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = "m1", MemberEpoch = 2, RebalanceTimeoutMs = 5_000, SubscribedTopicNames = ["a"],
-            TopicPartitions = Owned(("a", [0, 1, 2, 3]), ("bb", [0, 1])),
-        });
+        var reduced = _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = "m1",
+                MemberEpoch = 2,
+                RebalanceTimeoutMs = 5_000,
+                SubscribedTopicNames = ["a"],
+                TopicPartitions = Owned(("a", [0, 1, 2, 3]), ("bb", [0, 1])),
+            }
+        );
         Assert.All(reduced.Assignment!.TopicPartitions, topic => Assert.Equal(GroupFixture.TopicId("a"), topic.TopicId));
         _fixture.Advance(3_000);
         Assert.Equal(2, _fixture.DescribeConsumerGroup("g").Members.Count);
@@ -122,9 +135,11 @@ public sealed class ConsumerGuardTests
     public void Group_tombstone_does_not_delete_a_group_of_another_type()
     {
         ReloadWith(
-            new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3 }), new ConsumerEpochRecord("g", null),
+            new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3 }),
+            new ConsumerEpochRecord("g", null),
             new MembershipRecord(MembershipRecordType.StreamsEpoch, "f", null, new StreamsGroupMetadataValue()),
-            new MembershipRecord(MembershipRecordType.ShareEpoch, "f"));
+            new MembershipRecord(MembershipRecordType.ShareEpoch, "f")
+        );
         Assert.Equal(["f streams", "g classic"], _fixture.List().Select(group => $"{group.GroupId} {group.GroupType}"));
     }
 
@@ -134,8 +149,7 @@ public sealed class ConsumerGuardTests
         StaticHeartbeat("m1", 0);
         var before = _fixture.Log.Records.OfType<ConsumerMemberRecord>().Single();
         ReloadWith(before with { MemberId = "m2" }, new ConsumerMemberRecord("g", "m1", null));
-        Assert.StartsWith(
-            "FencedInstanceId: Member m2 replaced m3 as 'i1'", StaticHeartbeat("m3", -1).Summarize());
+        Assert.StartsWith("FencedInstanceId: Member m2 replaced m3 as 'i1'", StaticHeartbeat("m3", -1).Summarize());
     }
 
     [Fact]
@@ -143,10 +157,16 @@ public sealed class ConsumerGuardTests
     {
         foreach (var member in new[] { "m1", "m2" })
         {
-            _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-            {
-                GroupId = "g", MemberId = member, RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicRegex = "a",
-            });
+            _fixture.ConsumerHeartbeat(
+                new ConsumerGroupHeartbeatRequest
+                {
+                    GroupId = "g",
+                    MemberId = member,
+                    RebalanceTimeoutMs = 5_000,
+                    TopicPartitions = [],
+                    SubscribedTopicRegex = "a",
+                }
+            );
         }
 
         _fixture.ConsumerHeartbeat("g", "m2", -1, null);
@@ -162,38 +182,64 @@ public sealed class ConsumerGuardTests
     public void Offset_fetch_validates_member_id_and_epoch(string? member, int epoch, ErrorCode expected)
     {
         _fixture.JoinConsumerGroup("g", "m1", "a");
-        var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = "g", MemberId = member, MemberEpoch = epoch };
-        Assert.Equal(expected, _fixture.Send<OffsetFetchResponse.OffsetFetchResponseGroup>(
-            reply => new FetchOffsetsOperation(request, false, reply)).Result.ErrorCode);
+        var request = new OffsetFetchRequest.OffsetFetchRequestGroup
+        {
+            GroupId = "g",
+            MemberId = member,
+            MemberEpoch = epoch,
+        };
+        Assert.Equal(
+            expected,
+            _fixture
+                .Send<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(request, false, reply))
+                .Result.ErrorCode
+        );
     }
 
     [Fact]
     public void Join_with_invalid_or_missing_fields_is_rejected()
     {
-        Assert.Equal("InvalidRequest: A joining member owns no partitions. Send an empty "
-            + "TopicPartitions list.", Join(["a"], owned: 1).Summarize());
+        Assert.Equal(
+            "InvalidRequest: A joining member owns no partitions. Send an empty " + "TopicPartitions list.",
+            Join(["a"], owned: 1).Summarize()
+        );
         Assert.Equal(
             "InvalidRequest: The joining member has no subscription. Send topic names or a regular expression.",
-            Join(null).Summarize());
+            Join(null).Summarize()
+        );
         Assert.Equal(
             "UnsupportedAssignor: The broker has no assignor 'mine'. Choose from uniform, range.",
-            Join(["a"], assignor: "mine").Summarize());
+            Join(["a"], assignor: "mine").Summarize()
+        );
         Assert.Empty(_fixture.List());
     }
 
     private ConsumerGroupHeartbeatResponse Join(List<string>? topics, int owned = 0, string? assignor = null) =>
-        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = "m", RebalanceTimeoutMs = 5_000, SubscribedTopicNames = topics, ServerAssignor = assignor,
-            TopicPartitions = owned == 0 ? [] : Owned(("a", [0])),
-        });
+        _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = "m",
+                RebalanceTimeoutMs = 5_000,
+                SubscribedTopicNames = topics,
+                ServerAssignor = assignor,
+                TopicPartitions = owned == 0 ? [] : Owned(("a", [0])),
+            }
+        );
 
     private ConsumerGroupHeartbeatResponse StaticHeartbeat(string member, int epoch) =>
-        _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = "g", MemberId = member, MemberEpoch = epoch, InstanceId = "i1", RebalanceTimeoutMs = epoch == 0 ? 5_000 : -1,
-            TopicPartitions = epoch == 0 ? [] : null, SubscribedTopicNames = epoch == 0 ? ["a"] : null,
-        });
+        _fixture.ConsumerHeartbeat(
+            new ConsumerGroupHeartbeatRequest
+            {
+                GroupId = "g",
+                MemberId = member,
+                MemberEpoch = epoch,
+                InstanceId = "i1",
+                RebalanceTimeoutMs = epoch == 0 ? 5_000 : -1,
+                TopicPartitions = epoch == 0 ? [] : null,
+                SubscribedTopicNames = epoch == 0 ? ["a"] : null,
+            }
+        );
 
     private void Reload()
     {

@@ -65,11 +65,17 @@ public sealed class ConsumerModelTests
             {
                 Consumer = new ConsumerGroupConfig
                 {
-                    MaxGroupSize = 5, SessionTimeoutMs = 6_000, AssignmentIntervalMs = (int)(seed % 3) * 700,
+                    MaxGroupSize = 5,
+                    SessionTimeoutMs = 6_000,
+                    AssignmentIntervalMs = (int)(seed % 3) * 700,
                     Assignors = seed % 2 == 0 ? ["uniform", "range"] : ["range", "uniform"],
                 },
             },
-            seed: seed) { Image = ConsumerFixture.Topics(("a", 3), ("bb", 2)) };
+            seed: seed
+        )
+        {
+            Image = ConsumerFixture.Topics(("a", 3), ("bb", 2)),
+        };
 
         private int _createdCount;
 
@@ -92,10 +98,13 @@ public sealed class ConsumerModelTests
             {
                 case 0 or 1 when _consumers.Count < 6:
                     var instance = _random.Chance(0.3) ? "i" + _random.Next(2) : null;
-                    _consumers.Add(new Consumer($"m{_createdCount++}", instance)
-                    {
-                        Topics = PickTopics(), Pattern = _random.Chance(0.2) ? "[ab].*" : null,
-                    });
+                    _consumers.Add(
+                        new Consumer($"m{_createdCount++}", instance)
+                        {
+                            Topics = PickTopics(),
+                            Pattern = _random.Chance(0.2) ? "[ab].*" : null,
+                        }
+                    );
                     break;
                 case 2:
                     _fixture.Advance(_random.Next(2_500));
@@ -138,18 +147,22 @@ public sealed class ConsumerModelTests
         {
             var name = Names[_random.Next(Names.Length)];
             var partitionCount = _fixture.Image.Topics.Find(name)?.Partitions.Length ?? 0;
-            _fixture.Image = partitionCount > 0 && _random.Chance(0.3)
-                ? _fixture.Image.Without(name)
-                : _fixture.Image.With(name, partitionCount + 1);
+            _fixture.Image =
+                partitionCount > 0 && _random.Chance(0.3) ? _fixture.Image.Without(name) : _fixture.Image.With(name, partitionCount + 1);
         }
 
         private void Leave(Consumer consumer, int epoch)
         {
             _consumers.Remove(consumer);
-            var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-            {
-                GroupId = "g", MemberId = consumer.Id, InstanceId = consumer.Instance, MemberEpoch = epoch,
-            });
+            var response = _fixture.ConsumerHeartbeat(
+                new ConsumerGroupHeartbeatRequest
+                {
+                    GroupId = "g",
+                    MemberId = consumer.Id,
+                    InstanceId = consumer.Instance,
+                    MemberEpoch = epoch,
+                }
+            );
             Assert.NotEqual(ErrorCode.UnknownServerError, response.ErrorCode);
         }
 
@@ -164,17 +177,22 @@ public sealed class ConsumerModelTests
             }
 
             var joins = consumer.Epoch == 0;
-            var response = _fixture.ConsumerHeartbeat(new ConsumerGroupHeartbeatRequest
-            {
-                GroupId = "g",
-                MemberId = consumer.Id,
-                InstanceId = consumer.Instance,
-                MemberEpoch = consumer.Epoch,
-                RebalanceTimeoutMs = joins || isFull ? 4_000 : -1,
-                SubscribedTopicNames = joins || isFull ? consumer.Topics : null,
-                SubscribedTopicRegex = joins || isFull ? consumer.Pattern : null,
-                TopicPartitions = joins ? [] : isFull || _random.Chance(0.7) ? ToTopicPartitions(consumer.Owned) : null,
-            });
+            var response = _fixture.ConsumerHeartbeat(
+                new ConsumerGroupHeartbeatRequest
+                {
+                    GroupId = "g",
+                    MemberId = consumer.Id,
+                    InstanceId = consumer.Instance,
+                    MemberEpoch = consumer.Epoch,
+                    RebalanceTimeoutMs = joins || isFull ? 4_000 : -1,
+                    SubscribedTopicNames = joins || isFull ? consumer.Topics : null,
+                    SubscribedTopicRegex = joins || isFull ? consumer.Pattern : null,
+                    TopicPartitions =
+                        joins ? []
+                        : isFull || _random.Chance(0.7) ? ToTopicPartitions(consumer.Owned)
+                        : null,
+                }
+            );
             HandleResponse(consumer, response);
         }
 
@@ -189,7 +207,9 @@ public sealed class ConsumerModelTests
                     if (response.Assignment is { } assignment)
                     {
                         consumer.PendingAssignment =
-                            [.. assignment.TopicPartitions.SelectMany(t => t.Partitions.Select(p => new TopicIdPartition(t.TopicId, p)))];
+                        [
+                            .. assignment.TopicPartitions.SelectMany(t => t.Partitions.Select(p => new TopicIdPartition(t.TopicId, p))),
+                        ];
 
                         // New partitions are owned immediately, but revoked ones are released later.
                         consumer.Owned.UnionWith(consumer.PendingAssignment);
@@ -210,10 +230,15 @@ public sealed class ConsumerModelTests
         }
 
         private static List<ConsumerGroupHeartbeatRequest.TopicPartitionsData> ToTopicPartitions(HashSet<TopicIdPartition> owned) =>
-            [.. owned.GroupBy(at => at.TopicId).Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
-            {
-                TopicId = topic.Key, Partitions = [.. topic.Select(at => at.Partition)],
-            })];
+            [
+                .. owned
+                    .GroupBy(at => at.TopicId)
+                    .Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsData
+                    {
+                        TopicId = topic.Key,
+                        Partitions = [.. topic.Select(at => at.Partition)],
+                    }),
+            ];
 
         private void AssertSingleOwners()
         {

@@ -56,17 +56,33 @@ public sealed class ConversionTests
         var joined = _fixture.Join(Subscribe("m1", ["roundrobin", "range"])).Result;
         _fixture.Run(() =>
         {
-            Submit(new() { GroupId = "g", MemberId = "c1", MemberEpoch = -1 });
-            Submit(new()
-            {
-                GroupId = "g", MemberId = "c2", RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicNames = ["a"],
-            });
+            Submit(
+                new()
+                {
+                    GroupId = "g",
+                    MemberId = "c1",
+                    MemberEpoch = -1,
+                }
+            );
+            Submit(
+                new()
+                {
+                    GroupId = "g",
+                    MemberId = "c2",
+                    RebalanceTimeoutMs = 5_000,
+                    TopicPartitions = [],
+                    SubscribedTopicNames = ["a"],
+                }
+            );
         });
         Assert.Contains(_fixture.DescribeConsumerGroup("g").Members, member => member.MemberId == "c2");
         Assert.Equal(ErrorCode.None, Sync("m1", joined.GenerationId, "roundrobin"));
 
-        void Submit(ConsumerGroupHeartbeatRequest request) => _fixture.Host.Submit(
-            new ConsumerHeartbeatOperation(request, new GroupCaller("cl", "/127.0.0.1", 1), _ => { }), _fixture.WallMs);
+        void Submit(ConsumerGroupHeartbeatRequest request) =>
+            _fixture.Host.Submit(
+                new ConsumerHeartbeatOperation(request, new GroupCaller("cl", "/127.0.0.1", 1), _ => { }),
+                _fixture.WallMs
+            );
     }
 
     [Fact]
@@ -135,7 +151,11 @@ public sealed class ConversionTests
         {
             _fixture.Advance(1_000);
             _fixture.ConsumerHeartbeat(
-                "g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == "c1").MemberEpoch, []);
+                "g",
+                "c1",
+                _fixture.DescribeConsumerGroup("g").Members.Single(entry => entry.MemberId == "c1").MemberEpoch,
+                []
+            );
             foreach (var (member, assignors) in members)
             {
                 _fixture.Join(Subscribe(member, assignors));
@@ -165,7 +185,8 @@ public sealed class ConversionTests
         writer.WriteInt16(3);
         new ConsumerProtocolSubscription
         {
-            Topics = ["a"], OwnedPartitions = owned.Length > 0 ? [new() { Topic = "a", Partitions = [.. owned] }] : [],
+            Topics = ["a"],
+            OwnedPartitions = owned.Length > 0 ? [new() { Topic = "a", Partitions = [.. owned] }] : [],
         }.Write(writer, 3);
         return GroupFixture.Request("g", member, protocols: [.. assignors.Select(name => (name, writer.Written.ToArray()))]);
     }

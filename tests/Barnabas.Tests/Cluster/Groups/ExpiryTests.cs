@@ -10,7 +10,10 @@ public sealed class ExpiryTests
 {
     private static readonly GroupConfig Config = new()
     {
-        InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, OffsetsRetentionMs = 2_000, OffsetsRetentionCheckIntervalMs = 5_000,
+        InitialRebalanceDelayMs = 0,
+        MinSessionTimeoutMs = 1_000,
+        OffsetsRetentionMs = 2_000,
+        OffsetsRetentionCheckIntervalMs = 5_000,
         MaxRecordsPerDecision = 4,
     };
 
@@ -60,7 +63,16 @@ public sealed class ExpiryTests
     {
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Log.Records.Add(
-            new GroupMetadataRecord("g", new() { ProtocolType = "consumer", Generation = 3, CurrentStateTimestamp = -1 }));
+            new GroupMetadataRecord(
+                "g",
+                new()
+                {
+                    ProtocolType = "consumer",
+                    Generation = 3,
+                    CurrentStateTimestamp = -1,
+                }
+            )
+        );
         _fixture.Log.Records.Add(new OffsetRecord("g", "t", 0, new(5, -1, "", _fixture.WallMs + 4_000, -1, Uuid.Zero)));
         _fixture.Load();
         _fixture.Advance(5_500);

@@ -16,7 +16,9 @@ public sealed class GroupAdminTests
     {
         var (a, _) = _fixture.CreateStableGroup("g");
         Assert.Equal(
-            [ErrorCode.None, ErrorCode.UnknownMemberId], _fixture.Leave("g", (a, null), ("q", null)).Members.Select(m => m.ErrorCode));
+            [ErrorCode.None, ErrorCode.UnknownMemberId],
+            _fixture.Leave("g", (a, null), ("q", null)).Members.Select(m => m.ErrorCode)
+        );
         Assert.Equal(("Empty", "consumer"), (_fixture.Describe("g").GroupState, _fixture.Describe("g").ProtocolType));
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Leave("g", (a, null)).Members[0].ErrorCode);
         var joined = _fixture.Join(Request("g", type: "connect"), version: 3);

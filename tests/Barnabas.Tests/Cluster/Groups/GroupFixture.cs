@@ -18,9 +18,12 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
 {
     public GroupFixture(GroupConfig? config = null, MemoryLog<GroupRecord>? log = null, ulong seed = 1, long wallMs = 1_000_000_000)
         : base(log ?? NewLog(), wallMs, fixture => new GroupCoordinator(
-            config ?? new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000 }, fixture.Loop, new Randomness(seed),
+            config ?? new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000 },
+            fixture.Loop,
+            new Randomness(seed),
             () => ((GroupFixture)fixture).Image,
-            shareState: (request, done) => ((GroupFixture)fixture).ShareStateRequests.Add((request, done))))
+            shareState: (request, done) => ((GroupFixture)fixture).ShareStateRequests.Add((request, done))
+        ))
     {
         Coordinator.Attach(operation => Host.Submit(operation, Loop.NowWallMs));
         Load();
@@ -48,10 +51,17 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
         return Send<SyncGroupResponse>(reply => new SyncGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
     }
 
-    public ErrorCode Heartbeat(string group, string member, int generation, string? instance = null) => Send<HeartbeatResponse>(
-        reply => new HeartbeatOperation(
-            new HeartbeatRequest { GroupId = group, MemberId = member, GenerationId = generation, GroupInstanceId = instance }, reply))
-        .Result.ErrorCode;
+    public ErrorCode Heartbeat(string group, string member, int generation, string? instance = null) =>
+        Send<HeartbeatResponse>(reply => new HeartbeatOperation(
+            new HeartbeatRequest
+            {
+                GroupId = group,
+                MemberId = member,
+                GenerationId = generation,
+                GroupInstanceId = instance,
+            },
+            reply
+        )).Result.ErrorCode;
 
     public LeaveGroupResponse Leave(string group, params (string Member, string? Instance)[] members)
     {
@@ -64,19 +74,34 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
         return Send<LeaveGroupResponse>(reply => new LeaveGroupOperation(request, new GroupCaller("cl", "/127.0.0.1", 5), reply)).Result;
     }
 
-    public DescribeGroupsResponse.DescribedGroup Describe(string group, short version = 6) => Send<DescribeGroupsResponse.DescribedGroup>(
-        reply => new DescribeGroupOperation(group, new GroupCaller("cl", "/127.0.0.1", version), reply)).Result;
+    public DescribeGroupsResponse.DescribedGroup Describe(string group, short version = 6) =>
+        Send<DescribeGroupsResponse.DescribedGroup>(reply => new DescribeGroupOperation(
+            group,
+            new GroupCaller("cl", "/127.0.0.1", version),
+            reply
+        )).Result;
 
-    public List<ListGroupsResponse.ListedGroup> List(string[]? states = null, string[]? types = null) => Send<ListGroupsResponse>(
-        reply => new ListGroupsOperation(new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] }, reply))
-        .Result.Groups;
+    public List<ListGroupsResponse.ListedGroup> List(string[]? states = null, string[]? types = null) =>
+        Send<ListGroupsResponse>(reply => new ListGroupsOperation(
+            new ListGroupsRequest { StatesFilter = [.. states ?? []], TypesFilter = [.. types ?? []] },
+            reply
+        )).Result.Groups;
 
     public ErrorCode Delete(string group) =>
         Send<DeleteGroupsResponse.DeletableGroupResult>(reply => new DeleteGroupOperation(group, reply)).Result.ErrorCode;
 
     public Awaited<OffsetCommitResponse> CommitOffset(
-        string group, string topic, int partition, long offset, string member = "", int generation = -1, string? metadata = null,
-        string? instance = null, short version = 9, long retentionMs = -1)
+        string group,
+        string topic,
+        int partition,
+        long offset,
+        string member = "",
+        int generation = -1,
+        string? metadata = null,
+        string? instance = null,
+        short version = 9,
+        long retentionMs = -1
+    )
     {
         var request = new OffsetCommitRequest
         {
@@ -87,32 +112,52 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
             RetentionTimeMs = retentionMs,
         };
         var requestTopic = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic, TopicId = TopicId(topic) };
-        requestTopic.Partitions.Add(new OffsetCommitRequest.OffsetCommitRequestPartition
-        {
-            PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata,
-        });
+        requestTopic.Partitions.Add(
+            new OffsetCommitRequest.OffsetCommitRequestPartition
+            {
+                PartitionIndex = partition,
+                CommittedOffset = offset,
+                CommittedMetadata = metadata,
+            }
+        );
         request.Topics.Add(requestTopic);
-        return Send<OffsetCommitResponse>(
-            reply => new CommitOffsetsOperation(request, new GroupCaller("cl", "/127.0.0.1", version), reply));
+        return Send<OffsetCommitResponse>(reply => new CommitOffsetsOperation(
+            request,
+            new GroupCaller("cl", "/127.0.0.1", version),
+            reply
+        ));
     }
 
     public static ErrorCode GetError(Awaited<OffsetCommitResponse> response) => response.Result.Topics[0].Partitions[0].ErrorCode;
 
     public OffsetFetchResponse.OffsetFetchResponsePartitions Fetch(
-        string group, string topic, int partition, bool stable = false, Uuid? topicId = null)
+        string group,
+        string topic,
+        int partition,
+        bool stable = false,
+        Uuid? topicId = null
+    )
     {
         var request = new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = [] };
-        request.Topics.Add(new OffsetFetchRequest.OffsetFetchRequestTopics
-        {
-            Name = topic, TopicId = topicId ?? Uuid.Zero, PartitionIndexes = [partition],
-        });
+        request.Topics.Add(
+            new OffsetFetchRequest.OffsetFetchRequestTopics
+            {
+                Name = topic,
+                TopicId = topicId ?? Uuid.Zero,
+                PartitionIndexes = [partition],
+            }
+        );
         return Send<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(request, stable, reply))
-            .Result.Topics[0].Partitions[0];
+            .Result.Topics[0]
+            .Partitions[0];
     }
 
     public Awaited<OffsetFetchResponse.OffsetFetchResponseGroup> FetchAll(string group, bool stable = false) =>
         Send<OffsetFetchResponse.OffsetFetchResponseGroup>(reply => new FetchOffsetsOperation(
-            new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null }, stable, reply));
+            new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null },
+            stable,
+            reply
+        ));
 
     public OffsetDeleteResponse DeleteOffset(string group, string topic, int partition)
     {
@@ -154,8 +199,14 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
     public static Uuid TopicId(string topic) => new(7, (ulong)topic.Length + topic[0]);
 
     public static JoinGroupRequest Request(
-        string group, string member = "", string? instance = null, string type = "consumer", int sessionMs = 10_000,
-        int rebalanceMs = 30_000, params (string Name, byte[] Metadata)[] protocols)
+        string group,
+        string member = "",
+        string? instance = null,
+        string type = "consumer",
+        int sessionMs = 10_000,
+        int rebalanceMs = 30_000,
+        params (string Name, byte[] Metadata)[] protocols
+    )
     {
         var request = new JoinGroupRequest
         {
@@ -175,15 +226,23 @@ internal sealed class GroupFixture : StateMachineFixture<GroupCoordinator, Group
     }
 
     public static SyncGroupRequest Assign(
-        string group, string member, int generation, params (string Member, string Assignment)[] assignments)
+        string group,
+        string member,
+        int generation,
+        params (string Member, string Assignment)[] assignments
+    )
     {
-        var request = new SyncGroupRequest { GroupId = group, MemberId = member, GenerationId = generation };
+        var request = new SyncGroupRequest
+        {
+            GroupId = group,
+            MemberId = member,
+            GenerationId = generation,
+        };
         foreach (var (name, text) in assignments)
         {
-            request.Assignments.Add(new SyncGroupRequest.SyncGroupRequestAssignment
-            {
-                MemberId = name, Assignment = System.Text.Encoding.UTF8.GetBytes(text),
-            });
+            request.Assignments.Add(
+                new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = name, Assignment = System.Text.Encoding.UTF8.GetBytes(text) }
+            );
         }
 
         return request;

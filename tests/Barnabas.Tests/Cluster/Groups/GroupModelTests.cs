@@ -73,7 +73,14 @@ public sealed class GroupModelTests
     {
         private readonly Randomness _random = new(seed);
         private readonly GroupFixture _fixture = new(
-            new GroupConfig { InitialRebalanceDelayMs = (int)(seed % 3) * 500, MinSessionTimeoutMs = 1_000, MaxGroupSize = 6 }, seed: seed);
+            new GroupConfig
+            {
+                InitialRebalanceDelayMs = (int)(seed % 3) * 500,
+                MinSessionTimeoutMs = 1_000,
+                MaxGroupSize = 6,
+            },
+            seed: seed
+        );
 
         private readonly List<Consumer> _consumers = [];
         private readonly long[] _committed = new long[Partitions];
@@ -148,7 +155,13 @@ public sealed class GroupModelTests
                 consumer.Owned.Clear();
                 var metadata = Encoding.UTF8.GetBytes(_random.Chance(0.1) ? "changed" : "same");
                 var request = Request(
-                    "g", consumer.Id, consumer.Instance, sessionMs: 5_000, rebalanceMs: 6_000, protocols: ("range", metadata));
+                    "g",
+                    consumer.Id,
+                    consumer.Instance,
+                    sessionMs: 5_000,
+                    rebalanceMs: 6_000,
+                    protocols: ("range", metadata)
+                );
                 consumer.Joining = _fixture.Join(request, version: (short)(_random.Chance(0.2) ? 5 : 9));
             }
             else if (_random.Chance(0.5))
@@ -166,8 +179,17 @@ public sealed class GroupModelTests
             foreach (var partition in consumer.Owned)
             {
                 _committed[partition]++;
-                var error = GetError(_fixture.CommitOffset(
-                    "g", "t", partition, _committed[partition], consumer.Id, consumer.Generation, instance: consumer.Instance));
+                var error = GetError(
+                    _fixture.CommitOffset(
+                        "g",
+                        "t",
+                        partition,
+                        _committed[partition],
+                        consumer.Id,
+                        consumer.Generation,
+                        instance: consumer.Instance
+                    )
+                );
                 if (error == ErrorCode.None)
                 {
                     Commits++;
@@ -226,7 +248,10 @@ public sealed class GroupModelTests
             consumer.Generation = joined.GenerationId;
             var request = new SyncGroupRequest
             {
-                GroupId = "g", GenerationId = joined.GenerationId, MemberId = joined.MemberId, GroupInstanceId = consumer.Instance,
+                GroupId = "g",
+                GenerationId = joined.GenerationId,
+                MemberId = joined.MemberId,
+                GroupInstanceId = consumer.Instance,
             };
             if (joined.Members.Count > 0 && !joined.SkipAssignment)
             {
@@ -234,10 +259,9 @@ public sealed class GroupModelTests
                 for (var i = 0; i < joined.Members.Count; i++)
                 {
                     var share = Enumerable.Range(0, Partitions).Where(p => p % joined.Members.Count == i).Select(p => (byte)p).ToArray();
-                    request.Assignments.Add(new SyncGroupRequest.SyncGroupRequestAssignment
-                    {
-                        MemberId = joined.Members[i].MemberId, Assignment = share,
-                    });
+                    request.Assignments.Add(
+                        new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = joined.Members[i].MemberId, Assignment = share }
+                    );
                 }
             }
 
@@ -269,7 +293,8 @@ public sealed class GroupModelTests
             // Each partition has at most one owner among the members whose commits the coordinator would accept.
             var owned = _consumers
                 .Where(c => c.Generation >= 0 && c.Syncing is null && c.Owned.Count > 0 && CanCommit(c))
-                .SelectMany(c => c.Owned).ToList();
+                .SelectMany(c => c.Owned)
+                .ToList();
             Assert.Equal(owned.Distinct().Count(), owned.Count);
             for (var partition = 0; partition < Partitions; partition++)
             {
@@ -282,8 +307,10 @@ public sealed class GroupModelTests
         {
             var described = _fixture.Describe("g");
             var group = _fixture.Coordinator.FindClassic("g")!;
-            return described.GroupState == "Stable" && group.Generation == consumer.Generation
-                && group.Find(consumer.Id) is { } member && member.InstanceId == consumer.Instance;
+            return described.GroupState == "Stable"
+                && group.Generation == consumer.Generation
+                && group.Find(consumer.Id) is { } member
+                && member.InstanceId == consumer.Instance;
         }
 
         private void AssertReplayMatches()

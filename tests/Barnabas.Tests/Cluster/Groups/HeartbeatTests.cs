@@ -11,10 +11,13 @@ namespace Barnabas.Tests.Cluster.Groups;
 /// <summary>Tests the rules that all kinds of heartbeat share, and the edge cases of consumer and share heartbeats.</summary>
 public sealed class HeartbeatTests
 {
-    private readonly GroupFixture _fixture = new(new GroupConfig
-    {
-        InitialRebalanceDelayMs = 0, Streams = new StreamsGroupConfig { InitialRebalanceDelayMs = 0 },
-    })
+    private readonly GroupFixture _fixture = new(
+        new GroupConfig
+        {
+            InitialRebalanceDelayMs = 0,
+            Streams = new StreamsGroupConfig { InitialRebalanceDelayMs = 0 },
+        }
+    )
     {
         Image = ConsumerFixture.Topics(("t", 2), ("u", 1), ("repartition", 2), ("changelog", 2)),
     };
@@ -72,12 +75,15 @@ public sealed class HeartbeatTests
 
         Assert.InRange(Measure(Settle(kind)), 0, alone + 600);
 
-        long Measure(int epoch) => Enumerable.Range(0, 5).Min(_ =>
-        {
-            var start = GC.GetAllocatedBytesForCurrentThread();
-            Send(kind, "a", epoch);
-            return GC.GetAllocatedBytesForCurrentThread() - start;
-        });
+        long Measure(int epoch) =>
+            Enumerable
+                .Range(0, 5)
+                .Min(_ =>
+                {
+                    var start = GC.GetAllocatedBytesForCurrentThread();
+                    Send(kind, "a", epoch);
+                    return GC.GetAllocatedBytesForCurrentThread() - start;
+                });
     }
 
     [Fact]
@@ -87,7 +93,15 @@ public sealed class HeartbeatTests
         var submitted = new List<object>();
         _fixture.Coordinator.Attach(submitted.Add);
         var response = _fixture.ConsumerHeartbeat(
-            new() { GroupId = "g", MemberId = "a", RebalanceTimeoutMs = 1, TopicPartitions = [], SubscribedTopicRegex = "(" });
+            new()
+            {
+                GroupId = "g",
+                MemberId = "a",
+                RebalanceTimeoutMs = 1,
+                TopicPartitions = [],
+                SubscribedTopicRegex = "(",
+            }
+        );
         Assert.Equal(ErrorCode.InvalidRegularExpression, response.ErrorCode);
         _fixture.Advance(60_000);
         Assert.DoesNotContain(submitted, operation => operation is ExpireSessionOperation);
@@ -109,7 +123,15 @@ public sealed class HeartbeatTests
     public void Vote_raises_the_epoch_only_if_it_changes_the_assignor(string assignor, int epoch)
     {
         Send("consumer", "a", 0);
-        _fixture.ConsumerHeartbeat(new() { GroupId = "g", MemberId = "a", MemberEpoch = 2, ServerAssignor = assignor });
+        _fixture.ConsumerHeartbeat(
+            new()
+            {
+                GroupId = "g",
+                MemberId = "a",
+                MemberEpoch = 2,
+                ServerAssignor = assignor,
+            }
+        );
         Assert.Equal(epoch, Group.Epoch);
     }
 
@@ -117,10 +139,26 @@ public sealed class HeartbeatTests
     public void New_pattern_keeps_the_target_until_it_is_resolved()
     {
         _fixture.ConsumerHeartbeat(
-            new() { GroupId = "g", MemberId = "a", RebalanceTimeoutMs = 5_000, TopicPartitions = [], SubscribedTopicRegex = "t" });
+            new()
+            {
+                GroupId = "g",
+                MemberId = "a",
+                RebalanceTimeoutMs = 5_000,
+                TopicPartitions = [],
+                SubscribedTopicRegex = "t",
+            }
+        );
         Assert.Equal("2 [t 0 1]", _fixture.ConsumerHeartbeat("g", "a", 1).Summarize("t"));
         _fixture.Advance(1_000);
-        _fixture.ConsumerHeartbeat(new() { GroupId = "g", MemberId = "a", MemberEpoch = 2, SubscribedTopicRegex = "t|u" });
+        _fixture.ConsumerHeartbeat(
+            new()
+            {
+                GroupId = "g",
+                MemberId = "a",
+                MemberEpoch = 2,
+                SubscribedTopicRegex = "t|u",
+            }
+        );
         Assert.Equal((3, 2, 2), (Group.Epoch, Group.TargetEpoch, ((ConsumerGroup)Group).GetTarget("a")!.Value.Length));
     }
 
@@ -171,21 +209,43 @@ public sealed class HeartbeatTests
         List<string>? topics = epoch == 0 ? ["t"] : null;
         return kind switch
         {
-            "consumer" => _fixture.Send<ConsumerGroupHeartbeatResponse>(reply => new ConsumerHeartbeatOperation(
-                new()
-                {
-                    GroupId = "g", MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics, RebalanceTimeoutMs = 5_000,
-                    TopicPartitions = epoch == 0 ? [] : null,
-                },
-                caller, reply)).Result.ErrorCode,
-            "share" => _fixture.Send<ShareGroupHeartbeatResponse>(reply => new ShareHeartbeatOperation(
-                new() { GroupId = "g", MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics },
-                caller, reply)).Result.ErrorCode,
-            _ => _fixture.Send<StreamsHeartbeatResult>(reply => new StreamsHeartbeatOperation(
-                epoch == 0
-                    ? StreamsFixture.CreateJoin(member, instance: instance)
-                    : StreamsFixture.CreateHeartbeat(member, epoch, instance: instance),
-                caller, reply)).Result.Response.ErrorCode,
+            "consumer" => _fixture
+                .Send<ConsumerGroupHeartbeatResponse>(reply => new ConsumerHeartbeatOperation(
+                    new()
+                    {
+                        GroupId = "g",
+                        MemberId = member,
+                        MemberEpoch = epoch,
+                        SubscribedTopicNames = topics,
+                        RebalanceTimeoutMs = 5_000,
+                        TopicPartitions = epoch == 0 ? [] : null,
+                    },
+                    caller,
+                    reply
+                ))
+                .Result.ErrorCode,
+            "share" => _fixture
+                .Send<ShareGroupHeartbeatResponse>(reply => new ShareHeartbeatOperation(
+                    new()
+                    {
+                        GroupId = "g",
+                        MemberId = member,
+                        MemberEpoch = epoch,
+                        SubscribedTopicNames = topics,
+                    },
+                    caller,
+                    reply
+                ))
+                .Result.ErrorCode,
+            _ => _fixture
+                .Send<StreamsHeartbeatResult>(reply => new StreamsHeartbeatOperation(
+                    epoch == 0
+                        ? StreamsFixture.CreateJoin(member, instance: instance)
+                        : StreamsFixture.CreateHeartbeat(member, epoch, instance: instance),
+                    caller,
+                    reply
+                ))
+                .Result.Response.ErrorCode,
         };
     }
 }

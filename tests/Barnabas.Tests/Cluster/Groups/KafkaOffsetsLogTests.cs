@@ -17,19 +17,28 @@ public sealed class KafkaOffsetsLogTests
     public void Groups_written_by_Kafka_are_loaded_and_usable()
     {
         var log = GroupFixture.NewLog();
-        ForEachRecord((record, header, type) => log.Records.Add(type is { } end
-            ? new GroupRecordCodec().ReadTransactionEnd(header.ProducerId, end == ControlRecordType.Commit)
-            : new GroupRecordCodec().Read(record, header) ?? Placeholder));
+        ForEachRecord(
+            (record, header, type) =>
+                log.Records.Add(
+                    type is { } end
+                        ? new GroupRecordCodec().ReadTransactionEnd(header.ProducerId, end == ControlRecordType.Commit)
+                        : new GroupRecordCodec().Read(record, header) ?? Placeholder
+                )
+        );
         Assert.Equal(27, log.EndOffset);
         log.HighWatermark = log.EndOffset;
         var fixture = new GroupFixture(log: log, wallMs: 1_795_260_000_000);
 
         Assert.Equal(
             [
-                "consumer52 consumer consumer Stable", "share13 share share Stable", "simple23 classic  Empty",
-                "static18 classic consumer Stable", "txn50 classic  Empty",
+                "consumer52 consumer consumer Stable",
+                "share13 share share Stable",
+                "simple23 classic  Empty",
+                "static18 classic consumer Stable",
+                "txn50 classic  Empty",
             ],
-            fixture.List().Select(g => $"{g.GroupId} {g.GroupType} {g.ProtocolType} {g.GroupState}"));
+            fixture.List().Select(g => $"{g.GroupId} {g.GroupType} {g.ProtocolType} {g.GroupState}")
+        );
         var described = fixture.Describe("static18");
         var member = Assert.Single(described.Members);
         Assert.Equal(("range", "i1"), (described.ProtocolData, member.GroupInstanceId));
@@ -47,27 +56,29 @@ public sealed class KafkaOffsetsLogTests
     public void Records_are_rewritten_byte_for_byte_as_Kafka_wrote_them()
     {
         var compared = 0;
-        ForEachRecord((record, header, type) =>
-        {
-            var codec = new GroupRecordCodec();
-            var known = type is null && !header.IsTransactional ? codec.Read(record, header) : null;
-            if (known is not (OffsetRecord or GroupMetadataRecord or MembershipRecord))
+        ForEachRecord(
+            (record, header, type) =>
             {
-                return;
-            }
+                var codec = new GroupRecordCodec();
+                var known = type is null && !header.IsTransactional ? codec.Read(record, header) : null;
+                if (known is not (OffsetRecord or GroupMetadataRecord or MembershipRecord))
+                {
+                    return;
+                }
 
-            using var bytes = new ByteWriter();
-            using var batch = new RecordBatchBuilder(bytes);
-            batch.Begin(new BatchOptions());
-            codec.Write(known, 0, batch);
-            batch.End();
-            Assert.True(RecordBatchHeader.TryRead(bytes.Written, out var written));
-            var reader = new RecordReader(bytes.Written, written);
-            Assert.True(reader.TryRead(out var rewritten));
-            Assert.Equal(Hex(record.Key), Hex(rewritten.Key));
-            Assert.Equal(Hex(record.Value), Hex(rewritten.Value));
-            compared++;
-        });
+                using var bytes = new ByteWriter();
+                using var batch = new RecordBatchBuilder(bytes);
+                batch.Begin(new BatchOptions());
+                codec.Write(known, 0, batch);
+                batch.End();
+                Assert.True(RecordBatchHeader.TryRead(bytes.Written, out var written));
+                var reader = new RecordReader(bytes.Written, written);
+                Assert.True(reader.TryRead(out var rewritten));
+                Assert.Equal(Hex(record.Key), Hex(rewritten.Key));
+                Assert.Equal(Hex(record.Value), Hex(rewritten.Value));
+                compared++;
+            }
+        );
         Assert.Equal(16, compared);
     }
 
@@ -78,7 +89,7 @@ public sealed class KafkaOffsetsLogTests
         using var stream = typeof(KafkaOffsetsLogTests).Assembly.GetManifestResourceStream("kafka-4.3.1.offsets.log")!;
         var log = new byte[stream.Length];
         stream.ReadExactly(log);
-        for (var at = 0; at < log.Length;)
+        for (var at = 0; at < log.Length; )
         {
             Assert.True(RecordBatchHeader.TryRead(log.AsSpan(at), out var header));
             var reader = new RecordReader(log.AsSpan(at, (int)header.SizeBytes), header);

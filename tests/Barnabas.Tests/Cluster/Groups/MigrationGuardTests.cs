@@ -20,7 +20,9 @@ public sealed class MigrationGuardTests
     public void Group_with_unparsable_subscriptions_is_not_upgraded(string type, bool isGarbage)
     {
         var (m, _) = _fixture.CreateStableGroup(
-            "g", GroupFixture.Request("g", type: type, protocols: ("range", isGarbage ? [0xFF] : GroupFixture.Topics("a"))));
+            "g",
+            GroupFixture.Request("g", type: type, protocols: ("range", isGarbage ? [0xFF] : GroupFixture.Topics("a")))
+        );
         Assert.StartsWith("GroupIdNotFound", _fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", m, 1));
     }
@@ -30,7 +32,9 @@ public sealed class MigrationGuardTests
     {
         var config = new GroupConfig
         {
-            InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, Consumer = new ConsumerGroupConfig { MaxGroupSize = 1 },
+            InitialRebalanceDelayMs = 0,
+            MinSessionTimeoutMs = 1_000,
+            Consumer = new ConsumerGroupConfig { MaxGroupSize = 1 },
         };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };
         fixture.CreateStableGroup("one");
@@ -67,7 +71,11 @@ public sealed class MigrationGuardTests
         {
             _fixture.Advance(5_000);
             _fixture.ConsumerHeartbeat(
-                "g", "c1", _fixture.DescribeConsumerGroup("g").Members.Single(m => m.MemberId == "c1").MemberEpoch, null);
+                "g",
+                "c1",
+                _fixture.DescribeConsumerGroup("g").Members.Single(m => m.MemberId == "c1").MemberEpoch,
+                null
+            );
         }
 
         Assert.All(_fixture.List().Where(group => group.GroupId == "g"), group => Assert.Equal("consumer", group.GroupType));
@@ -202,8 +210,7 @@ public sealed class MigrationGuardTests
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Join(Subscribe("g", "c1", instance: "i1")).Result.ErrorCode);
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Join(Subscribe("g", "c1", instance: "i2")).Result.ErrorCode);
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Leave("g", ("c1", "i1")).Members[0].ErrorCode);
-        Assert.Equal(
-            ErrorCode.InconsistentGroupProtocol, _fixture.Join(Subscribe("g", "x", protocol: "other")).Result.ErrorCode);
+        Assert.Equal(ErrorCode.InconsistentGroupProtocol, _fixture.Join(Subscribe("g", "x", protocol: "other")).Result.ErrorCode);
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(m, epoch, "connect", "range"));
         Assert.Equal(ErrorCode.InconsistentGroupProtocol, Sync(m, epoch, "consumer", "other"));
         Assert.Equal(ErrorCode.None, Sync(m, epoch, "consumer", "range"));
@@ -271,7 +278,12 @@ public sealed class MigrationGuardTests
         Subscribe(group, member, null, "range", owned);
 
     private static JoinGroupRequest Subscribe(
-        string group, string member, string? instance = null, string protocol = "range", int[]? owned = null)
+        string group,
+        string member,
+        string? instance = null,
+        string protocol = "range",
+        int[]? owned = null
+    )
     {
         using var writer = new ByteWriter();
         writer.WriteInt16(3);

@@ -31,8 +31,10 @@ public sealed class MigrationTests
         Assert.Equal(3, _fixture.Join(Subscribe(m, generation: 3)).Result.GenerationId);
         Assert.Equal("a 2 3", Sync(m, 3));
         Assert.Equal(ErrorCode.None, _fixture.Heartbeat("g", m, 3));
-        Assert.Equal([(sbyte)1, (sbyte)0],
-            _fixture.DescribeConsumerGroup("g").Members.OrderByDescending(x => x.MemberType).Select(x => x.MemberType));
+        Assert.Equal(
+            [(sbyte)1, (sbyte)0],
+            _fixture.DescribeConsumerGroup("g").Members.OrderByDescending(x => x.MemberType).Select(x => x.MemberType)
+        );
         Assert.Equal(ErrorCode.None, GroupFixture.GetError(_fixture.CommitOffset("g", "a", 2, 5, m, 3)));
         Assert.Equal(ErrorCode.IllegalGeneration, GroupFixture.GetError(_fixture.CommitOffset("g", "a", 2, 5, m, 2)));
         Assert.Equal(ErrorCode.IllegalGeneration, _fixture.Heartbeat("g", m, 2));
@@ -62,8 +64,14 @@ public sealed class MigrationTests
     {
         var m = CreateClassicGroup();
         Assert.Equal("2 []", _fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
-        Assert.Equal((2, 2, 2), (_fixture.DescribeConsumerGroup("g").GroupEpoch, _fixture.DescribeConsumerGroup("g").AssignmentEpoch,
-            _fixture.DescribeConsumerGroup("g").Members.Count));
+        Assert.Equal(
+            (2, 2, 2),
+            (
+                _fixture.DescribeConsumerGroup("g").GroupEpoch,
+                _fixture.DescribeConsumerGroup("g").AssignmentEpoch,
+                _fixture.DescribeConsumerGroup("g").Members.Count
+            )
+        );
         Assert.Equal(ErrorCode.RebalanceInProgress, _fixture.Heartbeat("g", m, 1));
         Assert.Equal(1, _fixture.Join(Subscribe(m, generation: 1, 0, 1, 2, 3)).Result.GenerationId);
         Assert.Equal("a 0 1", Sync(m, 1));
@@ -86,8 +94,11 @@ public sealed class MigrationTests
         _fixture.Join(Subscribe(""), version: 3);
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
         Assert.Equal("2 []", _fixture.JoinConsumerGroup("g", "c1", "a").Summarize());
-        var owned = _fixture.DescribeConsumerGroup("g").Members.Single(
-            member => member.MemberId == m).Assignment.TopicPartitions.Single().Partitions;
+        var owned = _fixture
+            .DescribeConsumerGroup("g")
+            .Members.Single(member => member.MemberId == m)
+            .Assignment.TopicPartitions.Single()
+            .Partitions;
         Assert.Equal([0, 1, 2, 3], owned.Order());
         Assert.Equal("2", _fixture.ConsumerHeartbeat("g", "c1", 2, null).Summarize());
     }
@@ -110,7 +121,8 @@ public sealed class MigrationTests
     {
         var config = new GroupConfig
         {
-            InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000,
+            InitialRebalanceDelayMs = 0,
+            MinSessionTimeoutMs = 1_000,
             Consumer = new ConsumerGroupConfig { AllowsUpgrade = false, AllowsDowngrade = false },
         };
         var fixture = new GroupFixture(config) { Image = _fixture.Image };

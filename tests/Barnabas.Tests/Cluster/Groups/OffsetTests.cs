@@ -212,10 +212,15 @@ public sealed class OffsetTests
     public void Transactional_offsets_take_effect_at_commit()
     {
         var log = GroupFixture.NewLog();
-        log.Records.AddRange(
-        [
-            Offset("g", 0, 1), Offset("g", 0, 2, producer: 8), Offset("g", 1, 3, producer: 8), Offset("g", 2, 4, producer: 9),
-            Offset("g", 1, 5), new TransactionEndRecord(9, false), Offset("h", 0, 6, producer: 7), Offset("g", 3, 7, producer: 7),
+        log.Records.AddRange([
+            Offset("g", 0, 1),
+            Offset("g", 0, 2, producer: 8),
+            Offset("g", 1, 3, producer: 8),
+            Offset("g", 2, 4, producer: 9),
+            Offset("g", 1, 5),
+            new TransactionEndRecord(9, false),
+            Offset("h", 0, 6, producer: 7),
+            Offset("g", 3, 7, producer: 7),
             new TransactionEndRecord(8, true),
         ]);
         log.HighWatermark = log.EndOffset;

@@ -48,9 +48,13 @@ public sealed class ReplacedCoordinatorTests : IDisposable
         var replica = _fixture.Find()!;
         var coordinator = new GroupCoordinator(new GroupConfig(), replica.Shard.Loop, new Randomness(1));
         var stateMachine = new PartitionStateMachine<GroupCoordinator, GroupRecord>(
-            replica, coordinator, new GroupRecordCodec(),
+            replica,
+            coordinator,
+            new GroupRecordCodec(),
             new StateMachineErrors(ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable),
-            new Loop("loads", _fixture.Host, _fixture.Host), _fixture.Reports.Add);
+            new Loop("loads", _fixture.Host, _fixture.Host),
+            _fixture.Reports.Add
+        );
         coordinator.Attach(operation => stateMachine.Host.Submit(operation, _fixture.Host.WallMs));
         MovesFixture.OnShard(replica, () => replica.Attach(stateMachine));
         _fixture.Pump();

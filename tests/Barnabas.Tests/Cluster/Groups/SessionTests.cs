@@ -109,7 +109,10 @@ public sealed class SessionTests
     {
         var (a, b) = _fixture.CreateTwoMemberGroup();
         var fixture = new GroupFixture(
-            new GroupConfig { MinSessionTimeoutMs = 1_000, MaxGroupSize = 1 }, _fixture.Log, wallMs: _fixture.WallMs);
+            new GroupConfig { MinSessionTimeoutMs = 1_000, MaxGroupSize = 1 },
+            _fixture.Log,
+            wallMs: _fixture.WallMs
+        );
         Assert.Equal("PreparingRebalance", fixture.Describe("g").GroupState);
         var first = fixture.Join(Request("g", a));
         Assert.False(first.HasValue);
@@ -121,7 +124,14 @@ public sealed class SessionTests
     [Fact]
     public void Rejected_pending_member_no_longer_delays_the_join()
     {
-        var fixture = new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, MinSessionTimeoutMs = 1_000, MaxGroupSize = 2 });
+        var fixture = new GroupFixture(
+            new GroupConfig
+            {
+                InitialRebalanceDelayMs = 0,
+                MinSessionTimeoutMs = 1_000,
+                MaxGroupSize = 2,
+            }
+        );
         var (a, _) = fixture.CreateStableGroup("g");
         var pending = fixture.Join(Request("g")).Result.MemberId;
         fixture.Join(Request("g"), version: 3);

@@ -12,12 +12,19 @@ namespace Barnabas.Tests.Cluster.Groups;
 internal static class ShareFixture
 {
     public static ShareGroupHeartbeatResponse ShareHeartbeat(this GroupFixture fixture, string member, int epoch, params string[] topics) =>
-        fixture.Send<ShareGroupHeartbeatResponse>(reply => new ShareHeartbeatOperation(
-            new ShareGroupHeartbeatRequest
-            {
-                GroupId = "g", MemberId = member, MemberEpoch = epoch, SubscribedTopicNames = topics.Length == 0 ? null : [.. topics],
-            },
-            new GroupCaller("cl", "/127.0.0.1", 1), reply)).Result;
+        fixture
+            .Send<ShareGroupHeartbeatResponse>(reply => new ShareHeartbeatOperation(
+                new ShareGroupHeartbeatRequest
+                {
+                    GroupId = "g",
+                    MemberId = member,
+                    MemberEpoch = epoch,
+                    SubscribedTopicNames = topics.Length == 0 ? null : [.. topics],
+                },
+                new GroupCaller("cl", "/127.0.0.1", 1),
+                reply
+            ))
+            .Result;
 
     public static Awaited<AlterShareGroupOffsetsResponse> AlterShareOffsets(this GroupFixture fixture, string topic, params long[] offsets)
     {
@@ -32,7 +39,9 @@ internal static class ShareFixture
 
     public static Awaited<DeleteShareGroupOffsetsResponse> DeleteShareOffsets(this GroupFixture fixture, string topic) =>
         fixture.Send<DeleteShareGroupOffsetsResponse>(reply => new DeleteShareOffsetsOperation(
-            new DeleteShareGroupOffsetsRequest { GroupId = "g", Topics = [new() { TopicName = topic }] }, reply));
+            new DeleteShareGroupOffsetsRequest { GroupId = "g", Topics = [new() { TopicName = topic }] },
+            reply
+        ));
 
     /// <summary>
     /// Responds to the pending share state requests, and returns them as "PARTITION@STATE-EPOCH:START-OFFSET" or "delete PARTITION".
@@ -42,9 +51,16 @@ internal static class ShareFixture
         var pending = fixture.ShareStateRequests.ToList();
         fixture.ShareStateRequests.Clear();
         fixture.Run(() => pending.ForEach(each => each.Done(new ShareStateResult(getError?.Invoke(each.Request) ?? ErrorCode.None))));
-        return string.Join(' ', pending.Select(each => each.Request).Select(each => each.Api == ApiKey.DeleteShareGroupState
-            ? $"delete {each.Key.Partition}"
-            : $"{each.Key.Partition}@{each.StateEpoch}:{each.StartOffset}"));
+        return string.Join(
+            ' ',
+            pending
+                .Select(each => each.Request)
+                .Select(each =>
+                    each.Api == ApiKey.DeleteShareGroupState
+                        ? $"delete {each.Key.Partition}"
+                        : $"{each.Key.Partition}@{each.StateEpoch}:{each.StartOffset}"
+                )
+        );
     }
 
     /// <summary>Formats the response as its error, or as its epoch and any assigned partitions.</summary>
@@ -58,7 +74,12 @@ internal static class ShareFixture
     {
         var start = fixture.Log.Records.Count;
         action();
-        return string.Join(' ', fixture.Log.Records.Skip(start).OfType<MembershipRecord>()
-            .Select(record => record.Value is null ? -(int)record.Type : (int)record.Type));
+        return string.Join(
+            ' ',
+            fixture
+                .Log.Records.Skip(start)
+                .OfType<MembershipRecord>()
+                .Select(record => record.Value is null ? -(int)record.Type : (int)record.Type)
+        );
     }
 }

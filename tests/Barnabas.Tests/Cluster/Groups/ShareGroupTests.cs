@@ -174,7 +174,8 @@ public sealed class ShareGroupTests
         Assert.Equal("0@1:7 1@1:8", _fixture.CompleteShareState(each => each.Key.Partition == 1 ? ErrorCode.FencedStateEpoch : 0));
         Assert.Equal(
             [ErrorCode.None, ErrorCode.FencedStateEpoch, ErrorCode.UnknownTopicOrPartition],
-            altered.Result.Responses[0].Partitions.Select(partition => partition.ErrorCode));
+            altered.Result.Responses[0].Partitions.Select(partition => partition.ErrorCode)
+        );
 
         // The offset that was set must not be overwritten by the first member's initialization.
         Assert.Equal("2 [0]", Heartbeat("a", 0, "t"));

@@ -9,7 +9,8 @@ namespace Barnabas.Tests.Cluster.Groups;
 /// <summary>Tests the balance and stickiness of the share group assignor.</summary>
 public sealed class SimpleAssignorTests
 {
-    private static readonly Uuid First = new(1, 1), Second = new(1, 2);
+    private static readonly Uuid First = new(1, 1),
+        Second = new(1, 2);
 
     [Fact]
     public void Assignment_stays_balanced_and_stable_while_members_come_and_go()
@@ -38,7 +39,14 @@ public sealed class SimpleAssignorTests
     public void New_member_takes_only_its_share()
     {
         var partitions = Partitions(First, 12);
-        var before = Assign([[], [], []], partitions);
+        var before = Assign(
+            [
+                [],
+                [],
+                [],
+            ],
+            partitions
+        );
         var after = Assign([.. before, []], partitions);
         Assert.All(Enumerable.Range(0, 3), member => Assert.Subset(before[member].ToHashSet(), after[member].ToHashSet()));
     }
@@ -56,6 +64,7 @@ public sealed class SimpleAssignorTests
         [.. Enumerable.Range(0, count).Select(index => new TopicIdPartition(topic, index))];
 
     private static List<ImmutableArray<TopicIdPartition>> Assign(
-        List<ImmutableArray<TopicIdPartition>> current, List<TopicIdPartition> partitions) =>
-        [.. SimpleAssignor.Assign(current.ConvertAll(each => new AssignedMember("", null, null, [First], each)), partitions)];
+        List<ImmutableArray<TopicIdPartition>> current,
+        List<TopicIdPartition> partitions
+    ) => [.. SimpleAssignor.Assign(current.ConvertAll(each => new AssignedMember("", null, null, [First], each)), partitions)];
 }

@@ -26,7 +26,9 @@ public sealed class StaticMemberTests
         var rejoined = _fixture.Join(Request("g", instance: "i1")).Result;
         Assert.NotEqual(a, rejoined.MemberId);
         Assert.Equal(
-            (2, true, rejoined.MemberId, 2), (rejoined.GenerationId, rejoined.SkipAssignment, rejoined.Leader, rejoined.Members.Count));
+            (2, true, rejoined.MemberId, 2),
+            (rejoined.GenerationId, rejoined.SkipAssignment, rejoined.Leader, rejoined.Members.Count)
+        );
         Assert.Equal("Stable", _fixture.Describe("g").GroupState);
         Assert.Equal(ErrorCode.FencedInstanceId, _fixture.Heartbeat("g", a, 2, "i1"));
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Heartbeat("g", a, 2));
@@ -135,7 +137,8 @@ public sealed class StaticMemberTests
         var left = _fixture.Leave("g", ("", "i2"), ("", "i9"), ("bad", "i1"), (a, "i9"));
         Assert.Equal(
             [ErrorCode.None, ErrorCode.UnknownMemberId, ErrorCode.FencedInstanceId, ErrorCode.UnknownMemberId],
-            left.Members.Select(m => m.ErrorCode));
+            left.Members.Select(m => m.ErrorCode)
+        );
         Assert.Equal(ErrorCode.UnknownMemberId, _fixture.Heartbeat("g", b, 2, "i2"));
         Assert.Equal("PreparingRebalance", _fixture.Describe("g").GroupState);
         Assert.Equal(ErrorCode.None, _fixture.Leave("g", ("", "i1")).Members[0].ErrorCode);

@@ -7,7 +7,11 @@ namespace Barnabas.Tests.Cluster.Groups;
 /// <summary>Tests static members that restart with either protocol, in a consumer group of at most two members.</summary>
 public sealed class StaticMigrationTests
 {
-    private static readonly GroupConfig Config = new() { InitialRebalanceDelayMs = 0, Consumer = new() { MaxGroupSize = 2 } };
+    private static readonly GroupConfig Config = new()
+    {
+        InitialRebalanceDelayMs = 0,
+        Consumer = new() { MaxGroupSize = 2 },
+    };
 
     private GroupFixture _fixture = new(Config) { Image = ConsumerFixture.Topics(("t", 2)) };
 
@@ -74,9 +78,19 @@ public sealed class StaticMigrationTests
         return sync.MemberId;
     }
 
-    private string Send(string member, int epoch) => _fixture.ConsumerHeartbeat(new()
-    {
-        GroupId = "g", MemberId = member, MemberEpoch = epoch, InstanceId = "i", RebalanceTimeoutMs = 5_000, TopicPartitions = [],
-        SubscribedTopicNames = ["t"],
-    }).Summarize("t");
+    private string Send(string member, int epoch) =>
+        _fixture
+            .ConsumerHeartbeat(
+                new()
+                {
+                    GroupId = "g",
+                    MemberId = member,
+                    MemberEpoch = epoch,
+                    InstanceId = "i",
+                    RebalanceTimeoutMs = 5_000,
+                    TopicPartitions = [],
+                    SubscribedTopicNames = ["t"],
+                }
+            )
+            .Summarize("t");
 }

@@ -135,19 +135,25 @@ public sealed class StreamsGroupTests
 
     private static GroupFixture Create(int delayMs = 0, int standbys = 0, GroupFixture? log = null)
     {
-        var streams = new StreamsGroupConfig { InitialRebalanceDelayMs = delayMs, StandbyReplicas = standbys, AssignmentIntervalMs = 0 };
+        var streams = new StreamsGroupConfig
+        {
+            InitialRebalanceDelayMs = delayMs,
+            StandbyReplicas = standbys,
+            AssignmentIntervalMs = 0,
+        };
         return new GroupFixture(new GroupConfig { InitialRebalanceDelayMs = 0, Streams = streams }, log?.Log)
         {
             Image = ConsumerFixture.Topics(("t", 2), ("repartition", 2), ("changelog", 2)),
         };
     }
 
-    private static (object Key, bool IsTombstone) Classify(GroupRecord record) => record switch
-    {
-        MembershipRecord each => (each with { Value = null }, each.Value is null),
-        GroupMetadataRecord each => (each with { Value = null }, each.Value is null),
-        _ => ((OffsetRecord)record with { Value = null }, false),
-    };
+    private static (object Key, bool IsTombstone) Classify(GroupRecord record) =>
+        record switch
+        {
+            MembershipRecord each => (each with { Value = null }, each.Value is null),
+            GroupMetadataRecord each => (each with { Value = null }, each.Value is null),
+            _ => ((OffsetRecord)record with { Value = null }, false),
+        };
 
     // Compaction cleans a prefix of the log, and later also removes that prefix's tombstones.
     private void AssertEveryCompactionLoads(string expected)
@@ -158,8 +164,16 @@ public sealed class StreamsGroupTests
             foreach (var keepsTombstones in new[] { true, false })
             {
                 var log = GroupFixture.NewLog();
-                log.Records.AddRange(records.Where((record, at) => at >= cleaned || ((keepsTombstones || !Classify(record).IsTombstone)
-                    && records.FindLastIndex(cleaned - 1, other => Classify(other).Key.Equals(Classify(record).Key)) == at)));
+                log.Records.AddRange(
+                    records.Where(
+                        (record, at) =>
+                            at >= cleaned
+                            || (
+                                (keepsTombstones || !Classify(record).IsTombstone)
+                                && records.FindLastIndex(cleaned - 1, other => Classify(other).Key.Equals(Classify(record).Key)) == at
+                            )
+                    )
+                );
                 var loaded = new GroupFixture(log: log);
                 Assert.Equal([expected], loaded.List().Select(group => $"{group.GroupType} {group.GroupState}"));
                 Assert.Equal(5, loaded.Fetch("g", "t", 0).CommittedOffset);

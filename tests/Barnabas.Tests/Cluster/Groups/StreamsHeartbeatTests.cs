@@ -10,10 +10,17 @@ namespace Barnabas.Tests.Cluster.Groups;
 /// <summary>Tests the errors, epochs and soft state of streams heartbeats, in a group of at most two members.</summary>
 public sealed class StreamsHeartbeatTests
 {
-    private readonly GroupFixture _fixture = new(new GroupConfig
-    {
-        Streams = new StreamsGroupConfig { InitialRebalanceDelayMs = 0, AssignmentIntervalMs = 0, MaxGroupSize = 2 },
-    })
+    private readonly GroupFixture _fixture = new(
+        new GroupConfig
+        {
+            Streams = new StreamsGroupConfig
+            {
+                InitialRebalanceDelayMs = 0,
+                AssignmentIntervalMs = 0,
+                MaxGroupSize = 2,
+            },
+        }
+    )
     {
         Image = ConsumerFixture.Topics(("t", 1), ("repartition", 1), ("changelog", 1)),
     };
@@ -124,8 +131,11 @@ public sealed class StreamsHeartbeatTests
     }
 
     private static void AddSoftState(StreamsGroupHeartbeatRequest request) =>
-        (request.TaskOffsets, request.ShutdownApplication, request.UserEndpoint) =
-            ([new() { SubtopologyId = "0", Offset = 5 }], true, new() { Host = "a", Port = 1 });
+        (request.TaskOffsets, request.ShutdownApplication, request.UserEndpoint) = (
+            [new() { SubtopologyId = "0", Offset = 5 }],
+            true,
+            new() { Host = "a", Port = 1 }
+        );
 
     private void Replay(MembershipRecordType type, IMessage? value) =>
         StreamsGroup.Replay(_fixture.Coordinator, new MembershipRecord(type, "g", null, value));

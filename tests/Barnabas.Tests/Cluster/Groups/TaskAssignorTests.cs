@@ -19,13 +19,26 @@ public sealed class TaskAssignorTests
     [InlineData(2, 1, "0 1||", "0 s1|1|s0")]
     public void Task_goes_to_the_member_with_the_best_state(int tasks, int replicas, string before, string expected)
     {
-        var members = before.Split('|').Select(text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries)).Select(
-            (words, index) => new TaskCandidate(
-                $"{index}",
-                [.. words.Where(word => word.Length < 3)
-                    .Select(word => new StreamsTask(new("0", word[^1] - '0'), word[0] == 's' ? TaskRole.Standby : TaskRole.Active))],
-                words.Where(word => word.Length == 3).Select(word => (new TaskId("0", word[0] - '0'), (long)(word[2] - '0')))));
-        var targets = TaskAssignor.Assign([.. members], [new("0", tasks, true)], replicas)
+        var members = before
+            .Split('|')
+            .Select(text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Select(
+                (words, index) =>
+                    new TaskCandidate(
+                        $"{index}",
+                        [
+                            .. words
+                                .Where(word => word.Length < 3)
+                                .Select(word => new StreamsTask(
+                                    new("0", word[^1] - '0'),
+                                    word[0] == 's' ? TaskRole.Standby : TaskRole.Active
+                                )),
+                        ],
+                        words.Where(word => word.Length == 3).Select(word => (new TaskId("0", word[0] - '0'), (long)(word[2] - '0')))
+                    )
+            );
+        var targets = TaskAssignor
+            .Assign([.. members], [new("0", tasks, true)], replicas)
             .Select(target => string.Join(' ', target.Select(task => $"{(task.Role == TaskRole.Active ? "" : "s")}{task.Id.Partition}")));
         Assert.Equal(expected, string.Join('|', targets));
     }
@@ -53,7 +66,9 @@ public sealed class TaskAssignorTests
             var random = new Random(seed);
             List<TaskCandidate> members = [];
             SubtopologyTasks[] subtopologies =
-                [.. Enumerable.Range(0, random.Next(5)).Select(id => new SubtopologyTasks($"{id}", random.Next(12), random.Next(3) > 0))];
+            [
+                .. Enumerable.Range(0, random.Next(5)).Select(id => new SubtopologyTasks($"{id}", random.Next(12), random.Next(3) > 0)),
+            ];
             for (var step = 0; step < 12; step++)
             {
                 members.RemoveAll(_ => random.Next(10) == 0);
@@ -65,7 +80,8 @@ public sealed class TaskAssignorTests
                 AssertNoStandbyMoveImprovesTheBalance(members);
                 Assert.True(
                     TaskAssignor.Assign(members, subtopologies, replicas).Zip(targets).All(each => each.First.SequenceEqual(each.Second)),
-                    $"Tasks moved without a cause in step {step} of seed {seed}.");
+                    $"Tasks moved without a cause in step {step} of seed {seed}."
+                );
             }
         }
     }
@@ -90,7 +106,8 @@ public sealed class TaskAssignorTests
     private static void AssertValid(List<TaskCandidate> members, SubtopologyTasks[] subtopologies, int replicas)
     {
         var processes = members.ToLookup(member => member.ProcessId);
-        var holders = members.SelectMany(member => member.Previous, (member, task) => (member.ProcessId, task.Id, task.Role))
+        var holders = members
+            .SelectMany(member => member.Previous, (member, task) => (member.ProcessId, task.Id, task.Role))
             .ToLookup(each => each.Id);
         Assert.Equal(subtopologies.Sum(each => each.Count), holders.Count);
         foreach (var (id, count, isStateful) in subtopologies)
@@ -112,12 +129,18 @@ public sealed class TaskAssignorTests
         }
     }
 
-    private static void AssertNoStandbyMoveImprovesTheBalance(List<TaskCandidate> members) => Assert.Empty(
-        from donor in members
-        from receiver in members
-        where receiver.Previous.Length <= donor.Previous.Length - 2
-        from task in donor.Previous
-        where task.Role == TaskRole.Standby && (donor.ProcessId == receiver.ProcessId
-            || !members.Exists(other => other.ProcessId == receiver.ProcessId && other.Previous.Any(held => held.Id == task.Id)))
-        select task);
+    private static void AssertNoStandbyMoveImprovesTheBalance(List<TaskCandidate> members) =>
+        Assert.Empty(
+            from donor in members
+            from receiver in members
+            where receiver.Previous.Length <= donor.Previous.Length - 2
+            from task in donor.Previous
+            where
+                task.Role == TaskRole.Standby
+                && (
+                    donor.ProcessId == receiver.ProcessId
+                    || !members.Exists(other => other.ProcessId == receiver.ProcessId && other.Previous.Any(held => held.Id == task.Id))
+                )
+            select task
+        );
 }

@@ -38,10 +38,31 @@ public sealed class TopicHashTests
     public void Topic_hash_matches_Kafka()
     {
         Assert.Equal(6053656500418830819, Hash([]));
-        Assert.Equal(-8586645404015546104, Hash([[]]));
-        Assert.Equal(-5044369481761143819, Hash([["r0"]]));
-        Assert.Equal(3820264013872518484, Hash([["r0", "r1"]]));
-        Assert.Equal(-5132563227326358211, Hash([["r0", "r1"], ["rack2"]]));
+        Assert.Equal(
+            -8586645404015546104,
+            Hash([
+                [],
+            ])
+        );
+        Assert.Equal(
+            -5044369481761143819,
+            Hash([
+                ["r0"],
+            ])
+        );
+        Assert.Equal(
+            3820264013872518484,
+            Hash([
+                ["r0", "r1"],
+            ])
+        );
+        Assert.Equal(
+            -5132563227326358211,
+            Hash([
+                ["r0", "r1"],
+                ["rack2"],
+            ])
+        );
     }
 
     [Fact]
@@ -49,10 +70,18 @@ public sealed class TopicHashTests
     {
         var image = MetadataImage.Empty with
         {
-            Brokers = MetadataImage.Empty.Brokers.Set(1, new BrokerImage
-            {
-                Id = 1, Epoch = 1, IncarnationId = Uuid.Zero, Endpoints = [], Features = [], Rack = "r0",
-            }),
+            Brokers = MetadataImage.Empty.Brokers.Set(
+                1,
+                new BrokerImage
+                {
+                    Id = 1,
+                    Epoch = 1,
+                    IncarnationId = Uuid.Zero,
+                    Endpoints = [],
+                    Features = [],
+                    Rack = "r0",
+                }
+            ),
         };
         Assert.Equal(-3075099068895371508, TopicHash.HashGroup([Topic(4)], image));
         Assert.Equal(0, TopicHash.HashGroup([], image));
@@ -60,8 +89,22 @@ public sealed class TopicHashTests
 
     private static long Hash(string[][] racks) => TopicHash.HashTopic(Topic(racks.Length), partition => racks[partition]);
 
-    private static TopicImage Topic(int partitions) => new("a", Id, [.. Enumerable.Range(0, partitions).Select(_ => new PartitionImage
-    {
-        Replicas = [1], Directories = [Uuid.Zero], Isr = [1], Leader = 1, LeaderEpoch = 0, PartitionEpoch = 0,
-    })]);
+    private static TopicImage Topic(int partitions) =>
+        new(
+            "a",
+            Id,
+            [
+                .. Enumerable
+                    .Range(0, partitions)
+                    .Select(_ => new PartitionImage
+                    {
+                        Replicas = [1],
+                        Directories = [Uuid.Zero],
+                        Isr = [1],
+                        Leader = 1,
+                        LeaderEpoch = 0,
+                        PartitionEpoch = 0,
+                    }),
+            ]
+        );
 }

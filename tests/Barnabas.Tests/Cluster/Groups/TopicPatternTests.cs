@@ -138,11 +138,17 @@ public sealed class TopicPatternTests
         var generated = Enumerable.Range(0, 20_000).Select(_ => PatternGenerator.Create(random));
         string[] patterns = [.. generated.Concat(PatternGenerator.ListCounts()).Concat(PatternGenerator.ListEscapes()).Distinct()];
         File.WriteAllLines(folder.At("patterns"), patterns);
-        using var java = Programs.Start("java",
-        [
-            "-cp", ApacheKafka.ClassPath, Checkout.At("tests/kafka/PatternOracle.java"), folder.At("patterns"), folder.At("results"),
-            string.Join(' ', PatternGenerator.Names),
-        ]);
+        using var java = Programs.Start(
+            "java",
+            [
+                "-cp",
+                ApacheKafka.ClassPath,
+                Checkout.At("tests/kafka/PatternOracle.java"),
+                folder.At("patterns"),
+                folder.At("results"),
+                string.Join(' ', PatternGenerator.Names),
+            ]
+        );
         java.WaitForExit();
         var expected = File.ReadAllLines(folder.At("results"));
         Assert.Equal(patterns.Zip(expected), patterns.Select(pattern => (pattern, Describe(pattern))));
@@ -172,8 +178,8 @@ public sealed class TopicPatternTests
     }
 
     [Fact]
-    public void Non_ASCII_characters_match_as_literals_and_wildcards() => Assert.Equal(
-        "é é😀 x", string.Join(' ', TopicPattern.Compile(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
+    public void Non_ASCII_characters_match_as_literals_and_wildcards() =>
+        Assert.Equal("é é😀 x", string.Join(' ', TopicPattern.Compile(@"é.+|[^y]{1}|\x{D800}").Match(["é", "é😀", "x", "y", "àx"])));
 
     [Theory, InlineData(0xD800), InlineData(0xDFFF)]
     public void Escaped_lone_surrogate_is_the_replacement_character(int surrogate)
@@ -196,13 +202,14 @@ public sealed class TopicPatternTests
         Assert.Null(TopicPattern.Validate(new string('a', 10_000)));
     }
 
-    private static string Expression(Random random, int depth) => depth == 0
-        ? new[] { "a", "b", ".", "[^a]", "[a_]", @"\w", @"\b", @"\B", "^", "$", "" }[random.Next(11)]
-        : random.Next(5) switch
-        {
-            0 => $"{Expression(random, depth - 1)}|{Expression(random, depth - 1)}",
-            1 => $"(?:{Expression(random, depth - 1)}){new[] { "*", "+", "?", "{2}", "{1,3}", "{0,2}", "{2,}" }[random.Next(7)]}",
-            2 => $"({Expression(random, depth - 1)})",
-            _ => Expression(random, depth - 1) + Expression(random, depth - 1),
-        };
+    private static string Expression(Random random, int depth) =>
+        depth == 0
+            ? new[] { "a", "b", ".", "[^a]", "[a_]", @"\w", @"\b", @"\B", "^", "$", "" }[random.Next(11)]
+            : random.Next(5) switch
+            {
+                0 => $"{Expression(random, depth - 1)}|{Expression(random, depth - 1)}",
+                1 => $"(?:{Expression(random, depth - 1)}){new[] { "*", "+", "?", "{2}", "{1,3}", "{0,2}", "{2,}" }[random.Next(7)]}",
+                2 => $"({Expression(random, depth - 1)})",
+                _ => Expression(random, depth - 1) + Expression(random, depth - 1),
+            };
 }

@@ -54,32 +54,42 @@ public sealed class TopologyPlannerTests
         var topology = new StreamsGroupTopologyValue();
         for (var id = 0; id < 2_000; id++)
         {
-            topology.Subtopologies.Add(new()
-            {
-                SubtopologyId = $"{id}", RepartitionSinkTopics = [$"r{id - 1}"],
-                RepartitionSourceTopics = [new() { Name = $"r{id}", Partitions = id == 1_999 ? 7 : 0 }],
-            });
+            topology.Subtopologies.Add(
+                new()
+                {
+                    SubtopologyId = $"{id}",
+                    RepartitionSinkTopics = [$"r{id - 1}"],
+                    RepartitionSourceTopics = [new() { Name = $"r{id}", Partitions = id == 1_999 ? 7 : 0 }],
+                }
+            );
         }
 
         var plan = TopologyPlanner.Plan(new StreamsTopology(topology), ConsumerFixture.Topics());
         Assert.Equal(Enumerable.Repeat(7, 2_000), plan.TopicsToCreate.Select(topic => topic.NumPartitions));
     }
 
-    private static TopologyPlan Plan(string text) => TopologyPlanner.Plan(
-        new StreamsTopology(new() { Subtopologies = [.. text.Split("; ").Select(each => Parse(each.Split(' ')))] }),
-        ConsumerFixture.Topics(("a", 1), ("b", 2), ("c", 3), ("e", 3)));
+    private static TopologyPlan Plan(string text) =>
+        TopologyPlanner.Plan(
+            new StreamsTopology(new() { Subtopologies = [.. text.Split("; ").Select(each => Parse(each.Split(' ')))] }),
+            ConsumerFixture.Topics(("a", 1), ("b", 2), ("c", 3), ("e", 3))
+        );
 
     private static StreamsGroupTopologyValue.Subtopology Parse(string[] words)
     {
         var sources = words.Where(word => char.IsLetter(word[0])).ToList();
         return new()
         {
-            SubtopologyId = words[0], SourceTopics = sources, RepartitionSinkTopics = Find('>'),
-            RepartitionSourceTopics = Find('<').ConvertAll(ToTopic), StateChangelogTopics = Find('+').ConvertAll(ToTopic),
-            CopartitionGroups = Find('=').ConvertAll(names => new StreamsGroupTopologyValue.CopartitionGroup
-            {
-                SourceTopics = GetIndexes(sources, names), RepartitionSourceTopics = GetIndexes(Find('<'), names),
-            }),
+            SubtopologyId = words[0],
+            SourceTopics = sources,
+            RepartitionSinkTopics = Find('>'),
+            RepartitionSourceTopics = Find('<').ConvertAll(ToTopic),
+            StateChangelogTopics = Find('+').ConvertAll(ToTopic),
+            CopartitionGroups = Find('=')
+                .ConvertAll(names => new StreamsGroupTopologyValue.CopartitionGroup
+                {
+                    SourceTopics = GetIndexes(sources, names),
+                    RepartitionSourceTopics = GetIndexes(Find('<'), names),
+                }),
         };
 
         List<string> Find(char kind) => [.. words.Where(word => word[0] == kind).Select(word => word[1..])];

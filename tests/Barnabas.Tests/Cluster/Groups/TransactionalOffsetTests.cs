@@ -15,8 +15,7 @@ public sealed class TransactionalOffsetTests
     public TransactionalOffsetTests()
     {
         var log = GroupFixture.NewLog();
-        log.Records.AddRange(
-        [
+        log.Records.AddRange([
             new MembershipRecord(MembershipRecordType.StreamsMember, "streams", "x", new StreamsGroupMemberMetadataValue()),
             new MembershipRecord(MembershipRecordType.StreamsEpoch, "streams-empty", null, new StreamsGroupMetadataValue()),
             new MembershipRecord(MembershipRecordType.ShareEpoch, "share", null, new ShareGroupMetadataValue()),
@@ -47,7 +46,12 @@ public sealed class TransactionalOffsetTests
     [InlineData("streams-empty", "m", -1, null, ErrorCode.None)]
     [InlineData("streams-empty", "m", 3, null, ErrorCode.UnknownMemberId)]
     public void Commit_that_names_a_member_validates_its_id_and_generation(
-        string group, string member, int generation, string? instance, ErrorCode expected)
+        string group,
+        string member,
+        int generation,
+        string? instance,
+        ErrorCode expected
+    )
     {
         _fixture.CommitOffset("empty", "t", 0, 1);
         var (a, _) = _fixture.CreateStableGroup("g");
@@ -98,24 +102,46 @@ public sealed class TransactionalOffsetTests
     }
 
     private ErrorCode Commit(
-        string group, int partition, long offset, string member = "", int generation = -1, string? instance = null,
-        string? metadata = null, string topic = "t")
+        string group,
+        int partition,
+        long offset,
+        string member = "",
+        int generation = -1,
+        string? instance = null,
+        string? metadata = null,
+        string topic = "t"
+    )
     {
         var request = new TxnOffsetCommitRequest
         {
-            GroupId = group, TransactionalId = "x", ProducerId = Producer, MemberId = member, GenerationIdOrMemberEpoch = generation,
+            GroupId = group,
+            TransactionalId = "x",
+            ProducerId = Producer,
+            MemberId = member,
+            GenerationIdOrMemberEpoch = generation,
             GroupInstanceId = instance,
             Topics =
             [
                 new()
                 {
                     Name = topic,
-                    Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = partition,
+                            CommittedOffset = offset,
+                            CommittedMetadata = metadata,
+                        },
+                    ],
                 },
             ],
         };
-        return _fixture.Send<TxnOffsetCommitResponse>(reply => new CommitInTransactionOperation(request, reply))
-            .Result.Topics[0].Partitions[0].ErrorCode;
+        return _fixture
+            .Send<TxnOffsetCommitResponse>(reply => new CommitInTransactionOperation(request, reply))
+            .Result.Topics[0]
+            .Partitions[0]
+            .ErrorCode;
     }
 
     private void End()

@@ -64,7 +64,9 @@ public sealed class UniformAssignorTests
             for (var m = 1 + random.Next(4); m > 0; m--)
             {
                 ImmutableArray<Uuid> subscriptions =
-                    [.. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id)];
+                [
+                    .. Enumerable.Range(0, topics.Length).Where(_ => isEqual || random.Chance(0.7)).Select(Id),
+                ];
                 ImmutableArray<TopicIdPartition> owned = [.. free.Where(at => subscriptions.Contains(at.TopicId) && random.Chance(0.5))];
                 free.RemoveAll(owned.Contains);
                 members.Add(new AssignedMember($"m-{m}", null, random.Chance(0.7) ? $"r{random.Next(2)}" : null, subscriptions, owned));
@@ -103,18 +105,23 @@ public sealed class UniformAssignorTests
     }
 
     private static (int Unevenness, int Moved, int CrossRack) Score(
-        AssignmentInput input, Func<TopicIdPartition, int> getOwner, TopicIdPartition[] all)
+        AssignmentInput input,
+        Func<TopicIdPartition, int> getOwner,
+        TopicIdPartition[] all
+    )
     {
-        var owned = all.Select(at => (At: at, Owner: getOwner(at))).Where(entry => entry.Owner >= 0)
-            .Select(entry => (entry.At, Member: input.Members[entry.Owner])).ToList();
+        var owned = all.Select(at => (At: at, Owner: getOwner(at)))
+            .Where(entry => entry.Owner >= 0)
+            .Select(entry => (entry.At, Member: input.Members[entry.Owner]))
+            .ToList();
         return (
             owned.GroupBy(entry => entry.Member.Id).Sum(entry => entry.Count() * entry.Count()) + (1_000 * (all.Length - owned.Count)),
             owned.Count(entry => !entry.Member.Current.Contains(entry.At)),
-            owned.Count(entry => entry.Member.RackId is not { } rack || !input.HasReplicaIn(entry.At, rack)));
+            owned.Count(entry => entry.Member.RackId is not { } rack || !input.HasReplicaIn(entry.At, rack))
+        );
     }
 
-    private static ImmutableArray<TopicIdPartition>[] Assign(
-        int topics, int partitions, params ImmutableArray<TopicIdPartition>[] current)
+    private static ImmutableArray<TopicIdPartition>[] Assign(int topics, int partitions, params ImmutableArray<TopicIdPartition>[] current)
     {
         ImmutableArray<Uuid> ids = [.. Enumerable.Range(0, topics).Select(Id)];
         var members = current.Select((owned, i) => new AssignedMember($"m-{i:d4}", null, null, ids, owned)).ToList();

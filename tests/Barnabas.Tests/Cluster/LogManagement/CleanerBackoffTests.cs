@@ -11,15 +11,16 @@ public sealed class CleanerBackoffTests : IDisposable
     private readonly CleanerFixture _fixture = new("log.cleaner.backoff.ms=1000000");
     private int _steps;
 
-    public CleanerBackoffTests() => _fixture.Disk.Before = (kind, path) =>
-    {
-        // Time advances only when the compacted segment is written, which happens once per step for large batches.
-        if (kind == "write" && path.EndsWith(".log.cleaned", StringComparison.Ordinal))
+    public CleanerBackoffTests() =>
+        _fixture.Disk.Before = (kind, path) =>
         {
-            _steps++;
-            _fixture.Host.WallMs += StepMs;
-        }
-    };
+            // Time advances only when the compacted segment is written, which happens once per step for large batches.
+            if (kind == "write" && path.EndsWith(".log.cleaned", StringComparison.Ordinal))
+            {
+                _steps++;
+                _fixture.Host.WallMs += StepMs;
+            }
+        };
 
     public void Dispose() => _fixture.Dispose();
 

@@ -13,6 +13,7 @@ using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;
 using Barnabas.Tests.Log.Compaction;
+
 namespace Barnabas.Tests.Cluster.LogManagement;
 
 /// <summary>Runs the log cleaner on real logs, with a manual clock and real configuration keys.</summary>
@@ -32,7 +33,11 @@ internal sealed class CleanerFixture : IDisposable
         _maintenance = new LogMaintenance(new Loop("maintenance", Host, Host), Table.Snapshot, new MaintenanceIntervals(), disk);
         _shard.Maintenance = _maintenance;
         var dependencies = new CleanerDependencies(
-            new Randomness(1), () => new Loop("cleaner", Host, Host, maxTasksPerTurn: 1), () => Checkpoints++, Reports.Add);
+            new Randomness(1),
+            () => new Loop("cleaner", Host, Host, maxTasksPerTurn: 1),
+            () => Checkpoints++,
+            Reports.Add
+        );
         Cleaner = new LogCleaner(Table, () => Config.Logs.Cleaner, dependencies);
     }
 
@@ -57,11 +62,18 @@ internal sealed class CleanerFixture : IDisposable
     {
         string[] defaults = ["cleanup.policy=compact", "internal.segment.bytes=500", "file.delete.delay.ms=0"];
         var config = Config.GetTopicConfig(Pairs([.. defaults, .. settings]).DistinctBy(p => p.Key)).Log;
-        var log = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = _disk, DirectoryPath = _folder.At($"{topic}-0"), Partition = new TopicPartition(topic, 0), Config = config,
-            NowMs = Host.WallMs,
-        }).Log;
+        var log = PartitionLog
+            .Open(
+                new LogOpenRequest
+                {
+                    Disk = _disk,
+                    DirectoryPath = _folder.At($"{topic}-0"),
+                    Partition = new TopicPartition(topic, 0),
+                    Config = config,
+                    NowMs = Host.WallMs,
+                }
+            )
+            .Log;
         var state = new ReplicaState(1, 0, 0, [1], 1, true, config);
         var replica = new Replica(_shard, new Uuid(1, (ulong)topic[0]), log, 0, 1, state);
         Table.Add(replica);

@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Partitions;
+
 namespace Barnabas.Tests.Cluster.LogManagement;
 
 public sealed class LogCleanerTests : IDisposable
@@ -128,9 +129,7 @@ public sealed class LogCleanerTests : IDisposable
     {
         _fixture.AddDirty("t", "file.delete.delay.ms=100000");
         _fixture.Cleaner.Start();
-        for (var i = 0; i < steps && _fixture.Host.Step(); i++)
-        {
-        }
+        for (var i = 0; i < steps && _fixture.Host.Step(); i++) { }
 
         var stops = 0;
         _fixture.Cleaner.Stop(() => stops++);

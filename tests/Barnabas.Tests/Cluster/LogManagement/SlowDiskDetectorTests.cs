@@ -31,12 +31,8 @@ public sealed class SlowDiskDetectorTests
 
     private sealed class NoHost : ILoopHost
     {
-        public void Schedule(Loop loop)
-        {
-        }
+        public void Schedule(Loop loop) { }
 
-        public void DueChanged(Loop loop)
-        {
-        }
+        public void DueChanged(Loop loop) { }
     }
 }

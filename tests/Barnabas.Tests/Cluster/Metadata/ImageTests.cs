@@ -98,10 +98,10 @@ public sealed class ImageTests
         Assert.Equal<int>([1, 2], shrunk.Replicas);
 
         ApplyBatch(Change(TopicId, 0, change =>
-        {
-            change.Leader = 1;
-            change.LeaderRecoveryState = 1;
-        }));
+            {
+                change.Leader = 1;
+                change.LeaderRecoveryState = 1;
+            }));
         var elected = _history.Latest.Topics.Find(TopicId)!.Partitions[0];
         Assert.Equal((1, 2), (elected.LeaderEpoch, elected.PartitionEpoch));
         Assert.True(elected.IsRecovering);
@@ -137,7 +137,8 @@ public sealed class ImageTests
         ApplyBatch(
             new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = TopicId }),
             Topic("a", new Uuid(9, 9)),
-            Partition(new Uuid(9, 9), 0));
+            Partition(new Uuid(9, 9), 0)
+        );
         var image = _history.Latest;
         Assert.Equal(new Uuid(9, 9), image.Topics.Find("a")!.Id);
         Assert.Null(image.Topics.Find(TopicId));
@@ -194,13 +195,20 @@ public sealed class ImageTests
     }
 
     private static MetadataRecord[] CreateAllRecordKinds() =>
-    [
-        Feature("metadata.version", 30), Feature("group.version", 1), Records.Register(1, 5), Records.Change(1, 5),
-        Topic("a", TopicId), Partition(TopicId, 0), Partition(TopicId, 1),
-        Change(TopicId, 1, change => change.EligibleLeaderReplicas = [2]),
-        Config(ConfigKind.Topic, "a", "x", "1"), Config(ConfigKind.Topic, "a", "y", ""), Config(ConfigKind.Broker, "", "z", "2"),
-        .. Records.CreateVerbatimRecords(),
-    ];
+        [
+            Feature("metadata.version", 30),
+            Feature("group.version", 1),
+            Records.Register(1, 5),
+            Records.Change(1, 5),
+            Topic("a", TopicId),
+            Partition(TopicId, 0),
+            Partition(TopicId, 1),
+            Change(TopicId, 1, change => change.EligibleLeaderReplicas = [2]),
+            Config(ConfigKind.Topic, "a", "x", "1"),
+            Config(ConfigKind.Topic, "a", "y", ""),
+            Config(ConfigKind.Broker, "", "z", "2"),
+            .. Records.CreateVerbatimRecords(),
+        ];
 
     private static byte[] Serialize(MetadataRecord record)
     {

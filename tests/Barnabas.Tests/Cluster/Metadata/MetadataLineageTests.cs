@@ -6,8 +6,10 @@ namespace Barnabas.Tests.Cluster.Metadata;
 /// <summary>Checks which snapshots can descend from a broker's committed metadata.</summary>
 public sealed class MetadataLineageTests
 {
-    private static readonly MetadataImage Committed =
-        Create(Broker(epoch: 50, incarnation: 1), Topic(id: 1, partitionEpoch: 5)) with { EndOffset = 100 };
+    private static readonly MetadataImage Committed = Create(Broker(epoch: 50, incarnation: 1), Topic(id: 1, partitionEpoch: 5)) with
+    {
+        EndOffset = 100,
+    };
 
     [Fact]
     public void Later_state_of_the_same_cluster_is_accepted()
@@ -35,26 +37,41 @@ public sealed class MetadataLineageTests
 
     private static string? Check(MetadataImage snapshot) => MetadataLineage.FindConflict(Committed, Committed, snapshot, nodeId: 1);
 
-    private static MetadataImage Create(BrokerImage? broker, TopicImage topic) => new()
-    {
-        EndOffset = 200,
-        Epoch = 3,
-        NextProducerId = 1000,
-        Brokers = broker is null ? MetadataImage.Empty.Brokers : MetadataImage.Empty.Brokers.Set(broker.Id, broker),
-        Topics = TopicsImage.Empty.With(topic),
-    };
+    private static MetadataImage Create(BrokerImage? broker, TopicImage topic) =>
+        new()
+        {
+            EndOffset = 200,
+            Epoch = 3,
+            NextProducerId = 1000,
+            Brokers = broker is null ? MetadataImage.Empty.Brokers : MetadataImage.Empty.Brokers.Set(broker.Id, broker),
+            Topics = TopicsImage.Empty.With(topic),
+        };
 
     private static BrokerImage Broker(long epoch, ulong incarnation) =>
         new()
         {
-            Id = 1, Epoch = epoch, IncarnationId = new Uuid(1, incarnation), Endpoints = [], Features = [], Directories = [new Uuid(7, 7)],
+            Id = 1,
+            Epoch = epoch,
+            IncarnationId = new Uuid(1, incarnation),
+            Endpoints = [],
+            Features = [],
+            Directories = [new Uuid(7, 7)],
         };
 
-    private static TopicImage Topic(ulong id, int partitionEpoch) => new(
-        "orders",
-        new Uuid(2, id),
-        [new()
-        {
-            Replicas = [1], Directories = [new Uuid(7, 7)], Isr = [1], Leader = 1, LeaderEpoch = 0, PartitionEpoch = partitionEpoch,
-        }]);
+    private static TopicImage Topic(ulong id, int partitionEpoch) =>
+        new(
+            "orders",
+            new Uuid(2, id),
+            [
+                new()
+                {
+                    Replicas = [1],
+                    Directories = [new Uuid(7, 7)],
+                    Isr = [1],
+                    Leader = 1,
+                    LeaderEpoch = 0,
+                    PartitionEpoch = partitionEpoch,
+                },
+            ]
+        );
 }

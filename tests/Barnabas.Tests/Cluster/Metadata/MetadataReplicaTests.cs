@@ -29,7 +29,8 @@ public sealed class MetadataReplicaTests : IDisposable
         {
             _leader.Start(pump: false);
             _leader.Driver.Publisher.Subscribe(
-                new CallbackSubscriber(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After)));
+                new CallbackSubscriber(delta => _published[delta.After.EndOffset] = QuorumFixture.Fingerprint(delta.After))
+            );
             _leader.Host.Pump();
             _leader.Register();
             _leader.Create($"a{epoch}", epoch, ("retention.ms", "5"));
@@ -181,7 +182,7 @@ public sealed class MetadataReplicaTests : IDisposable
     {
         var bytes = File.ReadAllBytes(GetLogPath(_leader.Root));
         var found = new List<(RecordBatchHeader, byte[])>();
-        for (var position = 0; position < bytes.Length;)
+        for (var position = 0; position < bytes.Length; )
         {
             Assert.True(RecordBatchHeader.TryRead(bytes.AsSpan(position), out var header));
             found.Add((header, bytes[position..(position + (int)header.SizeBytes)]));
@@ -191,8 +192,7 @@ public sealed class MetadataReplicaTests : IDisposable
         return found;
     }
 
-    private void Delete(string topic) =>
-        _leader.Send<DeleteTopicsResponse>(new DeleteTopicsRequest { Topics = [new() { Name = topic }] });
+    private void Delete(string topic) => _leader.Send<DeleteTopicsResponse>(new DeleteTopicsRequest { Topics = [new() { Name = topic }] });
 
     private sealed class CallbackSubscriber(Action<MetadataDelta> callback) : IMetadataSubscriber
     {

@@ -6,6 +6,7 @@ using Barnabas.Log.Directories;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
+
 namespace Barnabas.Tests.Cluster.Partitions;
 
 /// <summary>
@@ -13,7 +14,8 @@ namespace Barnabas.Tests.Cluster.Partitions;
 /// </summary>
 public sealed class ReplicaDirectoryTests : IDisposable
 {
-    private static readonly Uuid Topic = new(3, 3), Deleted = new(4, 4);
+    private static readonly Uuid Topic = new(3, 3),
+        Deleted = new(4, 4);
     private readonly TempFolder _folder = new();
     private readonly FileDisk _disk = new();
     private readonly List<LogDirectory> _open = [];

@@ -8,6 +8,7 @@ using Barnabas.Log.Epochs;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;
+
 namespace Barnabas.Tests.Cluster.Partitions;
 
 /// <summary>Node 1's replica of a partition with three replicas, on a log in a temporary directory. Owned by its test.</summary>
@@ -18,9 +19,7 @@ internal sealed class ReplicaFixture : IDisposable
     private readonly PartitionShard _shard;
 
     public ReplicaFixture(LogConfig? config = null, bool isLeader = true, params int[] isr)
-        : this(new LogFixture(), config, isLeader, isr)
-    {
-    }
+        : this(new LogFixture(), config, isLeader, isr) { }
 
     /// <summary>Uses an existing log.</summary>
     public ReplicaFixture(LogFixture log, LogConfig? config = null, bool isLeader = true, params int[] isr)
@@ -75,16 +74,29 @@ internal sealed class ReplicaFixture : IDisposable
 
     /// <summary>As a follower, appends a batch from the leader.</summary>
     public ErrorCode Replicate(
-        int epoch, long offset, long highWatermark = 0, long? fetchOffset = null, int? leaderEpoch = null, long leaderStart = 0,
-        int? lastEpoch = null, Action? then = null, int records = 1)
+        int epoch,
+        long offset,
+        long highWatermark = 0,
+        long? fetchOffset = null,
+        int? leaderEpoch = null,
+        long leaderStart = 0,
+        int? lastEpoch = null,
+        Action? then = null,
+        int records = 1
+    )
     {
         var batch = LogFixture.Batch(records, new BatchOptions { BaseOffset = offset });
         BatchStamp.SetPartitionLeaderEpoch(batch, epoch);
         var lease = LogFixture.Lease(batch);
         var error = ErrorCode.UnknownServerError;
         var response = new LeaderResponse(
-            leaderEpoch ?? Replica.State.LeaderEpoch, fetchOffset ?? offset, lastEpoch ?? Replica.Following.LastEpoch,
-            lease.Piece(0, batch.Length), highWatermark, leaderStart);
+            leaderEpoch ?? Replica.State.LeaderEpoch,
+            fetchOffset ?? offset,
+            lastEpoch ?? Replica.Following.LastEpoch,
+            lease.Piece(0, batch.Length),
+            highWatermark,
+            leaderStart
+        );
         Turn(() => error = Replica.Following.Append(response), then ?? (() => { }));
         lease.Release();
         return error;
@@ -92,7 +104,13 @@ internal sealed class ReplicaFixture : IDisposable
 
     /// <summary>As a follower, truncates to the leader's end offset for an epoch.</summary>
     public ErrorCode Truncate(
-        int epoch, long endOffset, int? leaderEpoch = null, long? fetchOffset = null, long leaderStart = 0, int? lastEpoch = null)
+        int epoch,
+        long endOffset,
+        int? leaderEpoch = null,
+        long? fetchOffset = null,
+        long leaderStart = 0,
+        int? lastEpoch = null
+    )
     {
         var error = ErrorCode.UnknownServerError;
         var response = CreateResponse(leaderEpoch, fetchOffset, leaderStart) with { LastEpoch = lastEpoch ?? Replica.Following.LastEpoch };
@@ -112,8 +130,13 @@ internal sealed class ReplicaFixture : IDisposable
 
     private LeaderResponse CreateResponse(int? leaderEpoch, long? fetchOffset, long leaderStart) =>
         new(
-            leaderEpoch ?? Replica.State.LeaderEpoch, fetchOffset ?? View.LogEndOffset, Replica.Following.LastEpoch,
-            default, 0, leaderStart);
+            leaderEpoch ?? Replica.State.LeaderEpoch,
+            fetchOffset ?? View.LogEndOffset,
+            Replica.Following.LastEpoch,
+            default,
+            0,
+            leaderStart
+        );
 
     public void Dispose()
     {
@@ -144,9 +167,7 @@ internal sealed class ReplicaFixture : IDisposable
 
         public long Offset => _part.BaseOffset;
 
-        protected override void OnAppended()
-        {
-        }
+        protected override void OnAppended() { }
 
         protected override void OnAcknowledged() => Result = _part.Error;
     }

@@ -19,7 +19,9 @@ public sealed class ReplicaTests
         var acksAll = fixture.Append();
         var acksOne = fixture.Append(committed: false);
         Assert.Equal(
-            (null, ErrorCode.None, 0L, 2L), (acksAll.Result, acksOne.Result, fixture.View.HighWatermark, fixture.View.LogEndOffset));
+            (null, ErrorCode.None, 0L, 2L),
+            (acksAll.Result, acksOne.Result, fixture.View.HighWatermark, fixture.View.LogEndOffset)
+        );
         fixture.Fetch(2, 2, lastEpoch: 5);
         Assert.Null(acksAll.Result);
         fixture.Fetch(3, 1, lastEpoch: 5);
@@ -61,10 +63,19 @@ public sealed class ReplicaTests
         FollowerFetchResult response = default;
         var knows = true;
         fixture.Turn(
-            () => fixture.Replica.UpdateState(
-                fixture.Replica.State with { LeaderId = 1, IsLeader = true, LeaderEpoch = 8, PartitionEpoch = 2 }),
+            () =>
+                fixture.Replica.UpdateState(
+                    fixture.Replica.State with
+                    {
+                        LeaderId = 1,
+                        IsLeader = true,
+                        LeaderEpoch = 8,
+                        PartitionEpoch = 2,
+                    }
+                ),
             () => knows = fixture.View.HasHighWatermarkInEpoch(8),
-            () => response = fixture.Replica.Followers.OnFetch(2, 8, fetchOffset: 2, lastEpoch: 7, followerStartOffset: 0));
+            () => response = fixture.Replica.Followers.OnFetch(2, 8, fetchOffset: 2, lastEpoch: 7, followerStartOffset: 0)
+        );
         Assert.Equal((ErrorCode.None, new EpochEntry(5, 1)), (response.Error, response.Diverging));
         Assert.False(knows);
         Assert.False(fixture.View.HasHighWatermarkInEpoch(8));
@@ -248,10 +259,9 @@ public sealed class ReplicaTests
     {
         using var fixture = new ReplicaFixture(isr: [1, 2]);
         var produced = fixture.Produce();
-        fixture.Turn(produced.Task.Run, () => fixture.Replica.UpdateState(fixture.Replica.State with
-        {
-            LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2,
-        }));
+        fixture.Turn(produced.Task.Run, () =>
+            fixture.Replica.UpdateState(fixture.Replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 })
+        );
         Assert.Equal(ErrorCode.NotLeaderOrFollower, produced.Result);
     }
 
@@ -272,8 +282,7 @@ public sealed class ReplicaTests
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { MinInsyncReplicas = 2 }, isr: [1, 2]);
         var produced = fixture.Produce();
-        fixture.Turn(
-            produced.Task.Run, () => fixture.Replica.UpdateState(fixture.Replica.State with { PartitionEpoch = 2, Isr = [1] }));
+        fixture.Turn(produced.Task.Run, () => fixture.Replica.UpdateState(fixture.Replica.State with { PartitionEpoch = 2, Isr = [1] }));
         Assert.Equal((ErrorCode.NotEnoughReplicasAfterAppend, 0L), (produced.Result, fixture.View.HighWatermark));
     }
 
@@ -282,8 +291,9 @@ public sealed class ReplicaTests
     {
         using var fixture = new ReplicaFixture(isr: [1]);
         var produced = fixture.Produce();
-        fixture.Turn(
-            produced.Task.Run, () => fixture.Replica.Retire(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the broker stops")));
+        fixture.Turn(produced.Task.Run, () =>
+            fixture.Replica.Retire(new ReplicaFailure(ErrorCode.NotLeaderOrFollower, "the broker stops"))
+        );
         Assert.Equal(ErrorCode.None, produced.Result);
         Replica.CloseLogs([fixture.Replica]);
         Assert.Equal(1, fixture.Replica.Log.LogEndOffset);
@@ -468,7 +478,10 @@ public sealed class ReplicaTests
     [Theory]
     [InlineData(CleanupPolicy.Compact, 3, 1), InlineData(CleanupPolicy.Compact, 2, 3), InlineData(CleanupPolicy.Delete, 3, 3)]
     public void Only_a_lagging_follower_of_a_compacted_log_discards_the_uncommitted_records_of_an_earlier_epoch(
-        CleanupPolicy cleanup, long leaderHighWatermark, long expectedEnd)
+        CleanupPolicy cleanup,
+        long leaderHighWatermark,
+        long expectedEnd
+    )
     {
         using var fixture = new ReplicaFixture(LogConfig.Default with { Cleanup = cleanup }, isLeader: false, isr: [2]);
         fixture.Replicate(epoch: 4, offset: 0);
@@ -480,7 +493,10 @@ public sealed class ReplicaTests
 
     [Theory, InlineData(5, 4, 1), InlineData(5, 0, 1), InlineData(4, 4, 4)]
     public void Gap_before_a_new_epoch_discards_the_uncommitted_records_of_a_log_that_is_no_longer_compacted(
-        int epoch, long leaderHighWatermark, long expectedEnd)
+        int epoch,
+        long leaderHighWatermark,
+        long expectedEnd
+    )
     {
         using var fixture = new ReplicaFixture(LogConfig.Default, isLeader: false, isr: [2]);
         fixture.Replicate(epoch: 4, offset: 0);
@@ -588,11 +604,12 @@ public sealed class ReplicaTests
     {
         public int Wakes { get; private set; }
 
-        public Action Register(Replica replica, bool isFollower) => () =>
-        {
-            Watch(replica.Shard.Loop, replica, isFollower);
-            Park(replica.Shard.Loop, timeoutMs: int.MaxValue);
-        };
+        public Action Register(Replica replica, bool isFollower) =>
+            () =>
+            {
+                Watch(replica.Shard.Loop, replica, isFollower);
+                Park(replica.Shard.Loop, timeoutMs: int.MaxValue);
+            };
 
         protected override void OnWoken()
         {

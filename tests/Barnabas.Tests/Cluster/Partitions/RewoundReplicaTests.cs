@@ -55,14 +55,19 @@ public sealed class RewoundReplicaTests : IDisposable
     [Theory, InlineData(true), InlineData(false)]
     public void Handover_waits_for_the_followers_of_the_replica_that_replaces_an_offline_leader(bool catchesUp)
     {
-        _fixture.Publish(Records.Change(_topic, 0, change =>
-            (change.Replicas, change.Isr, change.Directories) = ([1, 2], [1, 2], [_fixture.A.Id, new Uuid(2, 1)])));
+        _fixture.Publish(
+            Records.Change(_topic, 0, change =>
+                (change.Replicas, change.Isr, change.Directories) = ([1, 2], [1, 2], [_fixture.A.Id, new Uuid(2, 1)])
+            )
+        );
         _fixture.Pump();
         FailWriteAndRewind();
         _fixture.Advance(500);
         bool? isReplicated = null;
-        new ShutdownReplicationWait(new Loop("replication", _fixture.Host, _fixture.Host), _fixture.Replicas.Table)
-            .Begin([_fixture.Find()!], result => isReplicated = result);
+        new ShutdownReplicationWait(new Loop("replication", _fixture.Host, _fixture.Host), _fixture.Replicas.Table).Begin(
+            [_fixture.Find()!],
+            result => isReplicated = result
+        );
         _fixture.Advance(500);
         _fixture.Advance(100);
         Assert.Null(isReplicated);
@@ -83,7 +88,12 @@ public sealed class RewoundReplicaTests : IDisposable
 
     private void Produce(int sequence)
     {
-        var options = new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = sequence };
+        var options = new BatchOptions
+        {
+            ProducerId = 7,
+            ProducerEpoch = 0,
+            BaseSequence = sequence,
+        };
         Assert.Equal(ErrorCode.None, _fixture.Append(_fixture.Find()!, LogFixture.Batch(1, options, 300_000, _fixture.Host.WallMs)));
         _fixture.Pump();
     }

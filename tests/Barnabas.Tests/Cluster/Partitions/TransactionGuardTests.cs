@@ -131,7 +131,9 @@ public sealed class TransactionGuardTests : IDisposable
         TransactionGuard? guard = null;
         var holds = false;
         _fixture.Turn(
-            () => guard = TransactionGuard.Create(_fixture.Replica, 77, 0), () => holds = guard!.Value.IsValid(_fixture.Replica, 77));
+            () => guard = TransactionGuard.Create(_fixture.Replica, 77, 0),
+            () => holds = guard!.Value.IsValid(_fixture.Replica, 77)
+        );
         Assert.True(holds);
         Append(Marker());
         _fixture.Turn(() => holds = guard!.Value.IsValid(_fixture.Replica, 77));
@@ -148,7 +150,15 @@ public sealed class TransactionGuardTests : IDisposable
     {
         using var bytes = new ByteWriter();
         using var builder = new RecordBatchBuilder(bytes);
-        builder.Begin(new BatchOptions { ProducerId = producerId, ProducerEpoch = 0, IsTransactional = true, IsControl = true });
+        builder.Begin(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = 0,
+                IsTransactional = true,
+                IsControl = true,
+            }
+        );
         ControlRecords.AppendMarker(builder, 1, commit: false, 0);
         builder.End();
         var part = new PartitionAppend { Replica = replica, Origin = AppendOrigin.TransactionEnd };
@@ -171,12 +181,23 @@ public sealed class TransactionGuardTests : IDisposable
 
     private PartitionAppend Part(int sequence, short epoch = 0)
     {
-        var batch = LogFixture.Batch(1, new BatchOptions
-        {
-            ProducerId = 77, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true,
-        });
+        var batch = LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 77,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+                IsTransactional = true,
+            }
+        );
         RecordBatchHeader.TryRead(batch, out var header);
-        var part = new PartitionAppend { Replica = _fixture.Replica, Header = header, Check = TransactionCheck.Required };
+        var part = new PartitionAppend
+        {
+            Replica = _fixture.Replica,
+            Header = header,
+            Check = TransactionCheck.Required,
+        };
         part.ReplaceBatch(batch);
         return part;
     }

@@ -12,7 +12,14 @@ public sealed class QuotaRulesTests
     /// <summary>Kafka's order of precedence, highest first. A star is the default entity, and null omits that part.</summary>
     private static readonly (string? User, string? ClientId)[] Order =
     [
-        ("alice", "app"), ("alice", Any), ("alice", null), (Any, "app"), (Any, Any), (Any, null), (null, "app"), (null, Any),
+        ("alice", "app"),
+        ("alice", Any),
+        ("alice", null),
+        (Any, "app"),
+        (Any, Any),
+        (Any, null),
+        (null, "app"),
+        (null, Any),
     ];
 
     [Fact]
@@ -34,9 +41,15 @@ public sealed class QuotaRulesTests
     [InlineData("alice", Any, "alice", "app")]
     [InlineData(Any, Any, "alice", "app")]
     public void Default_quota_applies_per_entity_and_an_omitted_part_is_shared(
-        string? user, string? clientId, string? expectedUser, string? expectedClientId) =>
-        Assert.Equal(new QuotaRule(5, expectedUser, expectedClientId),
-            new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app"));
+        string? user,
+        string? clientId,
+        string? expectedUser,
+        string? expectedClientId
+    ) =>
+        Assert.Equal(
+            new QuotaRule(5, expectedUser, expectedClientId),
+            new QuotaRules([Record(user, clientId, 5)]).Find(QuotaKind.Produced, "alice", "app")
+        );
 
     [Fact]
     public void Clients_without_a_matching_quota_are_unlimited()
@@ -62,17 +75,28 @@ public sealed class QuotaRulesTests
         Assert.Equal(double.PositiveInfinity, new QuotaRules([IpRecord("::1", 9)]).GetConnectionRate(IPAddress.Loopback));
     }
 
-    private static ClientQuotaRecord Record(string? user, string? clientId, double value) => new()
-    {
-        Entity = [.. new[] { ("user", user), ("client-id", clientId) }.Where(part => part.Item2 is not null)
-            .Select(part =>
-                new ClientQuotaRecord.EntityData { EntityType = part.Item1, EntityName = part.Item2 == Any ? null : part.Item2 })],
-        Key = "producer_byte_rate",
-        Value = value,
-    };
+    private static ClientQuotaRecord Record(string? user, string? clientId, double value) =>
+        new()
+        {
+            Entity =
+            [
+                .. new[] { ("user", user), ("client-id", clientId) }
+                    .Where(part => part.Item2 is not null)
+                    .Select(part => new ClientQuotaRecord.EntityData
+                    {
+                        EntityType = part.Item1,
+                        EntityName = part.Item2 == Any ? null : part.Item2,
+                    }),
+            ],
+            Key = "producer_byte_rate",
+            Value = value,
+        };
 
-    private static ClientQuotaRecord IpRecord(string? address, double value) => new()
-    {
-        Entity = [new() { EntityType = "ip", EntityName = address }], Key = "connection_creation_rate", Value = value,
-    };
+    private static ClientQuotaRecord IpRecord(string? address, double value) =>
+        new()
+        {
+            Entity = [new() { EntityType = "ip", EntityName = address }],
+            Key = "connection_creation_rate",
+            Value = value,
+        };
 }

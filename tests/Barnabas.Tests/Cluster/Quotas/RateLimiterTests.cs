@@ -5,7 +5,8 @@ namespace Barnabas.Tests.Cluster.Quotas;
 /// <summary>Tests the rate limiter against a simulated clock.</summary>
 public sealed class RateLimiterTests
 {
-    private const long Second = 1_000_000, Start = 77 * Second;
+    private const long Second = 1_000_000,
+        Start = 77 * Second;
 
     private static readonly RateLimiter Thousand = new(1000, MaxBurstUs: 10 * Second, MaxDebtUs: 30 * Second);
 
@@ -72,9 +73,16 @@ public sealed class RateLimiterTests
     public void Zero_rate_always_throttles_and_infinite_rate_never_does()
     {
         Assert.Equal(
-            30 * Second, RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 1, Start), Start));
+            30 * Second,
+            RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 1, Start), Start)
+        );
         Assert.Equal(0, RateLimiter.GetWaitUs((Thousand with { PerSecond = 0 }).Charge(RateLimiter.InitialState, 0, Start), Start));
-        Assert.Equal(0, RateLimiter.GetWaitUs(
-            (Thousand with { PerSecond = double.PositiveInfinity }).Charge(RateLimiter.InitialState, long.MaxValue, Start), Start));
+        Assert.Equal(
+            0,
+            RateLimiter.GetWaitUs(
+                (Thousand with { PerSecond = double.PositiveInfinity }).Charge(RateLimiter.InitialState, long.MaxValue, Start),
+                Start
+            )
+        );
     }
 }

@@ -8,9 +8,17 @@ public sealed class QuorumFilesTests
 {
     [Theory]
     [InlineData(
-        "{\"leaderId\":10,\"leaderEpoch\":6,\"votedId\":-1,\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"data_version\":1}", 10, 6, -1)]
+        "{\"leaderId\":10,\"leaderEpoch\":6,\"votedId\":-1,\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAA\",\"data_version\":1}",
+        10,
+        6,
+        -1
+    )]
     [InlineData(
-        "{\"leaderId\":-1,\"leaderEpoch\":9,\"votedId\":3,\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAg\",\"data_version\":1}", -1, 9, 3)]
+        "{\"leaderId\":-1,\"leaderEpoch\":9,\"votedId\":3,\"votedDirectoryId\":\"AAAAAAAAAAAAAAAAAAAAAg\",\"data_version\":1}",
+        -1,
+        9,
+        3
+    )]
     public void Quorum_state_uses_Kafkas_format(string text, int leader, int epoch, int voted)
     {
         var state = QuorumState.Parse(Encoding.UTF8.GetBytes(text));
@@ -21,7 +29,8 @@ public sealed class QuorumFilesTests
     [Fact]
     public void Quorum_state_of_a_static_quorum_lists_the_voter_ids()
     {
-        const string Text = "{\"clusterId\":\"\",\"leaderId\":5,\"leaderEpoch\":1,\"votedId\":-1,\"appliedOffset\":0,"
+        const string Text =
+            "{\"clusterId\":\"\",\"leaderId\":5,\"leaderEpoch\":1,\"votedId\":-1,\"appliedOffset\":0,"
             + "\"currentVoters\":[{\"voterId\":5}],\"data_version\":0}";
         var state = QuorumState.Parse(Encoding.UTF8.GetBytes(Text));
         Assert.Equal(new QuorumState(1, 5, null), state);

@@ -30,7 +30,8 @@ public sealed class QuorumModelTests(ITestOutputHelper output)
         }
 
         output.WriteLine(
-            $"{committed} entries were committed under {leaders} leaders; {successors} resigning leaders were succeeded promptly");
+            $"{committed} entries were committed under {leaders} leaders; {successors} resigning leaders were succeeded promptly"
+        );
         Assert.True(committed > 20 * SeedCount && leaders > 3 * SeedCount && successors > SeedCount * 3 / 4);
     }
 

@@ -116,7 +116,9 @@ public sealed class RaftNodeTests
         node.OnStateStored(0);
         Assert.Equal(8, node.LeaderEpoch);
         Assert.Equal(
-            [RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead], DrainEffects(node).ConvertAll(effect => effect.Kind));
+            [RaftEffectKind.Append, RaftEffectKind.Sync, RaftEffectKind.Lead],
+            DrainEffects(node).ConvertAll(effect => effect.Kind)
+        );
     }
 
     [Fact]
@@ -206,7 +208,9 @@ public sealed class RaftNodeTests
         DrainEffects(node);
         node.OnFetch(Other.Key, 13, 0);
         Assert.Equal(
-            [RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading], DrainEffects(node).ConvertAll(effect => effect.Kind));
+            [RaftEffectKind.Commit, RaftEffectKind.Send, RaftEffectKind.StopLeading],
+            DrainEffects(node).ConvertAll(effect => effect.Kind)
+        );
         Assert.Equal((false, long.MaxValue), (node.IsVoter, node.NextDueMs));
     }
 

@@ -25,7 +25,10 @@ public sealed class SnapshotDownloadTests : IDisposable
         _directory = Directory.CreateDirectory(_folder.At("ours")).FullName;
         var leader = Directory.CreateDirectory(_folder.At("leader")).FullName;
         MetadataRecord[] records =
-            [ImageRecords.CreateFeatureLevel("metadata.version", 30), ImageRecords.CreateFeatureLevel("group.version", 1)];
+        [
+            ImageRecords.CreateFeatureLevel("metadata.version", 30),
+            ImageRecords.CreateFeatureLevel("group.version", 1),
+        ];
         SnapshotWriter.Write(_disk, leader, Id, new SnapshotHead(1, 1, new VoterSet([Self])), records);
         _leaderBytes = File.ReadAllBytes(Path.Join(leader, Id.FileName));
     }
@@ -121,8 +124,12 @@ public sealed class SnapshotDownloadTests : IDisposable
     [Fact]
     public void Rejected_snapshot_is_never_renamed()
     {
-        using (var download =
-            new SnapshotDownload(_disk, _directory, Id) { Validate = image => $"group.version {image.Features.GetLevel("group.version")}" })
+        using (
+            var download = new SnapshotDownload(_disk, _directory, Id)
+            {
+                Validate = image => $"group.version {image.Features.GetLevel("group.version")}",
+            }
+        )
         {
             download.WriteChunk(Chunk(_leaderBytes, 0, _leaderBytes.Length));
             Assert.Equal((false, "group.version 1"), (download.IsDone, download.Conflict));
@@ -145,13 +152,14 @@ public sealed class SnapshotDownloadTests : IDisposable
         download.Dispose();
     }
 
-    private static FetchSnapshotResponse.PartitionSnapshot Chunk(byte[] file, long position, int maxBytes) => new()
-    {
-        SnapshotId = new() { EndOffset = Id.EndOffset, Epoch = Id.Epoch },
-        Size = file.Length,
-        Position = position,
-        UnalignedRecords = file[(int)position..(int)Math.Min(file.Length, position + maxBytes)],
-    };
+    private static FetchSnapshotResponse.PartitionSnapshot Chunk(byte[] file, long position, int maxBytes) =>
+        new()
+        {
+            SnapshotId = new() { EndOffset = Id.EndOffset, Epoch = Id.Epoch },
+            Size = file.Length,
+            Position = position,
+            UnalignedRecords = file[(int)position..(int)Math.Min(file.Length, position + maxBytes)],
+        };
 
     private static List<string> Read(byte[] snapshot)
     {
@@ -187,9 +195,7 @@ public sealed class SnapshotDownloadTests : IDisposable
     {
         public List<string> Lines { get; } = [];
 
-        public void Batch(in RecordBatchHeader header)
-        {
-        }
+        public void Batch(in RecordBatchHeader header) { }
 
         public void Record(MetadataRecord record, long offset) =>
             Lines.Add($"{record.Version} {Convert.ToHexString(MessageCodec.Encode(record.Message, record.Version))}");

@@ -34,8 +34,10 @@ public sealed class AclAuthorizerTests
         {
             var rules = AclAuthorizer.Create(testCase.Settings, testCase.Acls, hasNetworks: false);
             var (explained, decided) = (testCase.EvaluateByExplanation(rules), testCase.Evaluate(rules));
-            Assert.True(explained.Zip(decided).All(pair => pair.First == '-' || pair.First == pair.Second),
-                $"{testCase.Serialize()}explained {explained}\ndecided   {decided}");
+            Assert.True(
+                explained.Zip(decided).All(pair => pair.First == '-' || pair.First == pair.Second),
+                $"{testCase.Serialize()}explained {explained}\ndecided   {decided}"
+            );
         }
     }
 
@@ -62,7 +64,9 @@ public sealed class AclAuthorizerTests
                 image = image with { Security = image.Security.With(Record(id, rule)) };
                 rules = rules.Update(image);
                 Assert.Equal(
-                    testCase.Evaluate(AclAuthorizer.Create(testCase.Settings, kept.Values, hasNetworks: false)), testCase.Evaluate(rules));
+                    testCase.Evaluate(AclAuthorizer.Create(testCase.Settings, kept.Values, hasNetworks: false)),
+                    testCase.Evaluate(rules)
+                );
             }
         }
     }
@@ -78,10 +82,21 @@ public sealed class AclAuthorizerTests
 
         int CountLookups(int count)
         {
-            var rules = AclAuthorizer.Create(Strict, Enumerable.Range(0, count).Select(i => new AclEntry(
-                ResourceKind.Topic, $"topic-{i:0000}", i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal,
-                i % 2 == 0 ? "User:alice" : AclEntry.WildcardPrincipal, "*",
-                AclOperationCode.Read, IsDenial: false)), hasNetworks: true);
+            var rules = AclAuthorizer.Create(
+                Strict,
+                Enumerable
+                    .Range(0, count)
+                    .Select(i => new AclEntry(
+                        ResourceKind.Topic,
+                        $"topic-{i:0000}",
+                        i % 7 == 0 ? NamePattern.Prefixed : NamePattern.Literal,
+                        i % 2 == 0 ? "User:alice" : AclEntry.WildcardPrincipal,
+                        "*",
+                        AclOperationCode.Read,
+                        IsDenial: false
+                    )),
+                hasNetworks: true
+            );
             return Enumerable.Range(0, 500).Sum(i => rules.Evaluate(From("User:alice"), ResourceKind.Topic, $"topic-{i:0000}").LookupCount);
         }
     }
@@ -97,10 +112,19 @@ public sealed class AclAuthorizerTests
     [Fact]
     public void CIDR_host_matches_only_if_the_cluster_supports_it()
     {
-        AclEntry rule =
-            new(ResourceKind.Topic, "t", NamePattern.Literal, "User:alice", "10.0.0.5/8", AclOperationCode.Read, IsDenial: false);
-        bool IsAllowed(string address, bool hasNetworks) => AclAuthorizer.Create(Strict, [rule], hasNetworks).IsAllowed(
-            From("User:alice", address), AclOperationCode.Read, ResourceKind.Topic, "t");
+        AclEntry rule = new(
+            ResourceKind.Topic,
+            "t",
+            NamePattern.Literal,
+            "User:alice",
+            "10.0.0.5/8",
+            AclOperationCode.Read,
+            IsDenial: false
+        );
+        bool IsAllowed(string address, bool hasNetworks) =>
+            AclAuthorizer
+                .Create(Strict, [rule], hasNetworks)
+                .IsAllowed(From("User:alice", address), AclOperationCode.Read, ResourceKind.Topic, "t");
         Assert.True(IsAllowed("10.1.2.3", hasNetworks: true));
         Assert.False(IsAllowed("11.1.2.3", hasNetworks: true));
         Assert.False(IsAllowed("::1", hasNetworks: true));
@@ -117,15 +141,16 @@ public sealed class AclAuthorizerTests
     private static Caller From(string principal, string address = "127.0.0.1") =>
         new(new Principal(principal.Split(':')[0], principal.Split(':')[1]), IPAddress.Parse(address));
 
-    private static AccessControlEntryRecord Record(Uuid id, AclEntry rule) => new()
-    {
-        Id = id,
-        ResourceType = (sbyte)rule.Kind,
-        ResourceName = rule.Name,
-        PatternType = (sbyte)rule.Pattern,
-        Principal = rule.Principal,
-        Host = rule.Host,
-        Operation = (sbyte)rule.Operation,
-        PermissionType = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow,
-    };
+    private static AccessControlEntryRecord Record(Uuid id, AclEntry rule) =>
+        new()
+        {
+            Id = id,
+            ResourceType = (sbyte)rule.Kind,
+            ResourceName = rule.Name,
+            PatternType = (sbyte)rule.Pattern,
+            Principal = rule.Principal,
+            Host = rule.Host,
+            Operation = (sbyte)rule.Operation,
+            PermissionType = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+        };
 }

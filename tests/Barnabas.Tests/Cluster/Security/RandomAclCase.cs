@@ -19,8 +19,14 @@ public sealed class RandomAclCase
 
     private readonly string[] _superUsers;
     private readonly bool _allowsWithoutRule;
-    private readonly List<(bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal,
-        string Name)> _queries = [];
+    private readonly List<(
+        bool IsAny,
+        AclOperationCode Operation,
+        ResourceKind Kind,
+        string Host,
+        string Principal,
+        string Name
+    )> _queries = [];
 
     /// <summary>Generates the ACLs and queries.</summary>
     public RandomAclCase(Randomness random)
@@ -28,17 +34,26 @@ public sealed class RandomAclCase
         T Pick<T>(IReadOnlyList<T> items) => items[random.Next(items.Count)];
         _superUsers = random.Chance(0.2) ? ["User:bob"] : [];
         _allowsWithoutRule = random.Chance(0.3);
-        Acls = [.. Enumerable.Range(0, random.Next(9)).Select(_ => new AclEntry(
-            Pick(Kinds), Pick(Names), random.Chance(0.5) ? NamePattern.Literal : NamePattern.Prefixed, Pick(Users),
-            random.Chance(0.6) ? "*" : Pick(Hosts),
-            (AclOperationCode)(2 + random.Next(10)), random.Chance(0.35)))];
+        Acls =
+        [
+            .. Enumerable
+                .Range(0, random.Next(9))
+                .Select(_ => new AclEntry(
+                    Pick(Kinds),
+                    Pick(Names),
+                    random.Chance(0.5) ? NamePattern.Literal : NamePattern.Prefixed,
+                    Pick(Users),
+                    random.Chance(0.6) ? "*" : Pick(Hosts),
+                    (AclOperationCode)(2 + random.Next(10)),
+                    random.Chance(0.35)
+                )),
+        ];
         for (var i = 0; i < QueryCount; i++)
         {
             // Any-resource queries use only operations that no other operation implies.
             var (isAny, operation) = (random.Chance(0.2), (AclOperationCode)(3 + random.Next(9)));
-            operation = isAny && operation is AclOperationCode.Describe or AclOperationCode.DescribeConfigs
-                ? AclOperationCode.Write
-                : operation;
+            operation =
+                isAny && operation is AclOperationCode.Describe or AclOperationCode.DescribeConfigs ? AclOperationCode.Write : operation;
             _queries.Add((isAny, operation, Pick(Kinds), Pick(Addresses), Pick(Users[1..]), Pick(Names[1..])));
         }
     }
@@ -56,23 +71,30 @@ public sealed class RandomAclCase
     }
 
     /// <summary>Evaluates the queries with the ACL index. Each character of the result is 1 if its query is allowed.</summary>
-    public string Evaluate(AclAuthorizer rules) => RunQueries((caller, query) => query.IsAny
-        ? rules.IsAllowedOnAny(caller, query.Operation, query.Kind) : rules.IsAllowed(caller, query.Operation, query.Kind, query.Name));
+    public string Evaluate(AclAuthorizer rules) =>
+        RunQueries(
+            (caller, query) =>
+                query.IsAny
+                    ? rules.IsAllowedOnAny(caller, query.Operation, query.Kind)
+                    : rules.IsAllowed(caller, query.Operation, query.Kind, query.Name)
+        );
 
     /// <summary>Evaluates the queries by examining each ACL. Any-resource queries are skipped, and shown as a dash.</summary>
-    public string EvaluateByExplanation(AclAuthorizer rules) => RunQueries((caller, query) => query.IsAny
-        ? null : rules.Explain(caller, query.Operation, query.Kind, query.Name).IsAllowed);
+    public string EvaluateByExplanation(AclAuthorizer rules) =>
+        RunQueries((caller, query) => query.IsAny ? null : rules.Explain(caller, query.Operation, query.Kind, query.Name).IsAllowed);
 
     /// <summary>Serializes the case in the input format of clients/java/AccessJudge.java.</summary>
     public string Serialize()
     {
         var text = new StringBuilder(
-            $"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n");
+            $"W {(_superUsers.Length == 0 ? "-" : string.Join(';', _superUsers))} {(_allowsWithoutRule ? "true" : "false")}\n"
+        );
         foreach (var rule in Acls)
         {
             var permission = rule.IsDenial ? AclEntry.Deny : AclEntry.Allow;
             text.Append(
-                $"R {(int)rule.Kind} {(int)rule.Pattern} {(int)rule.Operation} {permission} {rule.Host} {rule.Principal} {rule.Name}\n");
+                $"R {(int)rule.Kind} {(int)rule.Pattern} {(int)rule.Operation} {permission} {rule.Host} {rule.Principal} {rule.Name}\n"
+            );
         }
 
         foreach (var (isAny, operation, kind, host, principal, name) in _queries)
@@ -84,12 +106,22 @@ public sealed class RandomAclCase
     }
 
     private string RunQueries(
-        Func<Caller, (bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal,
-            string Name), bool?> evaluate) =>
-        string.Concat(_queries.Select(query =>
-        {
-            var principalParts = query.Principal.Split(':', 2);
-            return evaluate(new Caller(new Principal(principalParts[0], principalParts[1]), IPAddress.Parse(query.Host)),
-                query) switch { true => '1', false => '0', _ => '-' };
-        }));
+        Func<
+            Caller,
+            (bool IsAny, AclOperationCode Operation, ResourceKind Kind, string Host, string Principal, string Name),
+            bool?
+        > evaluate
+    ) =>
+        string.Concat(
+            _queries.Select(query =>
+            {
+                var principalParts = query.Principal.Split(':', 2);
+                return evaluate(new Caller(new Principal(principalParts[0], principalParts[1]), IPAddress.Parse(query.Host)), query) switch
+                {
+                    true => '1',
+                    false => '0',
+                    _ => '-',
+                };
+            })
+        );
 }

@@ -18,15 +18,21 @@ public sealed class ShareCoordinatorTests
         var random = new Randomness(1);
         for (var round = 0; round < 2_000; round++)
         {
-            var ranges = Enumerable.Range(0, random.Next(8)).Select(_ => random.Next(30))
+            var ranges = Enumerable
+                .Range(0, random.Next(8))
+                .Select(_ => random.Next(30))
                 .Select(first => new StoredRange(first, first + random.Next(12) - 1, (DeliveryState)random.Next(5), (short)random.Next(3)))
                 .ToList();
             var (split, start) = (random.Next(ranges.Count + 1), random.Next(10));
             var expected = new List<StoredRange>();
             for (var offset = start; offset < 50; offset++)
             {
-                foreach (var winner in ranges.Where(range => range.FirstOffset <= offset && offset <= range.LastOffset)
-                    .OrderBy(range => (range.DeliveryCount, range.State)).TakeLast(1))
+                foreach (
+                    var winner in ranges
+                        .Where(range => range.FirstOffset <= offset && offset <= range.LastOffset)
+                        .OrderBy(range => (range.DeliveryCount, range.State))
+                        .TakeLast(1)
+                )
                 {
                     StoredRanges.Append(expected, winner with { FirstOffset = offset, LastOffset = offset });
                 }
@@ -80,8 +86,9 @@ public sealed class ShareCoordinatorTests
     public void Log_is_not_trimmed_and_requests_time_out_while_the_new_snapshot_is_uncommitted()
     {
         using var share = new ShareFixture();
-        share.Logs.OnShard(
-            () => share.StateLog.UpdateState(share.StateLog.State with { Isr = [1, 2], ReplicaCount = 2, PartitionEpoch = 1 }));
+        share.Logs.OnShard(() =>
+            share.StateLog.UpdateState(share.StateLog.State with { Isr = [1, 2], ReplicaCount = 2, PartitionEpoch = 1 })
+        );
         share.Host.Advance(IntervalMs);
         ShareStateResult? result = null;
         share.Submit(ShareStateRequest.ReadSummary(share.Key), response => result = response);
@@ -114,8 +121,18 @@ public sealed class ShareCoordinatorTests
         Assert.Equal(key, parsed);
     }
 
-    private static void Write(ShareFixture share, long startOffset, StoredRange range) => Assert.Equal(
-        ErrorCode.None,
-        share.Call(new ShareStateRequest(
-            ApiKey.WriteShareGroupState, share.Key) { StateEpoch = 1, StartOffset = startOffset, Ranges = [range] }).Error);
+    private static void Write(ShareFixture share, long startOffset, StoredRange range) =>
+        Assert.Equal(
+            ErrorCode.None,
+            share
+                .Call(
+                    new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+                    {
+                        StateEpoch = 1,
+                        StartOffset = startOffset,
+                        Ranges = [range],
+                    }
+                )
+                .Error
+        );
 }

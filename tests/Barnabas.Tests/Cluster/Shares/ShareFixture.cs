@@ -32,7 +32,12 @@ internal sealed class ShareFixture : IDisposable
 
     /// <summary>Creates a topic with one batch of this many records, and initializes the group's state.</summary>
     public ShareFixture(
-        int records = 4, long startOffset = 0, ShareCoordinatorConfig? config = null, int maxSessions = 100, int segmentBytes = 500)
+        int records = 4,
+        long startOffset = 0,
+        ShareCoordinatorConfig? config = null,
+        int maxSessions = 100,
+        int segmentBytes = 500
+    )
     {
         var segments = $"internal.segment.bytes={segmentBytes}";
         Topic = Logs.Add("t", "cleanup.policy=compact,delete", "retention.ms=-1", "max.message.bytes=4000000", segments);
@@ -41,9 +46,13 @@ internal sealed class ShareFixture : IDisposable
         Publish(Records.Topic("t", Topic.TopicId), Records.Partition(Topic.TopicId, 0));
         var coordinator = new ShareCoordinator(config ?? new ShareCoordinatorConfig(), StateLog.Shard.Loop, () => _image);
         _coordinator = new PartitionStateMachine<ShareCoordinator, ShareStateRecord>(
-            StateLog, coordinator, new ShareStateCodec(),
+            StateLog,
+            coordinator,
+            new ShareStateCodec(),
             new StateMachineErrors(ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable),
-            new Loop("loading", Host, Host), Assert.Fail);
+            new Loop("loading", Host, Host),
+            Assert.Fail
+        );
         coordinator.Trimmer = new ShareStateTrimmer(StateLog, _coordinator.Host);
         Logs.OnShard(() => StateLog.Attach(_coordinator));
         Shard = new ShareShard(new Loop("shares", Host, Host), CreateDependencies(maxSessions), new Randomness(1));
@@ -76,15 +85,17 @@ internal sealed class ShareFixture : IDisposable
     public bool HasValidSession { get; set; } = true;
 
     /// <summary>The stored state, as "START: FIRST-LAST STATE#COUNT, ...".</summary>
-    public string Stored => _coordinator.Host.StateMachine.Find(Key) is { } state
-        ? $"{state.StartOffset}: "
-            + $"{string.Join(", ", state.Ranges.Select(r => $"{r.FirstOffset}-{r.LastOffset} {r.State}#{r.DeliveryCount}"))}"
-        : "none";
+    public string Stored =>
+        _coordinator.Host.StateMachine.Find(Key) is { } state
+            ? $"{state.StartOffset}: "
+                + $"{string.Join(", ", state.Ranges.Select(r => $"{r.FirstOffset}-{r.LastOffset} {r.State}#{r.DeliveryCount}"))}"
+            : "none";
 
     /// <summary>The lag that a tool computes from the stored state.</summary>
-    public long Lag => Call(ShareStateRequest.ReadSummary(Key)) is var state
-        ? Topic.View.HighWatermark - state.StartOffset - state.DeliveryCompleteCount
-        : -1;
+    public long Lag =>
+        Call(ShareStateRequest.ReadSummary(Key)) is var state
+            ? Topic.View.HighWatermark - state.StartOffset - state.DeliveryCompleteCount
+            : -1;
 
     public void Append(int count)
     {
@@ -105,17 +116,28 @@ internal sealed class ShareFixture : IDisposable
     public void EnableDeadLetters()
     {
         Configure("errors.deadletterqueue.topic.name", "dlq.t");
-        Publish(new MetadataRecord(
-            FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = SupportedFeatures.ShareVersion, FeatureLevel = 2 }));
+        Publish(
+            new MetadataRecord(
+                FeatureLevelRecord.RecordType,
+                0,
+                new FeatureLevelRecord { Name = SupportedFeatures.ShareVersion, FeatureLevel = 2 }
+            )
+        );
     }
 
     /// <summary>Moves a replica to a later leader epoch.</summary>
     public void ChangeLeader(Replica replica, bool isLeader, int epochs = 2)
     {
-        Logs.OnShard(() => replica.UpdateState(replica.State with
-        {
-            IsLeader = isLeader, LeaderEpoch = replica.State.LeaderEpoch + epochs, PartitionEpoch = replica.State.PartitionEpoch + 1,
-        }));
+        Logs.OnShard(() =>
+            replica.UpdateState(
+                replica.State with
+                {
+                    IsLeader = isLeader,
+                    LeaderEpoch = replica.State.LeaderEpoch + epochs,
+                    PartitionEpoch = replica.State.PartitionEpoch + 1,
+                }
+            )
+        );
         Host.Pump();
     }
 
@@ -128,8 +150,8 @@ internal sealed class ShareFixture : IDisposable
         return result!;
     }
 
-    public void Submit(ShareStateRequest request, Action<ShareStateResult> done) => StateLog.Shard.Loop.Post(
-        new ActionTask(() => _coordinator.Host.Submit(new ShareStateOperation(request, done), Host.WallMs)));
+    public void Submit(ShareStateRequest request, Action<ShareStateResult> done) =>
+        StateLog.Shard.Loop.Post(new ActionTask(() => _coordinator.Host.Submit(new ShareStateOperation(request, done), Host.WallMs)));
 
     /// <summary>Passes the oldest held request on to the coordinator, and holds no more requests.</summary>
     public void Resume()
@@ -149,11 +171,15 @@ internal sealed class ShareFixture : IDisposable
 
     /// <summary>Starts a fetch that waits for an hour, and opens the member's session if necessary.</summary>
     public TestCall Fetch(string member, int maxRecords = 500, bool isExact = false, int minBytes = 1, int maxWaitMs = 3_600_000) =>
-        Run(new TestCall(Shard, member, NextEpoch(member))
-        {
-            Budget = new FetchBudget(maxRecords, int.MaxValue, 500, isExact), MaxWaitMs = maxWaitMs, MinBytes = minBytes,
-            Changes = ([(Key.TopicId, 0)], []),
-        });
+        Run(
+            new TestCall(Shard, member, NextEpoch(member))
+            {
+                Budget = new FetchBudget(maxRecords, int.MaxValue, 500, isExact),
+                MaxWaitMs = maxWaitMs,
+                MinBytes = minBytes,
+                Changes = ([(Key.TopicId, 0)], []),
+            }
+        );
 
     public TestCall Acknowledge(string member, long firstOffset, long lastOffset, AcknowledgeType type) =>
         Acknowledge(member, [new AcknowledgedRange(firstOffset, lastOffset, type)]);
@@ -184,30 +210,31 @@ internal sealed class ShareFixture : IDisposable
         return call;
     }
 
-    private ShareDependencies CreateDependencies(int maxSessions) => new()
-    {
-        Replicas = Logs.Table,
-        Image = () => _image,
-        Config = new ShareGroupConfig(),
-        GetMaxStateBytes = _ => StateLog.State.Config.MaxMessageBytes,
-        SessionSlots = new ShareSessionSlots(maxSessions),
-        SendState = (request, done) =>
+    private ShareDependencies CreateDependencies(int maxSessions) =>
+        new()
         {
-            if (HoldsRequests)
+            Replicas = Logs.Table,
+            Image = () => _image,
+            Config = new ShareGroupConfig(),
+            GetMaxStateBytes = _ => StateLog.State.Config.MaxMessageBytes,
+            SessionSlots = new ShareSessionSlots(maxSessions),
+            SendState = (request, done) =>
             {
-                Held.Enqueue((request, done));
-            }
-            else
-            {
-                Submit(request, done);
-            }
-        },
-        WriteDeadLetters = (letters, done) => Letters.Enqueue((letters, done)),
-        RunInBackground = new Loop("background", Host, Host).Post,
-        LoadIntoPageCache = Barnabas.Broker.Handlers.Fetching.ColdReads.LoadIntoPageCache,
-        HasValidSession = () => HasValidSession,
-        Report = Reports.Add,
-    };
+                if (HoldsRequests)
+                {
+                    Held.Enqueue((request, done));
+                }
+                else
+                {
+                    Submit(request, done);
+                }
+            },
+            WriteDeadLetters = (letters, done) => Letters.Enqueue((letters, done)),
+            RunInBackground = new Loop("background", Host, Host).Post,
+            LoadIntoPageCache = Barnabas.Broker.Handlers.Fetching.ColdReads.LoadIntoPageCache,
+            HasValidSession = () => HasValidSession,
+            Report = Reports.Add,
+        };
 
     /// <summary>A request whose response is kept as text.</summary>
     internal sealed class TestCall(ShareShard shard, string member, int epoch) : ShareCall(shard, Group, $"{member}", epoch)
@@ -227,9 +254,17 @@ internal sealed class ShareFixture : IDisposable
             var errors = Parts.SelectMany(part => (ErrorCode[])[part.AcknowledgeError.Code, part.FetchError.Code]).Append(Error);
             var acquisitions = Parts.Select(part => part.Acquisition).OfType<Acquisition>().ToList();
             acquisitions.ForEach(acquisition => acquisition.Slices.ForEach(slice => slice.Release()));
-            Result = string.Join(' ', errors.Where(error => error != ErrorCode.None).Select(error => $"{error}").Concat(
-                acquisitions.SelectMany(acquisition => acquisition.Ranges)
-                    .Select(r => $"{r.FirstOffset}-{r.LastOffset}#{r.DeliveryCount}")));
+            Result = string.Join(
+                ' ',
+                errors
+                    .Where(error => error != ErrorCode.None)
+                    .Select(error => $"{error}")
+                    .Concat(
+                        acquisitions
+                            .SelectMany(acquisition => acquisition.Ranges)
+                            .Select(r => $"{r.FirstOffset}-{r.LastOffset}#{r.DeliveryCount}")
+                    )
+            );
         }
     }
 }

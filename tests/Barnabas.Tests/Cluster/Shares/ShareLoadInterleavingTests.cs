@@ -7,11 +7,26 @@ namespace Barnabas.Tests.Cluster.Shares;
 /// <summary>Every order of a new leader's load, one interruption of that load, and a deposed leader's read and write.</summary>
 public sealed class ShareLoadInterleavingTests
 {
-    private const int ElectionOffset = 8, EndOffset = 20, MaxRequests = 30;
+    private const int ElectionOffset = 8,
+        EndOffset = 20,
+        MaxRequests = 30;
 
-    public enum Initial { NoStartOffset, Initialized, ValidProgress, LostProgress, AdministratorOffset }
+    public enum Initial
+    {
+        NoStartOffset,
+        Initialized,
+        ValidProgress,
+        LostProgress,
+        AdministratorOffset,
+    }
 
-    private enum Step { Answer, Deposed, LoseRequest, LoseResponse }
+    private enum Step
+    {
+        Answer,
+        Deposed,
+        LoseRequest,
+        LoseResponse,
+    }
 
     [Theory]
     [InlineData(Initial.NoStartOffset), InlineData(Initial.Initialized)]
@@ -22,8 +37,7 @@ public sealed class ShareLoadInterleavingTests
     [Theory]
     [InlineData(Initial.NoStartOffset), InlineData(Initial.Initialized)]
     [InlineData(Initial.ValidProgress), InlineData(Initial.AdministratorOffset)]
-    public void State_is_kept_without_a_loss(Initial initial) =>
-        Assert.All(FindFailures(initial, hasLoss: false).Take(1), Assert.Fail);
+    public void State_is_kept_without_a_loss(Initial initial) => Assert.All(FindFailures(initial, hasLoss: false).Take(1), Assert.Fail);
 
     [Fact]
     public void Records_are_skipped_if_the_coordinator_ignores_the_valid_end_offset() =>
@@ -70,7 +84,9 @@ public sealed class ShareLoadInterleavingTests
             share.ChangeLeader(share.Topic, isLeader: true);
             share.Append(EndOffset - ElectionOffset);
             var scenario = new Scenario(initial, hasLoss, epoch, writesRange, ignoresValidEnd);
-            var schedules = new Stack<List<Step>>([[]]);
+            var schedules = new Stack<List<Step>>([
+                [],
+            ]);
             while (schedules.TryPop(out var steps))
             {
                 if (Run(share, scenario, steps, schedules) is { } failure)
@@ -113,8 +129,10 @@ public sealed class ShareLoadInterleavingTests
             }
 
             var request = share.Held.Peek().Request;
-            var result = steps[i] == Step.LoseRequest ? null
-                : share.Call(scenario.IgnoresValidEnd ? request with { ValidEndOffset = null } : request);
+            var result =
+                steps[i] == Step.LoseRequest
+                    ? null
+                    : share.Call(scenario.IgnoresValidEnd ? request with { ValidEndOffset = null } : request);
             if (steps[i] == Step.Answer)
             {
                 share.Held.Dequeue().Done(result!);
@@ -131,15 +149,21 @@ public sealed class ShareLoadInterleavingTests
             }
         }
 
-        var delivered = (fetch.Result ?? "").Split(' ').Select(range => range.Split('-', '#')).Where(parts => parts.Length == 3)
-            .Select(parts => parts.Select(int.Parse).ToArray()).SelectMany(ends => Enumerable.Range(ends[0], ends[1] - ends[0] + 1));
+        var delivered = (fetch.Result ?? "")
+            .Split(' ')
+            .Select(range => range.Split('-', '#'))
+            .Where(parts => parts.Length == 3)
+            .Select(parts => parts.Select(int.Parse).ToArray())
+            .SelectMany(ends => Enumerable.Range(ends[0], ends[1] - ends[0] + 1));
         var isCorrect = scenario.HasLoss
             ? !unfinished.Concat(Enumerable.Range(ElectionOffset, EndOffset - ElectionOffset)).Except(delivered).Any()
             : unfinished.SequenceEqual(delivered);
         var isFenced = share.Call(ShareStateRequest.Read(share.Key, scenario.Epoch)).Error == ErrorCode.FencedLeaderEpoch;
         share.HoldsRequests = false;
         share.Disconnect("a");
-        return !isCorrect ? $"Delivered '{fetch.Result}'" : isFenced ? null : "The deposed leader was not fenced";
+        return !isCorrect ? $"Delivered '{fetch.Result}'"
+            : isFenced ? null
+            : "The deposed leader was not fenced";
 
         void Branch(Step step, bool isPossible)
         {
@@ -191,7 +215,9 @@ public sealed class ShareLoadInterleavingTests
         {
             var write = read with
             {
-                Api = ApiKey.WriteShareGroupState, StateEpoch = 1, StartOffset = start,
+                Api = ApiKey.WriteShareGroupState,
+                StateEpoch = 1,
+                StartOffset = start,
                 Ranges = ranges.Length == 0 && scenario.Epoch == 0 ? [new(start, start, DeliveryState.Available, 0)] : ranges,
             };
             if (share.Call(write).Error == ErrorCode.None)

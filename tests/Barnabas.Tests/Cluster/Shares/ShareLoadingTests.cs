@@ -108,7 +108,9 @@ public sealed class ShareLoadingTests
         share.ChangeLeader(share.Topic, isLeader: true);
         var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
         {
-            StateEpoch = 1, LeaderEpoch = share.Topic.State.LeaderEpoch, StartOffset = 11,
+            StateEpoch = 1,
+            LeaderEpoch = share.Topic.State.LeaderEpoch,
+            StartOffset = 11,
         };
         share.Call(ShareStateRequest.Read(share.Key, write.LeaderEpoch));
         share.ChangeLeader(share.Topic, isLeader: true);
@@ -129,7 +131,9 @@ public sealed class ShareLoadingTests
         share.ChangeLeader(share.Topic, isLeader: true);
         var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
         {
-            StateEpoch = 1, LeaderEpoch = share.Topic.State.LeaderEpoch, StartOffset = 6,
+            StateEpoch = 1,
+            LeaderEpoch = share.Topic.State.LeaderEpoch,
+            StartOffset = 6,
             Ranges = [new(6, 10, DeliveryState.Acknowledged, 1)],
         };
         share.Call(ShareStateRequest.Read(share.Key, write.LeaderEpoch));
@@ -165,7 +169,9 @@ public sealed class ShareLoadingTests
         share.Call(ShareStateRequest.Read(share.Key, deposedEpoch));
         var write = new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
         {
-            StateEpoch = 1, LeaderEpoch = deposedEpoch, StartOffset = 11,
+            StateEpoch = 1,
+            LeaderEpoch = deposedEpoch,
+            StartOffset = 11,
         };
         Assert.Equal(ErrorCode.None, share.Call(write).Error);
         share.Resume();
@@ -187,10 +193,14 @@ public sealed class ShareLoadingTests
             var epoch = share.Topic.State.LeaderEpoch + 1;
             share.Call(initialization);
             share.Call(ShareStateRequest.Read(share.Key, epoch));
-            share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
-            {
-                StateEpoch = 1, LeaderEpoch = epoch, StartOffset = 15,
-            });
+            share.Call(
+                new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+                {
+                    StateEpoch = 1,
+                    LeaderEpoch = epoch,
+                    StartOffset = 15,
+                }
+            );
         }
 
         share.HoldsRequests = false;
@@ -259,10 +269,14 @@ public sealed class ShareLoadingTests
         share.ChangeLeader(share.Topic, isLeader: true);
         var fetch = StartLoad(share, completedRequests: 1);
         share.Call(ShareStateRequest.Read(share.Key, epoch));
-        share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
-        {
-            StateEpoch = 1, LeaderEpoch = epoch, Ranges = [new(0, 6, DeliveryState.Acknowledged, 1)],
-        });
+        share.Call(
+            new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+            {
+                StateEpoch = 1,
+                LeaderEpoch = epoch,
+                Ranges = [new(0, 6, DeliveryState.Acknowledged, 1)],
+            }
+        );
         share.Resume();
         Assert.Equal("7-7#1", fetch.Result);
     }
@@ -309,10 +323,15 @@ public sealed class ShareLoadingTests
         share.Append(4);
         share.Call(ShareStateRequest.Read(share.Key, epoch));
         share.Call(ShareStateRequest.Initialize(share.Key, stateEpoch: 2, startOffset: 5));
-        share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
-        {
-            StateEpoch = 2, LeaderEpoch = epoch, StartOffset = 5, Ranges = [new(5, 6, DeliveryState.Acknowledged, 1)],
-        });
+        share.Call(
+            new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+            {
+                StateEpoch = 2,
+                LeaderEpoch = epoch,
+                StartOffset = 5,
+                Ranges = [new(5, 6, DeliveryState.Acknowledged, 1)],
+            }
+        );
         if (changesLeader)
         {
             share.ChangeLeader(share.Topic, isLeader: true);
@@ -396,8 +415,14 @@ public sealed class ShareLoadingTests
     public void Impossible_stored_ranges_do_not_stop_the_delivery()
     {
         using var share = new ShareFixture();
-        Store(share, 0, new(-5, 0, (DeliveryState)9, -3), new(3, 2, DeliveryState.Archived, 1), new(1, 1, DeliveryState.Acquired, 1),
-            new(3, long.MaxValue, DeliveryState.Acknowledged, 1));
+        Store(
+            share,
+            0,
+            new(-5, 0, (DeliveryState)9, -3),
+            new(3, 2, DeliveryState.Archived, 1),
+            new(1, 1, DeliveryState.Acquired, 1),
+            new(3, long.MaxValue, DeliveryState.Acknowledged, 1)
+        );
         Assert.Equal("0-0#1 1-1#2 2-2#1", share.Fetch("a").Result);
     }
 
@@ -427,11 +452,12 @@ public sealed class ShareLoadingTests
     {
         const int Count = 60_000;
         using var share = new ShareFixture(Count, config: new ShareCoordinatorConfig(UpdatesPerSnapshot: 0), segmentBytes: 8 << 20);
-        for (var first = 0; first < Count;)
+        for (var first = 0; first < Count; )
         {
             var acquired = share.Fetch("a").Result!.Split('-', '#').Select(int.Parse).ToArray();
             Assert.Equal((first, 1), (acquired[0], acquired[2]));
-            var alternating = Enumerable.Range(first, acquired[1] - first + 1)
+            var alternating = Enumerable
+                .Range(first, acquired[1] - first + 1)
                 .Select(offset => new AcknowledgedRange(offset, offset, offset % 2 == 0 ? AcknowledgeType.Accept : AcknowledgeType.Reject));
             Assert.Equal("", share.Acknowledge("a", [.. alternating]).Result);
             first = acquired[1] + 1;
@@ -456,8 +482,18 @@ public sealed class ShareLoadingTests
     }
 
     private static void Store(ShareFixture share, long startOffset, params StoredRange[] ranges) =>
-        Assert.Equal(ErrorCode.None, share.Call(new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
-        {
-            StateEpoch = 1, StartOffset = startOffset, DeliveryCompleteCount = 0, Ranges = ranges,
-        }).Error);
+        Assert.Equal(
+            ErrorCode.None,
+            share
+                .Call(
+                    new ShareStateRequest(ApiKey.WriteShareGroupState, share.Key)
+                    {
+                        StateEpoch = 1,
+                        StartOffset = startOffset,
+                        DeliveryCompleteCount = 0,
+                        Ranges = ranges,
+                    }
+                )
+                .Error
+        );
 }

@@ -17,8 +17,7 @@ internal sealed class Counters : IStateMachine<Add>
 
     public int Unloads { get; private set; }
 
-    public void Replay(in Add record, long offset) =>
-        Sums[record.Name] = (Sums.GetValueOrDefault(record.Name).Sum + record.Amount, offset);
+    public void Replay(in Add record, long offset) => Sums[record.Name] = (Sums.GetValueOrDefault(record.Name).Sum + record.Amount, offset);
 
     public void Reset() => Sums.Clear();
 

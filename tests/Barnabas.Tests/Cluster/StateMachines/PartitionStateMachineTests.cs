@@ -11,6 +11,7 @@ using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Platform;
+
 namespace Barnabas.Tests.Cluster.StateMachines;
 
 /// <summary>Runs a state machine on a real log, and checks that it reloads its records after restarts and leader changes.</summary>
@@ -257,7 +258,9 @@ public sealed class PartitionStateMachineTests : IDisposable
             default:
                 bytes.AsSpan(61, second - 61).Fill(0xEE);
                 System.Buffers.Binary.BinaryPrimitives.WriteUInt32BigEndian(
-                    bytes.AsSpan(17), BatchStamp.ComputeCrc(bytes.AsSpan(0, second)));
+                    bytes.AsSpan(17),
+                    BatchStamp.ComputeCrc(bytes.AsSpan(0, second))
+                );
                 break;
         }
 
@@ -346,13 +349,23 @@ public sealed class PartitionStateMachineTests : IDisposable
 
     private void Open(bool drain = true)
     {
-        _log = PartitionLog.Open(new LogOpenRequest
-        {
-            Disk = new FileDisk(), DirectoryPath = _folder.At("p-0"), Partition = new TopicPartition("p", 0), NowMs = 1,
-        }).Log;
+        _log = PartitionLog
+            .Open(
+                new LogOpenRequest
+                {
+                    Disk = new FileDisk(),
+                    DirectoryPath = _folder.At("p-0"),
+                    Partition = new TopicPartition("p", 0),
+                    NowMs = 1,
+                }
+            )
+            .Log;
         _replica = new Replica(_shard, new Uuid(1, 1), _log, 0, 1, State(epoch: 0, leads: true));
         var errors = new StateMachineErrors(
-            ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable);
+            ErrorCode.NotCoordinator,
+            ErrorCode.CoordinatorLoadInProgress,
+            ErrorCode.CoordinatorNotAvailable
+        );
         _stateMachine = new PartitionStateMachine<Words, Word>(_replica, new Words(), new WordCodec(), errors, _background, _reports.Add)
         {
             Progress = _progress.Add,
@@ -373,26 +386,42 @@ public sealed class PartitionStateMachineTests : IDisposable
 
     private List<string> GetReplayed() => _stateMachine!.Host.StateMachine.Replayed;
 
-    private void Append(CompressionType codec, long producerId, params string[] words) => AppendBatch(batch =>
-    {
-        batch.Begin(new BatchOptions
+    private void Append(CompressionType codec, long producerId, params string[] words) =>
+        AppendBatch(batch =>
         {
-            Compression = codec, IsTransactional = producerId >= 0, ProducerId = producerId, ProducerEpoch = 0,
-            BaseSequence = producerId < 0 ? -1 : 0,
+            batch.Begin(
+                new BatchOptions
+                {
+                    Compression = codec,
+                    IsTransactional = producerId >= 0,
+                    ProducerId = producerId,
+                    ProducerEpoch = 0,
+                    BaseSequence = producerId < 0 ? -1 : 0,
+                }
+            );
+            foreach (var word in words)
+            {
+                batch.Append(1, System.Text.Encoding.UTF8.GetBytes(word), "v"u8);
+            }
         });
-        foreach (var word in words)
-        {
-            batch.Append(1, System.Text.Encoding.UTF8.GetBytes(word), "v"u8);
-        }
-    });
 
-    private void AppendMarker(long producerId, bool commit, Action<LoopTask>? post = null) => AppendBatch(
-        batch =>
-        {
-            batch.Begin(new BatchOptions { IsTransactional = true, IsControl = true, ProducerId = producerId, ProducerEpoch = 0 });
-            ControlRecords.AppendMarker(batch, 1, commit, coordinatorEpoch: 0);
-        },
-        post);
+    private void AppendMarker(long producerId, bool commit, Action<LoopTask>? post = null) =>
+        AppendBatch(
+            batch =>
+            {
+                batch.Begin(
+                    new BatchOptions
+                    {
+                        IsTransactional = true,
+                        IsControl = true,
+                        ProducerId = producerId,
+                        ProducerEpoch = 0,
+                    }
+                );
+                ControlRecords.AppendMarker(batch, 1, commit, coordinatorEpoch: 0);
+            },
+            post
+        );
 
     private void AppendBatch(Action<RecordBatchBuilder> fill, Action<LoopTask>? post = null)
     {

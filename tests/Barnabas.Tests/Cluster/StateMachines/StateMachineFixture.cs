@@ -34,7 +34,10 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
     private readonly Queue<Loop> _scheduled = new();
 
     protected StateMachineFixture(
-        MemoryLog<TRecord> log, long wallMs, Func<StateMachineFixture<TStateMachine, TRecord>, TStateMachine> create)
+        MemoryLog<TRecord> log,
+        long wallMs,
+        Func<StateMachineFixture<TStateMachine, TRecord>, TStateMachine> create
+    )
     {
         WallMs = wallMs;
         MonotonicUs = wallMs * 1000;
@@ -42,8 +45,10 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
         Loop = new Loop("test", this, this);
         Coordinator = create(this);
         Host = new StateMachineHost<TStateMachine, TRecord>(
-            Coordinator, Log,
-            new StateMachineErrors(ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable));
+            Coordinator,
+            Log,
+            new StateMachineErrors(ErrorCode.NotCoordinator, ErrorCode.CoordinatorLoadInProgress, ErrorCode.CoordinatorNotAvailable)
+        );
         Loop.TurnEnd = () =>
         {
             if (AutoCommit)
@@ -72,30 +77,30 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
 
     public void Schedule(Loop loop) => _scheduled.Enqueue(loop);
 
-    public void DueChanged(Loop loop)
-    {
-    }
+    public void DueChanged(Loop loop) { }
 
     /// <summary>Replays the log from its start, as a new leader does.</summary>
-    public void Load() => Run(() =>
-    {
-        Host.BeginLoad(0);
-        for (var i = 0; i < Log.Records.Count; i++)
+    public void Load() =>
+        Run(() =>
         {
-            Host.Load(Log.Records[i], i);
-        }
+            Host.BeginLoad(0);
+            for (var i = 0; i < Log.Records.Count; i++)
+            {
+                Host.Load(Log.Records[i], i);
+            }
 
-        Host.EndLoad(WallMs);
-    });
+            Host.EndLoad(WallMs);
+        });
 
     public void Unload(ErrorCode error) => Run(() => Host.Unload(error));
 
     /// <summary>Commits all records.</summary>
-    public void Commit() => Run(() =>
-    {
-        Log.HighWatermark = Log.EndOffset;
-        Host.Release();
-    });
+    public void Commit() =>
+        Run(() =>
+        {
+            Log.HighWatermark = Log.EndOffset;
+            Host.Release();
+        });
 
     /// <summary>Advances time in whole milliseconds, so that timers fire in order.</summary>
     public void Advance(long ms)
@@ -122,9 +127,7 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
     public void Submit(Operation<TStateMachine, TRecord> operation) => Run(() => Host.Submit(operation, Loop.NowWallMs));
 
     /// <summary>Called when the loop is idle, to let simulated peers act.</summary>
-    protected virtual void OnIdle()
-    {
-    }
+    protected virtual void OnIdle() { }
 
     private void Drain()
     {
@@ -136,8 +139,7 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
             }
 
             OnIdle();
-        }
-        while (_scheduled.Count > 0);
+        } while (_scheduled.Count > 0);
     }
 }
 

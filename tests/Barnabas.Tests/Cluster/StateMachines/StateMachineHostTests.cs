@@ -11,7 +11,11 @@ public sealed class StateMachineHostTests
     public StateMachineHostTests()
     {
         var errors = new StateMachineErrors(
-            ErrorCode.NotController, ErrorCode.CoordinatorLoadInProgress, ErrorCode.ThrottlingQuotaExceeded, 8);
+            ErrorCode.NotController,
+            ErrorCode.CoordinatorLoadInProgress,
+            ErrorCode.ThrottlingQuotaExceeded,
+            8
+        );
         _host = new StateMachineHost<Counters, Add>(new Counters(), _journal, errors);
     }
 
@@ -104,11 +108,15 @@ public sealed class StateMachineHostTests
     {
         Load();
         var parked = Submit(Adding(("a", 1)));
-        var deferred = Submit(new TestOperation((stateMachine, decision, self) =>
-        {
-            stateMachine.Deferred.Add(self);
-            decision.Defer();
-        }));
+        var deferred = Submit(
+            new TestOperation(
+                (stateMachine, decision, self) =>
+                {
+                    stateMachine.Deferred.Add(self);
+                    decision.Defer();
+                }
+            )
+        );
         _host.Unload(ErrorCode.NotController);
         _journal.HighWatermark = 1;
         _host.Release();
@@ -141,12 +149,16 @@ public sealed class StateMachineHostTests
     public void Deferred_operation_writes_its_records_immediately_and_is_finished_by_the_state_machine()
     {
         Load();
-        var waiting = Submit(new TestOperation((stateMachine, decision, self) =>
-        {
-            stateMachine.Deferred.Add(self);
-            decision.Add(new Add("a", 1));
-            decision.Defer();
-        }));
+        var waiting = Submit(
+            new TestOperation(
+                (stateMachine, decision, self) =>
+                {
+                    stateMachine.Deferred.Add(self);
+                    decision.Add(new Add("a", 1));
+                    decision.Defer();
+                }
+            )
+        );
         Commit(1);
         Assert.Empty(waiting.Results);
         Assert.Equal(1, _host.StateMachine.Sums["a"].Sum);
@@ -219,11 +231,15 @@ public sealed class StateMachineHostTests
     public void Operation_finished_during_its_decision_is_not_parked()
     {
         Load();
-        Submit(new TestOperation((_, decision, self) =>
-        {
-            decision.Add(new Add("a", 1));
-            self.Finish(ErrorCode.RequestTimedOut);
-        }));
+        Submit(
+            new TestOperation(
+                (_, decision, self) =>
+                {
+                    decision.Add(new Add("a", 1));
+                    self.Finish(ErrorCode.RequestTimedOut);
+                }
+            )
+        );
         Assert.Equal(0, _host.ParkedCount);
     }
 
@@ -250,14 +266,18 @@ public sealed class StateMachineHostTests
     public void Discarded_records_are_not_written()
     {
         Load();
-        Submit(new TestOperation((_, decision, _) =>
-        {
-            decision.Add(new Add("a", 1));
-            var before = decision.Count;
-            decision.Add(new Add("b", 1));
-            decision.Add(new Add("b", 1));
-            decision.Truncate(before);
-        }));
+        Submit(
+            new TestOperation(
+                (_, decision, _) =>
+                {
+                    decision.Add(new Add("a", 1));
+                    var before = decision.Count;
+                    decision.Add(new Add("b", 1));
+                    decision.Add(new Add("b", 1));
+                    decision.Truncate(before);
+                }
+            )
+        );
         Assert.Equal([new Add("a", 1)], _journal.Records);
     }
 
@@ -302,23 +322,29 @@ public sealed class StateMachineHostTests
         }
     }
 
-    private static TestOperation Adding(params (string Name, int Amount)[] adds) => new((_, decision, _) =>
-    {
-        foreach (var (name, amount) in adds)
-        {
-            decision.Add(new Add(name, amount));
-        }
-    });
+    private static TestOperation Adding(params (string Name, int Amount)[] adds) =>
+        new(
+            (_, decision, _) =>
+            {
+                foreach (var (name, amount) in adds)
+                {
+                    decision.Add(new Add(name, amount));
+                }
+            }
+        );
 
-    private static TestOperation Reading(string name, bool declaresDependency = false) => new((stateMachine, decision, self) =>
-    {
-        var (sum, offset) = stateMachine.Sums.GetValueOrDefault(name);
-        self.Seen = sum;
-        if (declaresDependency)
-        {
-            decision.DependsOn(offset);
-        }
-    });
+    private static TestOperation Reading(string name, bool declaresDependency = false) =>
+        new(
+            (stateMachine, decision, self) =>
+            {
+                var (sum, offset) = stateMachine.Sums.GetValueOrDefault(name);
+                self.Seen = sum;
+                if (declaresDependency)
+                {
+                    decision.DependsOn(offset);
+                }
+            }
+        );
 
     private TestOperation Submit(TestOperation operation)
     {

@@ -18,9 +18,7 @@ internal sealed class ManualLoopHost : ILoopHost, IClock
 
     public void Schedule(Loop loop) => _scheduled.Add(loop);
 
-    public void DueChanged(Loop loop)
-    {
-    }
+    public void DueChanged(Loop loop) { }
 
     public void Run(Loop loop)
     {
@@ -64,9 +62,7 @@ internal sealed class Words : IStateMachine<Word>
 
     public void OnLoaded(long nowMs) => Loads++;
 
-    public void OnUnloaded(ErrorCode error)
-    {
-    }
+    public void OnUnloaded(ErrorCode error) { }
 }
 
 /// <summary>Appends words and records the result.</summary>
@@ -92,12 +88,14 @@ internal sealed class WordCodec : RecordCodec<Word>
     /// <summary>A word that cannot be encoded.</summary>
     public const string Unencodable = "unsayable";
 
-    public override void Write(Word record, long nowMs, RecordBatchBuilder batch) => batch.Append(
-        nowMs,
-        record.Text == Unencodable
-            ? throw new UnsupportedVersionException("no way to say it")
-            : System.Text.Encoding.UTF8.GetBytes(record.Text),
-        OptionalBytes.Null);
+    public override void Write(Word record, long nowMs, RecordBatchBuilder batch) =>
+        batch.Append(
+            nowMs,
+            record.Text == Unencodable
+                ? throw new UnsupportedVersionException("no way to say it")
+                : System.Text.Encoding.UTF8.GetBytes(record.Text),
+            OptionalBytes.Null
+        );
 
     public override Word? Read(in Barnabas.Protocol.Records.Record record, in RecordBatchHeader header)
     {

@@ -42,8 +42,10 @@ public sealed class AddPartitionsStateTests
         Assert.Equal(ErrorCode.InvalidProducerIdMapping, _fixture.Add("a", 6, 4, 2, 0));
         Assert.Equal(ErrorCode.ProducerFenced, _fixture.Add("a", 5, 3, 2, 0));
         Assert.Equal(ErrorCode.ProducerFenced, _fixture.Add("a", 5, 5, 2, 0));
-        Assert.Equal(ErrorCode.InvalidRequest,
-            new AddPartitionsOperation(new AddPartitions("", 5, 4, []), _ => { }).Precheck(new TransactionConfig()));
+        Assert.Equal(
+            ErrorCode.InvalidRequest,
+            new AddPartitionsOperation(new AddPartitions("", 5, 4, []), _ => { }).Precheck(new TransactionConfig())
+        );
     }
 
     [Fact]
@@ -122,8 +124,9 @@ public sealed class AddPartitionsStateTests
         _fixture.AutoMarkers = false;
         _fixture.LoadRecord("a", Value(TransactionState.PrepareCommit, 5, 0));
         var errors = new List<ErrorCode>();
-        var pending = new AddPartitionsOperation(
-            new AddPartitions("a", 5, 5, [At(3)]) { ClientVersion = 2, WaitMs = 100 }, added => errors.Add(added.Error));
+        var pending = new AddPartitionsOperation(new AddPartitions("a", 5, 5, [At(3)]) { ClientVersion = 2, WaitMs = 100 }, added =>
+            errors.Add(added.Error)
+        );
         _fixture.Submit(pending);
         Assert.Empty(errors);
 

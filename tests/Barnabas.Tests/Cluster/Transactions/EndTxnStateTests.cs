@@ -8,70 +8,83 @@ using static InitProducerIdStateTests;
 /// <summary>Tests EndTxn in every state, with and without the per-transaction epoch bump of transaction version 2.</summary>
 public sealed class EndTxnStateTests
 {
-    private const ErrorCode Ok = ErrorCode.None, Invalid = ErrorCode.InvalidTxnState, Fenced = ErrorCode.ProducerFenced;
-    private const ErrorCode Busy = ErrorCode.ConcurrentTransactions, Mapping = ErrorCode.InvalidProducerIdMapping;
+    private const ErrorCode Ok = ErrorCode.None,
+        Invalid = ErrorCode.InvalidTxnState,
+        Fenced = ErrorCode.ProducerFenced;
+    private const ErrorCode Busy = ErrorCode.ConcurrentTransactions,
+        Mapping = ErrorCode.InvalidProducerIdMapping;
 
     private readonly TransactionFixture _fixture = new();
 
     /// <summary>
     /// The columns are: state, request epoch (the stored epoch is 4), commit, expected error, and the state before markers are written.
     /// </summary>
-    public static TheoryData<TransactionState, short, bool, ErrorCode, TransactionState> WithEpochs => new()
-    {
-        { TransactionState.Empty, 4, true, Invalid, TransactionState.Empty },
-        { TransactionState.Empty, 4, false, Ok, TransactionState.PrepareAbort },
-        { TransactionState.Empty, 3, true, Fenced, TransactionState.Empty },
-        { TransactionState.Empty, 3, false, Fenced, TransactionState.Empty },
-        { TransactionState.Ongoing, 4, true, Ok, TransactionState.PrepareCommit },
-        { TransactionState.Ongoing, 4, false, Ok, TransactionState.PrepareAbort },
-        { TransactionState.Ongoing, 3, true, Fenced, TransactionState.Ongoing },
-        { TransactionState.Ongoing, 5, true, Fenced, TransactionState.Ongoing },
-        { TransactionState.PrepareCommit, 3, true, Busy, TransactionState.PrepareCommit },
-        { TransactionState.PrepareCommit, 4, false, Busy, TransactionState.PrepareCommit },
-        { TransactionState.PrepareAbort, 3, false, Busy, TransactionState.PrepareAbort },
-        { TransactionState.PrepareAbort, 4, true, Busy, TransactionState.PrepareAbort },
-        { TransactionState.CompleteCommit, 3, true, Ok, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, 3, false, Invalid, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, 4, true, Invalid, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, 4, false, Ok, TransactionState.PrepareAbort },
-        { TransactionState.CompleteCommit, 2, true, Fenced, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, TransactionValue.MaxIssuedEpoch, true, Fenced, TransactionState.CompleteCommit },
-        { TransactionState.CompleteAbort, 3, false, Ok, TransactionState.CompleteAbort },
-        { TransactionState.CompleteAbort, 3, true, Invalid, TransactionState.CompleteAbort },
-        { TransactionState.CompleteAbort, 4, true, Invalid, TransactionState.CompleteAbort },
-        { TransactionState.CompleteAbort, 4, false, Ok, TransactionState.PrepareAbort },
-        { TransactionState.CompleteAbort, 5, false, Fenced, TransactionState.CompleteAbort },
-    };
+    public static TheoryData<TransactionState, short, bool, ErrorCode, TransactionState> WithEpochs =>
+        new()
+        {
+            { TransactionState.Empty, 4, true, Invalid, TransactionState.Empty },
+            { TransactionState.Empty, 4, false, Ok, TransactionState.PrepareAbort },
+            { TransactionState.Empty, 3, true, Fenced, TransactionState.Empty },
+            { TransactionState.Empty, 3, false, Fenced, TransactionState.Empty },
+            { TransactionState.Ongoing, 4, true, Ok, TransactionState.PrepareCommit },
+            { TransactionState.Ongoing, 4, false, Ok, TransactionState.PrepareAbort },
+            { TransactionState.Ongoing, 3, true, Fenced, TransactionState.Ongoing },
+            { TransactionState.Ongoing, 5, true, Fenced, TransactionState.Ongoing },
+            { TransactionState.PrepareCommit, 3, true, Busy, TransactionState.PrepareCommit },
+            { TransactionState.PrepareCommit, 4, false, Busy, TransactionState.PrepareCommit },
+            { TransactionState.PrepareAbort, 3, false, Busy, TransactionState.PrepareAbort },
+            { TransactionState.PrepareAbort, 4, true, Busy, TransactionState.PrepareAbort },
+            { TransactionState.CompleteCommit, 3, true, Ok, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, 3, false, Invalid, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, 4, true, Invalid, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, 4, false, Ok, TransactionState.PrepareAbort },
+            { TransactionState.CompleteCommit, 2, true, Fenced, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, TransactionValue.MaxIssuedEpoch, true, Fenced, TransactionState.CompleteCommit },
+            { TransactionState.CompleteAbort, 3, false, Ok, TransactionState.CompleteAbort },
+            { TransactionState.CompleteAbort, 3, true, Invalid, TransactionState.CompleteAbort },
+            { TransactionState.CompleteAbort, 4, true, Invalid, TransactionState.CompleteAbort },
+            { TransactionState.CompleteAbort, 4, false, Ok, TransactionState.PrepareAbort },
+            { TransactionState.CompleteAbort, 5, false, Fenced, TransactionState.CompleteAbort },
+        };
 
-    public static TheoryData<TransactionState, short, bool, ErrorCode, TransactionState> WithoutEpochs => new()
-    {
-        { TransactionState.Empty, 4, true, Invalid, TransactionState.Empty },
-        { TransactionState.Empty, 4, false, Invalid, TransactionState.Empty },
-        { TransactionState.Ongoing, 4, true, Ok, TransactionState.PrepareCommit },
-        { TransactionState.Ongoing, 4, false, Ok, TransactionState.PrepareAbort },
-        { TransactionState.Ongoing, 3, true, Fenced, TransactionState.Ongoing },
-        { TransactionState.Ongoing, 5, true, Fenced, TransactionState.Ongoing },
-        { TransactionState.PrepareCommit, 4, true, Busy, TransactionState.PrepareCommit },
-        { TransactionState.PrepareCommit, 3, true, Fenced, TransactionState.PrepareCommit },
-        { TransactionState.PrepareAbort, 4, false, Busy, TransactionState.PrepareAbort },
-        { TransactionState.CompleteCommit, 4, true, Ok, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, 4, false, Invalid, TransactionState.CompleteCommit },
-        { TransactionState.CompleteCommit, 3, true, Fenced, TransactionState.CompleteCommit },
-        { TransactionState.CompleteAbort, 4, false, Ok, TransactionState.CompleteAbort },
-        { TransactionState.CompleteAbort, 4, true, Invalid, TransactionState.CompleteAbort },
-    };
+    public static TheoryData<TransactionState, short, bool, ErrorCode, TransactionState> WithoutEpochs =>
+        new()
+        {
+            { TransactionState.Empty, 4, true, Invalid, TransactionState.Empty },
+            { TransactionState.Empty, 4, false, Invalid, TransactionState.Empty },
+            { TransactionState.Ongoing, 4, true, Ok, TransactionState.PrepareCommit },
+            { TransactionState.Ongoing, 4, false, Ok, TransactionState.PrepareAbort },
+            { TransactionState.Ongoing, 3, true, Fenced, TransactionState.Ongoing },
+            { TransactionState.Ongoing, 5, true, Fenced, TransactionState.Ongoing },
+            { TransactionState.PrepareCommit, 4, true, Busy, TransactionState.PrepareCommit },
+            { TransactionState.PrepareCommit, 3, true, Fenced, TransactionState.PrepareCommit },
+            { TransactionState.PrepareAbort, 4, false, Busy, TransactionState.PrepareAbort },
+            { TransactionState.CompleteCommit, 4, true, Ok, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, 4, false, Invalid, TransactionState.CompleteCommit },
+            { TransactionState.CompleteCommit, 3, true, Fenced, TransactionState.CompleteCommit },
+            { TransactionState.CompleteAbort, 4, false, Ok, TransactionState.CompleteAbort },
+            { TransactionState.CompleteAbort, 4, true, Invalid, TransactionState.CompleteAbort },
+        };
 
     [Theory]
     [MemberData(nameof(WithEpochs))]
     public void EndTxn_with_epoch_bump_follows_the_state_table(
-        TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
-        AssertEndTxn(state, epoch, commit, bumpsEpoch: true, expected, after);
+        TransactionState state,
+        short epoch,
+        bool commit,
+        ErrorCode expected,
+        TransactionState after
+    ) => AssertEndTxn(state, epoch, commit, bumpsEpoch: true, expected, after);
 
     [Theory]
     [MemberData(nameof(WithoutEpochs))]
     public void EndTxn_without_epoch_bump_follows_the_state_table(
-        TransactionState state, short epoch, bool commit, ErrorCode expected, TransactionState after) =>
-        AssertEndTxn(state, epoch, commit, bumpsEpoch: false, expected, after);
+        TransactionState state,
+        short epoch,
+        bool commit,
+        ErrorCode expected,
+        TransactionState after
+    ) => AssertEndTxn(state, epoch, commit, bumpsEpoch: false, expected, after);
 
     /// <summary>The previous epoch does not belong to the completed transaction in this case, so its producer was fenced.</summary>
     [Theory]
@@ -199,17 +212,19 @@ public sealed class EndTxnStateTests
     private void AssertEndTxn(TransactionState state, short epoch, bool commit, bool bumpsEpoch, ErrorCode expected, TransactionState after)
     {
         _fixture.AutoMarkers = false;
-        _fixture.LoadRecord("a", Value(state, 4, state is TransactionState.Ongoing or TransactionState.PrepareCommit
-            or TransactionState.PrepareAbort ? [0] : []));
+        _fixture.LoadRecord(
+            "a",
+            Value(state, 4, state is TransactionState.Ongoing or TransactionState.PrepareCommit or TransactionState.PrepareAbort ? [0] : [])
+        );
         _fixture.AutoCommit = true;
         var response = _fixture.End("a", 5, epoch, commit, bumpsEpoch).Result;
         Assert.Equal(expected, response.ErrorCode);
 
         // A transaction without partitions completes immediately.
-        var expectedState = after == TransactionState.PrepareAbort
-            && state is not (TransactionState.Ongoing or TransactionState.PrepareAbort)
-            ? TransactionState.CompleteAbort
-            : after;
+        var expectedState =
+            after == TransactionState.PrepareAbort && state is not (TransactionState.Ongoing or TransactionState.PrepareAbort)
+                ? TransactionState.CompleteAbort
+                : after;
         Assert.Equal(expectedState.ToString(), _fixture.GetState("a"));
         if (bumpsEpoch && expected == Ok)
         {

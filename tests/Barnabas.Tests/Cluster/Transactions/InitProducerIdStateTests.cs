@@ -203,18 +203,19 @@ public sealed class InitProducerIdStateTests
         Assert.Equal((1000, 0), GetIdAndEpoch(first.Result));
     }
 
-    internal static TransactionValue Value(TransactionState state, short epoch, params int[] partitions) => new()
-    {
-        ProducerId = 5,
-        PreviousProducerId = 5,
-        Epoch = epoch,
-        TimeoutMs = 60_000,
-        State = state,
-        Partitions = PartitionList.From(TransactionFixture.At(partitions)),
-        LastUpdateMs = 1_000_000_000,
-        StartMs = 1_000_000_000,
-        ClientVersion = 2,
-    };
+    internal static TransactionValue Value(TransactionState state, short epoch, params int[] partitions) =>
+        new()
+        {
+            ProducerId = 5,
+            PreviousProducerId = 5,
+            Epoch = epoch,
+            TimeoutMs = 60_000,
+            State = state,
+            Partitions = PartitionList.From(TransactionFixture.At(partitions)),
+            LastUpdateMs = 1_000_000_000,
+            StartMs = 1_000_000_000,
+            ClientVersion = 2,
+        };
 
     private static (long ProducerId, int Epoch) GetIdAndEpoch(InitProducerIdResponse response)
     {

@@ -14,7 +14,9 @@ public sealed class LateWorkTests
 {
     private static readonly TransactionConfig Config = new()
     {
-        TimeoutCheckIntervalMs = 1000, ExpirationCheckIntervalMs = 60_000, IdExpirationMs = 600_000,
+        TimeoutCheckIntervalMs = 1000,
+        ExpirationCheckIntervalMs = 60_000,
+        IdExpirationMs = 600_000,
     };
 
     private readonly TransactionFixture _fixture = new(Config) { AutoMarkers = false };
@@ -37,7 +39,8 @@ public sealed class LateWorkTests
         _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 0));
         var before = Value(TransactionState.PrepareCommit, 3, 0);
         _fixture.Submit(
-            new CompleteTransactionOperation(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before)));
+            new CompleteTransactionOperation(_fixture.Coordinator, "a", before, new MarkerRound(_fixture.Coordinator, "a", before))
+        );
         Assert.Equal("Ongoing", _fixture.GetState("a"));
     }
 

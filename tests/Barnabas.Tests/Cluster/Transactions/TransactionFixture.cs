@@ -16,19 +16,22 @@ namespace Barnabas.Tests.Cluster.Transactions;
 internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordinator, TransactionRecord>
 {
     public TransactionFixture(TransactionConfig? config = null, MemoryLog<TransactionRecord>? log = null, long wallMs = 1_000_000_000)
-        : base(
-            log ?? new MemoryLog<TransactionRecord>(new TransactionRecordCodec()), wallMs,
-            fixture => new TransactionCoordinator(config ?? new TransactionConfig(), fixture.Loop))
+        : base(log ?? new MemoryLog<TransactionRecord>(new TransactionRecordCodec()), wallMs, fixture => new TransactionCoordinator(
+            config ?? new TransactionConfig(),
+            fixture.Loop
+        ))
     {
-        Coordinator.Attach(new TransactionDependencies
-        {
-            Submit = operation => Host.Submit(operation, Loop.NowWallMs),
-            TransactionVersion = () => Level,
-            CoordinatorEpoch = () => 7,
-            NewProducerId = callback => ProducerIdRequests.Enqueue(callback),
-            WriteMarkers = (order, done) => MarkerRequests.Enqueue((order, done)),
-            Report = Reports.Add,
-        });
+        Coordinator.Attach(
+            new TransactionDependencies
+            {
+                Submit = operation => Host.Submit(operation, Loop.NowWallMs),
+                TransactionVersion = () => Level,
+                CoordinatorEpoch = () => 7,
+                NewProducerId = callback => ProducerIdRequests.Enqueue(callback),
+                WriteMarkers = (order, done) => MarkerRequests.Enqueue((order, done)),
+                Report = Reports.Add,
+            }
+        );
         Load();
     }
 
@@ -65,9 +68,13 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
         Execute<InitProducerIdResponse>(reply => new InitProducerIdOperation(
             new InitProducerIdRequest
             {
-                TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, TransactionTimeoutMs = timeoutMs,
+                TransactionalId = id,
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                TransactionTimeoutMs = timeoutMs,
             },
-            reply));
+            reply
+        ));
 
     public Awaited<AddedPartitions> Add(AddPartitions request) =>
         Execute<AddedPartitions>(reply => new AddPartitionsOperation(request, reply));
@@ -78,8 +85,16 @@ internal sealed class TransactionFixture : StateMachineFixture<TransactionCoordi
 
     public Awaited<EndTxnResponse> End(string id, long producerId, short epoch, bool commit, bool bumpsEpoch = true) =>
         Execute<EndTxnResponse>(reply => new EndTransactionOperation(
-            new EndTxnRequest { TransactionalId = id, ProducerId = producerId, ProducerEpoch = epoch, Committed = commit }, bumpsEpoch,
-            reply));
+            new EndTxnRequest
+            {
+                TransactionalId = id,
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                Committed = commit,
+            },
+            bumpsEpoch,
+            reply
+        ));
 
     public DescribeTransactionsResponse.TransactionStateData Describe(string id) =>
         Execute<DescribeTransactionsResponse.TransactionStateData>(reply => new DescribeTransactionOperation(id, reply)).Result;

@@ -35,8 +35,17 @@ public sealed class TransactionListTests
     {
         _fixture.LoadRecord("a", Value(TransactionState.Ongoing, 4, 3, 1));
         var described = _fixture.Describe("a");
-        Assert.Equal((ErrorCode.None, "Ongoing", 60_000, 1_000_000_000L, 5L, (short)4), (described.ErrorCode, described.TransactionState,
-            described.TransactionTimeoutMs, described.TransactionStartTimeMs, described.ProducerId, described.ProducerEpoch));
+        Assert.Equal(
+            (ErrorCode.None, "Ongoing", 60_000, 1_000_000_000L, 5L, (short)4),
+            (
+                described.ErrorCode,
+                described.TransactionState,
+                described.TransactionTimeoutMs,
+                described.TransactionStartTimeMs,
+                described.ProducerId,
+                described.ProducerEpoch
+            )
+        );
         Assert.Equal([1, 3], described.Topics.Single().Partitions);
         Assert.Equal(ErrorCode.TransactionalIdNotFound, _fixture.Describe("b").ErrorCode);
     }
@@ -46,7 +55,12 @@ public sealed class TransactionListTests
     {
         var value = Value(TransactionState.PrepareAbort, 4, 3, 1) with
         {
-            PreviousProducerId = 3, NextProducerId = 9, LastEpoch = 3, StartMs = 17, LastUpdateMs = 18, TimeoutMs = 19,
+            PreviousProducerId = 3,
+            NextProducerId = 9,
+            LastEpoch = 3,
+            StartMs = 17,
+            LastUpdateMs = 18,
+            TimeoutMs = 19,
         };
         var read = RoundTrip(new TransactionRecord("a", value)).Value!;
         Assert.Equal(value.Partitions.All, read.Partitions.All);
@@ -76,11 +90,13 @@ public sealed class TransactionListTests
         _fixture.Add("a", 1000, 0, 2, 0, 5);
         _fixture.Add("b", 1001, 0, 2, 1);
         _fixture.End("b", 1001, 0, commit: true);
-        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0))
+        var before = new[] { _fixture.Describe("a"), _fixture.Describe("b") }
+            .Select(state => MessageCodec.Encode(ToResponse(state), 0))
             .ToList();
         _fixture.Unload(ErrorCode.NotCoordinator);
         _fixture.Load();
-        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }.Select(state => MessageCodec.Encode(ToResponse(state), 0))
+        var after = new[] { _fixture.Describe("a"), _fixture.Describe("b") }
+            .Select(state => MessageCodec.Encode(ToResponse(state), 0))
             .ToList();
         Assert.Equal(before, after);
     }

@@ -10,7 +10,10 @@ public sealed class TransactionTimeoutTests
 {
     private static readonly TransactionConfig Config = new()
     {
-        TimeoutCheckIntervalMs = 1000, ExpirationCheckIntervalMs = 60_000, IdExpirationMs = 600_000, MaxRecordsPerDecision = 3,
+        TimeoutCheckIntervalMs = 1000,
+        ExpirationCheckIntervalMs = 60_000,
+        IdExpirationMs = 600_000,
+        MaxRecordsPerDecision = 3,
     };
 
     private readonly TransactionFixture _fixture = new(Config);

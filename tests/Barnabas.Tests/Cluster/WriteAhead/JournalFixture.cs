@@ -38,15 +38,30 @@ internal sealed class JournalFixture : IDisposable
         Shard = new PartitionShard(0, CreateLoop(), Health)
         {
             Maintenance = new LogMaintenance(
-                CreateLoop(), () => [], new MaintenanceIntervals(),
-                new MaintenanceDisk(Health, () => { }, () => { }, () => { }, () => { })),
+                CreateLoop(),
+                () => [],
+                new MaintenanceIntervals(),
+                new MaintenanceDisk(Health, () => { }, () => { }, () => { }, () => { })
+            ),
         };
         var settings = new JournalSettings { GetMode = () => Mode, CacheBytes = shardCacheBytes * ShardSet.Count };
         Journal = new SharedJournal(
-            new JournalDependencies(settings, _directory, Health, CreateLoop(), CreateLoop(), new Randomness(1)), [Shard]);
-        Replicas = [.. Enumerable.Range(0, partitions).Select(partition => new Replica(
-            Shard, TopicId, _directory.CreateLog(new TopicPartition("t", partition), TopicId, _config, Host.WallMs).Log, 0, 1,
-            new ReplicaState(1, 5, 1, [1], 1, true, _config)))];
+            new JournalDependencies(settings, _directory, Health, CreateLoop(), CreateLoop(), new Randomness(1)),
+            [Shard]
+        );
+        Replicas =
+        [
+            .. Enumerable
+                .Range(0, partitions)
+                .Select(partition => new Replica(
+                    Shard,
+                    TopicId,
+                    _directory.CreateLog(new TopicPartition("t", partition), TopicId, _config, Host.WallMs).Log,
+                    0,
+                    1,
+                    new ReplicaState(1, 5, 1, [1], 1, true, _config)
+                )),
+        ];
         Append();
         Disk.Calls.Clear();
     }
@@ -91,7 +106,8 @@ internal sealed class JournalFixture : IDisposable
     {
         var appends = Array.ConvertAll(
             partitions.Length == 0 ? Replicas : Array.ConvertAll(partitions, partition => Replicas[partition]),
-            replica => new ReplicaFixture.Produced(replica, committed: true, timeoutMs: int.MaxValue));
+            replica => new ReplicaFixture.Produced(replica, committed: true, timeoutMs: int.MaxValue)
+        );
         Array.ForEach(appends, append => Shard.Loop.Post(append.Task));
         return appends;
     }
@@ -124,8 +140,11 @@ internal sealed class JournalFixture : IDisposable
     /// <summary>Recovers a log after <see cref="Replay"/>.</summary>
     public (long[] Offsets, RecoveryReport Report) Recover(int partition)
     {
-        var opened =
-            _directory.OpenLog(_directory.Partitions.Single(found => found.Partition.Partition == partition), _config, Host.WallMs);
+        var opened = _directory.OpenLog(
+            _directory.Partitions.Single(found => found.Partition.Partition == partition),
+            _config,
+            Host.WallMs
+        );
         var offsets = Read(opened.Log.View);
         opened.Log.Abandon();
         return (offsets, opened.Report);

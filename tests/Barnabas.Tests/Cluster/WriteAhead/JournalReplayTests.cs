@@ -109,8 +109,13 @@ public sealed class JournalReplayTests : IDisposable
                 bytes[JournalFormat.FileHeaderBytes + random.Next(bytes.Length - JournalFormat.FileHeaderBytes)] = (byte)random.Next(256);
             }
 
-            var untouched = Enumerable.Range(0, 3).Where(frame => JournalFormat.FileHeaderBytes + (frame * FrameBytes) is var start
-                && start + FrameBytes <= bytes.Length && bytes.AsSpan(start, FrameBytes).SequenceEqual(_bytes.AsSpan(start, FrameBytes)));
+            var untouched = Enumerable
+                .Range(0, 3)
+                .Where(frame =>
+                    JournalFormat.FileHeaderBytes + (frame * FrameBytes) is var start
+                    && start + FrameBytes <= bytes.Length
+                    && bytes.AsSpan(start, FrameBytes).SequenceEqual(_bytes.AsSpan(start, FrameBytes))
+                );
             Assert.Equal(untouched.Select(frame => intact[frame]), ReadFrames(bytes));
         }
     }

@@ -61,7 +61,10 @@ public sealed class SharedJournalTests
         {
             fixture.Append();
             Assert.InRange(
-                fixture.Replicas.Sum(r => r.View.SizeBytes - new FileInfo(fixture.GetSegmentPath(r.Partition.Partition)).Length), 0, 1024);
+                fixture.Replicas.Sum(r => r.View.SizeBytes - new FileInfo(fixture.GetSegmentPath(r.Partition.Partition)).Length),
+                0,
+                1024
+            );
             Assert.InRange(fixture.Journal.SizeBytes, 1, 256 << 10);
         }
 
@@ -225,8 +228,9 @@ public sealed class SharedJournalTests
         Repeat(2, () => fixture.Append());
         fixture.Turn(() => replica.UpdateState(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 6, PartitionEpoch = 2 }));
         List<ErrorCode> results = [];
-        Repeat(2, () => fixture.Turn(() =>
-            results.Add(replica.Following.Truncate(new LeaderResponse(6, 3, 5, default, 0, 0), new EpochEntry(5, 1)))));
+        Repeat(2, () =>
+            fixture.Turn(() => results.Add(replica.Following.Truncate(new LeaderResponse(6, 3, 5, default, 0, 0), new EpochEntry(5, 1))))
+        );
         Assert.Equal([ErrorCode.ReplicaNotAvailable, ErrorCode.None], results);
         fixture.Crash();
         fixture.Replay();
@@ -249,9 +253,11 @@ public sealed class SharedJournalTests
         using var job = BeginCompaction();
         Assert.NotNull(job);
 
-        CompactionJob? BeginCompaction() => replica.Log.Compaction.Begin(
-            CompactionPlan.Create(replica.View, replica.State.Config, fixture.Host.WallMs)!,
-            new CompactionOptions(replica.State.Config, fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2)));
+        CompactionJob? BeginCompaction() =>
+            replica.Log.Compaction.Begin(
+                CompactionPlan.Create(replica.View, replica.State.Config, fixture.Host.WallMs)!,
+                new CompactionOptions(replica.State.Config, fixture.Host.WallMs, CompactedLog.Small, new KeyHash(1, 2))
+            );
     }
 
     [Fact]
@@ -272,10 +278,10 @@ public sealed class SharedJournalTests
         Assert.Contains(("sync", first), fixture.Disk.Calls);
 
         void RunJournalAndShard() => Repeat(3, () =>
-        {
-            fixture.Host.Run(fixture.Journal.Loop);
-            fixture.Host.Run(fixture.Shard.Loop);
-        });
+            {
+                fixture.Host.Run(fixture.Journal.Loop);
+                fixture.Host.Run(fixture.Shard.Loop);
+            });
     }
 
     [Fact]
@@ -299,8 +305,10 @@ public sealed class SharedJournalTests
         using var done = new CancellationTokenSource();
 
         // More readers than cores, so that some are suspended in the middle of a copy.
-        var readers = Enumerable.Range(0, Environment.ProcessorCount + 1).Select(i => Task.Factory.StartNew(
-            () => ReadTail(fixture.Replicas[i % 2], done.Token), TaskCreationOptions.LongRunning)).ToList();
+        var readers = Enumerable
+            .Range(0, Environment.ProcessorCount + 1)
+            .Select(i => Task.Factory.StartNew(() => ReadTail(fixture.Replicas[i % 2], done.Token), TaskCreationOptions.LongRunning))
+            .ToList();
         for (var i = 0; i < 30_000 && !readers.Exists(reader => reader.IsCompleted); i++)
         {
             fixture.Append(i % 3 == 0 ? [1, 0] : [0]);
@@ -343,11 +351,12 @@ public sealed class SharedJournalTests
         return hasStopped;
     }
 
-    private static void FailWrites(JournalFixture fixture, string suffix) => fixture.Disk.Before = (call, path) =>
-    {
-        if (call == "write" && path.EndsWith(suffix, StringComparison.Ordinal))
+    private static void FailWrites(JournalFixture fixture, string suffix) =>
+        fixture.Disk.Before = (call, path) =>
         {
-            throw new DiskFullException("no space", 28);
-        }
-    };
+            if (call == "write" && path.EndsWith(suffix, StringComparison.Ordinal))
+            {
+                throw new DiskFullException("no space", 28);
+            }
+        };
 }

@@ -19,14 +19,16 @@ public sealed class ActionTests
         await broker.Restart();
         Assert.Equal(["c1", "a3", "b3", "new"], broker.ValuesAfter(Day));
 
-        TextRecord Named(string name, string? value, int? delayMs, string? action = null) => new(
-            byId ? "shared key" : name,
-            value,
-            [
-                .. byId ? [$"barnabas.id={name}"] : (string[])[],
-                .. delayMs is null ? [] : (string[])[$"barnabas.delay.ms={delayMs}"],
-                .. action is null ? [] : (string[])[$"barnabas.action={action}"],
-            ]);
+        TextRecord Named(string name, string? value, int? delayMs, string? action = null) =>
+            new(
+                byId ? "shared key" : name,
+                value,
+                [
+                    .. byId ? [$"barnabas.id={name}"] : (string[])[],
+                    .. delayMs is null ? [] : (string[])[$"barnabas.delay.ms={delayMs}"],
+                    .. action is null ? [] : (string[])[$"barnabas.action={action}"],
+                ]
+            );
     }
 
     [Fact]
@@ -108,7 +110,9 @@ public sealed class ActionTests
         broker.Send(Action("commit", "late commit"));
         Assert.Equal(["early commit", "late commit"], broker.ValuesAfter(0));
         Assert.Equal(
-            ["barnabas.id=late commit", $"barnabas.scheduled.due={broker.NowMs}", "barnabas.scheduled.offset=1"], broker.Read()[1].Headers);
+            ["barnabas.id=late commit", $"barnabas.scheduled.due={broker.NowMs}", "barnabas.scheduled.offset=1"],
+            broker.Read()[1].Headers
+        );
     }
 
     [Fact]
@@ -116,7 +120,8 @@ public sealed class ActionTests
     {
         await using var broker = await Start(
             $"{WithChecks} barnabas.schedule.check.after.ms=100 barnabas.schedule.check.interval.ms=700 barnabas.schedule.check.attempts=2",
-            partitions: 2);
+            partitions: 2
+        );
         var sentMs = broker.NowMs;
         Stored(broker.Produce(Later, [Held("id", "trace=7")], partition: 1));
         foreach (var (ms, checks) in ((long, int)[])[(99, 0), (1, 1), (699, 1), (1, 2), (700, 2), (Day, 2)])
@@ -129,10 +134,16 @@ public sealed class ActionTests
         Assert.Equal(("key", "id", sentMs + 800), (check.Key, check.Value, check.TimestampMs));
         Assert.Equal(
             [
-                "barnabas.id=id", "trace=7", $"barnabas.scheduled.due={sentMs}", "barnabas.scheduled.offset=0",
-                $"barnabas.scheduled.topic={Later}", "barnabas.scheduled.partition=1", "barnabas.check.attempt=2",
+                "barnabas.id=id",
+                "trace=7",
+                $"barnabas.scheduled.due={sentMs}",
+                "barnabas.scheduled.offset=0",
+                $"barnabas.scheduled.topic={Later}",
+                "barnabas.scheduled.partition=1",
+                "barnabas.check.attempt=2",
             ],
-            check.Headers);
+            check.Headers
+        );
     }
 
     [Theory, InlineData("rollback"), InlineData("cancel")]
@@ -161,7 +172,8 @@ public sealed class ActionTests
     [Fact]
     public async Task Holds_beyond_half_the_memory_budget_are_rejected_until_verdicts_free_it()
     {
-        const int MinEntryBytes = 64, MaxEntryBytes = 128;
+        const int MinEntryBytes = 64,
+            MaxEntryBytes = 128;
         await using var broker = await Start(WithChecks, broker: TinyBudget);
         broker.Settle();
         var held = 0;

@@ -64,7 +64,12 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
         await Send("a");
         var faults = _cluster.GetFaults(2);
         ErrorCode[] errors =
-            [ErrorCode.NotEnoughReplicas, ErrorCode.KafkaStorageError, ErrorCode.RequestTimedOut, ErrorCode.UnknownServerError];
+        [
+            ErrorCode.NotEnoughReplicas,
+            ErrorCode.KafkaStorageError,
+            ErrorCode.RequestTimedOut,
+            ErrorCode.UnknownServerError,
+        ];
         Array.ForEach(errors, error => faults.Add(ApiKey.Produce, new RequestFault { Error = error }));
         faults.Add(ApiKey.Produce, new RequestFault { DropsConnection = true }, int.MaxValue - errors.Length);
         await MakeDue();
@@ -92,7 +97,8 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
             var batch = TextRecord.Encode(records, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), new BatchOptions());
             var request = new ProduceRequest
             {
-                Acks = 1, TopicData = [new() { Name = Later, PartitionData = [new() { Records = batch }] }],
+                Acks = 1,
+                TopicData = [new() { Name = Later, PartitionData = [new() { Records = batch }] }],
             };
             var error = deposed.Call<ProduceResponse>(request, 12).Responses[0].PartitionResponses[0].ErrorCode;
             Assert.Contains(error, (ErrorCode[])[ErrorCode.None, ErrorCode.NotLeaderOrFollower]);
@@ -161,14 +167,23 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
     public async Task Failing_check_does_not_block_releases_and_is_repeated(ErrorCode error)
     {
         await CreateTopics(targetNode: 2);
-        await _admin.Topics.CreateAsync(new NewTopic(Checks) { ReplicaAssignment = [[3]] });
+        await _admin.Topics.CreateAsync(
+            new NewTopic(Checks)
+            {
+                ReplicaAssignment =
+                [
+                    [3],
+                ],
+            }
+        );
         await _admin.Configs.SetAsync(ConfigResource.Topic(Later), Parse($"{WithChecks} barnabas.schedule.check.after.ms=0")!);
         var faults = _cluster.GetFaults(3);
         faults.Add(ApiKey.Produce, new RequestFault { Error = error }, int.MaxValue);
         using var leader = Connect(1);
         var hold = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 30_000,
+            Acks = -1,
+            TimeoutMs = 30_000,
             TopicData = [new() { Name = Later, PartitionData = [new() { Records = TextRecord.Encode([TextRecord.Held("a")], 0, new()) }] }],
         };
         Polling.Until(() => leader.Call<ProduceResponse>(hold, 12).Responses[0].PartitionResponses[0].ErrorCode == ErrorCode.None);
@@ -185,11 +200,25 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
     {
         _targetNode = targetNode;
         await _admin.Topics.CreateAsync(
-            new NewTopic(Orders) { ReplicaAssignment = [[targetNode]], Configs = Parse("min.insync.replicas=1") });
-        await _admin.Topics.CreateAsync(new NewTopic(Later)
-        {
-            ReplicaAssignment = [[1, 3, 2]], Configs = Parse($"barnabas.schedule.target={Orders} barnabas.schedule.delay.ms={Day}"),
-        });
+            new NewTopic(Orders)
+            {
+                ReplicaAssignment =
+                [
+                    [targetNode],
+                ],
+                Configs = Parse("min.insync.replicas=1"),
+            }
+        );
+        await _admin.Topics.CreateAsync(
+            new NewTopic(Later)
+            {
+                ReplicaAssignment =
+                [
+                    [1, 3, 2],
+                ],
+                Configs = Parse($"barnabas.schedule.target={Orders} barnabas.schedule.delay.ms={Day}"),
+            }
+        );
     }
 
     private Task MakeDue() => _admin.Configs.SetAsync(ConfigResource.Topic(Later), Parse("barnabas.schedule.delay.ms=0")!);
@@ -200,7 +229,8 @@ public sealed class ClusterUserReportTests : IAsyncLifetime
     private async Task<List<string?>> SendAndRead(string value)
     {
         await _producer.SendAsync(
-            new ProduceRecord<string, string>(Later, value, value) { Headers = [new("barnabas.delay.ms", Encoding.UTF8.GetBytes("0"))] });
+            new ProduceRecord<string, string>(Later, value, value) { Headers = [new("barnabas.delay.ms", Encoding.UTF8.GetBytes("0"))] }
+        );
         Polling.Until(() => ReadTarget().Contains(value));
         return ReadTarget();
     }

@@ -13,11 +13,14 @@ internal static class PartitionReads
     {
         var request = new ListOffsetsRequest
         {
-            ReplicaId = -1, IsolationLevel = (sbyte)(readCommitted ? 1 : 0),
+            ReplicaId = -1,
+            IsolationLevel = (sbyte)(readCommitted ? 1 : 0),
             Topics = [new() { Name = topic, Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp }] }],
         };
         var response = Polling.Retry(
-            () => client.Call<ListOffsetsResponse>(request, 7).Topics[0].Partitions[0], result => IsRetriable(result.ErrorCode));
+            () => client.Call<ListOffsetsResponse>(request, 7).Topics[0].Partitions[0],
+            result => IsRetriable(result.ErrorCode)
+        );
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return response.Offset;
     }
@@ -27,17 +30,22 @@ internal static class PartitionReads
     {
         var position = new FetchRequest.FetchPartition
         {
-            Partition = partition, FetchOffset = offset ?? client.GetOffset(topic, partition, timestamp: -2), PartitionMaxBytes = 1 << 20,
+            Partition = partition,
+            FetchOffset = offset ?? client.GetOffset(topic, partition, timestamp: -2),
+            PartitionMaxBytes = 1 << 20,
         };
         var request = new FetchRequest
         {
-            IsolationLevel = (sbyte)(readCommitted ? 1 : 0), Topics = [new() { Topic = topic, Partitions = [position] }],
+            IsolationLevel = (sbyte)(readCommitted ? 1 : 0),
+            Topics = [new() { Topic = topic, Partitions = [position] }],
         };
         var records = new List<TextRecord>();
         while (true)
         {
             var response = Polling.Retry(
-                () => client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0], result => IsRetriable(result.ErrorCode));
+                () => client.Call<FetchResponse>(request, 12).Responses[0].Partitions[0],
+                result => IsRetriable(result.ErrorCode)
+            );
             Assert.Equal(ErrorCode.None, response.ErrorCode);
             var fetched = TextRecord.Decode(response.Records);
             if (fetched.Count == 0)

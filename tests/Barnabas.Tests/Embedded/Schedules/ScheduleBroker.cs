@@ -18,9 +18,14 @@ namespace Barnabas.Tests.Embedded.Schedules;
 /// <summary>An embedded broker with a manual clock, a schedule topic, its target and its check topic. Owned by its test.</summary>
 internal sealed class ScheduleBroker : IAsyncDisposable
 {
-    public const string Later = "orders.later", Orders = "orders", Checks = "orders.checks";
+    public const string Later = "orders.later",
+        Orders = "orders",
+        Checks = "orders.checks";
     public const string WithChecks = $"barnabas.schedule.check.topic={Checks}";
-    public const long Second = 1_000, Minute = 60 * Second, Hour = 60 * Minute, Day = 24 * Hour;
+    public const long Second = 1_000,
+        Minute = 60 * Second,
+        Hour = 60 * Minute,
+        Day = 24 * Hour;
 
     /// <summary>A memory budget that holds several hundred index entries.</summary>
     public const int TinyBudgetBytes = 65_536;
@@ -35,9 +40,11 @@ internal sealed class ScheduleBroker : IAsyncDisposable
     private readonly Dictionary<string, string> _config;
     private EmbeddedBroker? _broker;
 
-    private ScheduleBroker(string settings) => _config = Parse(
-        "connections.max.idle.ms=-1 transaction.state.log.num.partitions=1 log.initial.task.delay.ms=0 log.retention.ms=-1 "
-        + $"barnabas.http.listen=0 {settings}");
+    private ScheduleBroker(string settings) =>
+        _config = Parse(
+            "connections.max.idle.ms=-1 transaction.state.log.num.partitions=1 log.initial.task.delay.ms=0 log.retention.ms=-1 "
+                + $"barnabas.http.listen=0 {settings}"
+        );
 
     public JumpingTime Time { get; } = new();
 
@@ -68,14 +75,24 @@ internal sealed class ScheduleBroker : IAsyncDisposable
         }
     }
 
-    public static Dictionary<string, string> Parse(string settings) => settings.Split(' ', StringSplitOptions.RemoveEmptyEntries)
-        .Select(setting => setting.Split('=', 2)).AggregateBy(parts => parts[0], "", (_, parts) => parts[1]).ToDictionary();
+    public static Dictionary<string, string> Parse(string settings) =>
+        settings
+            .Split(' ', StringSplitOptions.RemoveEmptyEntries)
+            .Select(setting => setting.Split('=', 2))
+            .AggregateBy(parts => parts[0], "", (_, parts) => parts[1])
+            .ToDictionary();
 
     /// <summary>Starts the broker on its directory.</summary>
     public async Task Open()
     {
         _broker = await EmbeddedBroker.StartAsync(
-            new EmbeddedBrokerOptions { DataDirectory = Data, TimeProvider = Time, Config = _config });
+            new EmbeddedBrokerOptions
+            {
+                DataDirectory = Data,
+                TimeProvider = Time,
+                Config = _config,
+            }
+        );
         Client = new TestClient(new IPEndPoint(IPAddress.Loopback, _broker.Port));
         Admin = new Admin(new AdminOptions { BootstrapServers = _broker.BootstrapServers });
         await WaitUntilApplied();
@@ -126,13 +143,20 @@ internal sealed class ScheduleBroker : IAsyncDisposable
 
     /// <summary>Sends one batch with acks=all, and returns the response.</summary>
     public ProduceResponse.PartitionProduceResponse Produce(
-        string topic, TextRecord[] records, BatchOptions? options = null, int partition = 0, long? timestampMs = null,
-        string? transactionalId = null)
+        string topic,
+        TextRecord[] records,
+        BatchOptions? options = null,
+        int partition = 0,
+        long? timestampMs = null,
+        string? transactionalId = null
+    )
     {
         var batch = TextRecord.Encode(records, timestampMs ?? NowMs, options ?? new BatchOptions());
         var request = new ProduceRequest
         {
-            Acks = -1, TimeoutMs = 30_000, TransactionalId = transactionalId,
+            Acks = -1,
+            TimeoutMs = 30_000,
+            TransactionalId = transactionalId,
             TopicData = [new() { Name = topic, PartitionData = [new() { Index = partition, Records = batch }] }],
         };
         return Client.Call<ProduceResponse>(request, 12).Responses[0].PartitionResponses[0];
@@ -157,7 +181,10 @@ internal sealed class ScheduleBroker : IAsyncDisposable
         var producer = Client.Begin(id, timeoutMs: 900_000);
         var options = new BatchOptions
         {
-            ProducerId = producer.ProducerId, ProducerEpoch = producer.ProducerEpoch, BaseSequence = 0, IsTransactional = true,
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = producer.ProducerEpoch,
+            BaseSequence = 0,
+            IsTransactional = true,
         };
         Stored(Produce(Later, records, options, transactionalId: id));
         return commit =>
@@ -184,19 +211,25 @@ internal sealed class ScheduleBroker : IAsyncDisposable
     public List<TextRecord> Settle(int partition = 0, long? trustedMs = null)
     {
         // A loop that was in the middle of a turn when the clock moved still has the earlier time.
-        Polling.Until(() =>
-        {
-            var from = Client.GetOffset(Orders, partition, timestamp: -1);
-            var offset = Stored(Produce(Later, [TextRecord.Delayed(Probe, 0)], partition: partition));
-            TextRecord? probe = null;
-            Polling.Until(() =>
+        Polling.Until(
+            () =>
             {
-                var records = Client.ReadFrom(Orders, partition, from);
-                from += records.Count;
-                return (probe = records.Find(record => record.Key == Probe && record.ScheduledOffset == offset)) is not null;
-            }, "the release of the probe");
-            return probe!.DueMs == (trustedMs ?? NowMs);
-        }, "a probe with the current time");
+                var from = Client.GetOffset(Orders, partition, timestamp: -1);
+                var offset = Stored(Produce(Later, [TextRecord.Delayed(Probe, 0)], partition: partition));
+                TextRecord? probe = null;
+                Polling.Until(
+                    () =>
+                    {
+                        var records = Client.ReadFrom(Orders, partition, from);
+                        from += records.Count;
+                        return (probe = records.Find(record => record.Key == Probe && record.ScheduledOffset == offset)) is not null;
+                    },
+                    "the release of the probe"
+                );
+                return probe!.DueMs == (trustedMs ?? NowMs);
+            },
+            "a probe with the current time"
+        );
         return Read(Orders, partition);
     }
 
@@ -238,7 +271,8 @@ internal sealed class ScheduleBroker : IAsyncDisposable
                 Advance(stepMs);
                 return Task.Delay(2);
             },
-            description);
+            description
+        );
 
     /// <summary>Advances the clock in steps, between which the broker can run its timers.</summary>
     public Task AdvanceInSteps(int steps, long stepMs) => AdvanceUntil(() => steps-- == 0, stepMs);

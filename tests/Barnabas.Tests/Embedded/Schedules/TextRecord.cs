@@ -38,7 +38,8 @@ internal sealed record TextRecord(string? Key, string? Value, params string[] He
 
     public static byte[] Encode(IEnumerable<TextRecord> records, long timestampMs, BatchOptions options)
     {
-        using ByteWriter output = new(), headers = new();
+        using ByteWriter output = new(),
+            headers = new();
         using var builder = new RecordBatchBuilder(output);
         builder.Begin(options);
         foreach (var record in records)
@@ -60,8 +61,11 @@ internal sealed record TextRecord(string? Key, string? Value, params string[] He
     public static List<TextRecord> Decode(ReadOnlySpan<byte> batches)
     {
         var records = new List<TextRecord>();
-        for (; RecordBatchHeader.TryRead(batches, out var batch) && batch.SizeBytes <= batches.Length;
-            batches = batches[(int)batch.SizeBytes..])
+        for (
+            ;
+            RecordBatchHeader.TryRead(batches, out var batch) && batch.SizeBytes <= batches.Length;
+            batches = batches[(int)batch.SizeBytes..]
+        )
         {
             using var body = new ByteWriter();
             var stored = batches[RecordBatchHeader.HeaderBytes..(int)batch.SizeBytes];
@@ -70,19 +74,22 @@ internal sealed record TextRecord(string? Key, string? Value, params string[] He
             while (!batch.IsControl && reader.TryRead(out var record))
             {
                 var headers = new List<string>();
-                for (var headerReader = record.Headers; headerReader.TryRead(out var name, out var value);)
+                for (var headerReader = record.Headers; headerReader.TryRead(out var name, out var value); )
                 {
                     headers.Add(value.HasValue ? $"{ToText(name)}={ToText(value)}" : ToText(name)!);
                 }
 
-                records.Add(new TextRecord(ToText(record.Key), ToText(record.Value), [.. headers])
-                {
-                    Offset = batch.BaseOffset + record.OffsetDelta,
-                    TimestampMs = batch.TimestampType == TimestampType.LogAppendTime
-                        ? batch.MaxTimestamp
-                        : batch.BaseTimestamp + record.TimestampDelta,
-                    Batch = batch,
-                });
+                records.Add(
+                    new TextRecord(ToText(record.Key), ToText(record.Value), [.. headers])
+                    {
+                        Offset = batch.BaseOffset + record.OffsetDelta,
+                        TimestampMs =
+                            batch.TimestampType == TimestampType.LogAppendTime
+                                ? batch.MaxTimestamp
+                                : batch.BaseTimestamp + record.TimestampDelta,
+                        Batch = batch,
+                    }
+                );
             }
         }
 

@@ -48,8 +48,11 @@ public sealed class UserReportTests
     {
         await using var broker = await Start("barnabas.schedule.delay.ms=1800000");
         broker.Send(
-            Delayed("duration", 30 * Minute), DueAt("time", broker.NowMs + (30 * Minute)), new("k", "level", "barnabas.delay.level=16"),
-            new("k", "default"));
+            Delayed("duration", 30 * Minute),
+            DueAt("time", broker.NowMs + (30 * Minute)),
+            new("k", "level", "barnabas.delay.level=16"),
+            new("k", "default")
+        );
         broker.Advance(10 * Minute);
         await broker.Restart();
         Assert.Empty(broker.ValuesAfter(0));
@@ -104,8 +107,8 @@ public sealed class UserReportTests
         var released = Assert.Single(broker.Settle(), record => record.Value == "long");
         Assert.Equal(("k", "7", 0, dueMs), (released.Key, released.GetHeader("trace"), released.ScheduledOffset, released.DueMs));
 
-        long GetLogBytes() => new DirectoryInfo(Path.Join(broker.Data, $"{Later}-0")).GetFiles("*.log")
-            .Sum(file => file.Exists ? file.Length : 0);
+        long GetLogBytes() =>
+            new DirectoryInfo(Path.Join(broker.Data, $"{Later}-0")).GetFiles("*.log").Sum(file => file.Exists ? file.Length : 0);
     }
 
     // https://github.com/apache/pulsar/issues/14721
@@ -140,7 +143,8 @@ public sealed class UserReportTests
     [Fact]
     public async Task Far_more_records_wait_than_the_index_holds()
     {
-        const int Count = 10_000, MinEntryBytes = 64;
+        const int Count = 10_000,
+            MinEntryBytes = 64;
         await using var broker = await Start(broker: TinyBudget);
         var random = new Random(1);
         var records = Enumerable.Range(0, Count).Select(i => (Name: $"{i}", DelayMs: random.NextInt64(1, 10 * Hour))).ToList();
@@ -201,7 +205,8 @@ public sealed class UserReportTests
         await using var broker = await Start();
         broker.Send(
             new("order", "reminder", "barnabas.id=reminder-42", "barnabas.delay.ms=1000"),
-            new("order", "timeout", "barnabas.id=timeout-42", "barnabas.delay.ms=1000"));
+            new("order", "timeout", "barnabas.id=timeout-42", "barnabas.delay.ms=1000")
+        );
         await broker.Restart();
         broker.Send(Action("cancel", "timeout-42"));
         Assert.Equal(["reminder"], broker.ValuesAfter(Second));
@@ -228,8 +233,11 @@ public sealed class UserReportTests
         broker.Send(Held("rolled back"), Held("committed", "barnabas.delay.ms=1000"));
         TextRecord[] verdicts =
         [
-            Action("rollback", "rolled back"), Action("commit", "committed"), Action("commit", "rolled back"),
-            Action("rollback", "committed"), Action("commit", "committed"),
+            Action("rollback", "rolled back"),
+            Action("commit", "committed"),
+            Action("commit", "rolled back"),
+            Action("rollback", "committed"),
+            Action("commit", "committed"),
         ];
         Array.ForEach([.. verdicts.Chunk(inOneBatch ? verdicts.Length : 1)], batch => broker.Send(batch));
         Assert.Equal(["committed"], broker.ValuesAfter(Second));
@@ -293,8 +301,10 @@ public sealed class UserReportTests
         File.WriteAllBytes(segment, bytes[..((starts[(int)keptBatches] + starts[(int)Math.Ceiling(keptBatches)]) / 2)]);
         string[] written =
         [
-            .. Directory.GetFiles(directory, "*.snapshot"), .. Directory.GetFiles(directory, "*index"),
-            .. Directory.GetFiles(broker.Data, "*-checkpoint"), Path.Join(broker.Data, ".kafka_cleanshutdown"),
+            .. Directory.GetFiles(directory, "*.snapshot"),
+            .. Directory.GetFiles(directory, "*index"),
+            .. Directory.GetFiles(broker.Data, "*-checkpoint"),
+            Path.Join(broker.Data, ".kafka_cleanshutdown"),
         ];
         Array.ForEach(written, File.Delete);
     }

@@ -16,8 +16,22 @@ public sealed class ValidationTests
         await using var broker = await Start();
         string[] values =
         [
-            "", "=", "=-1", "=+1", "= 1", "=1 ", "=1 000", "=1.5", "=1e3", "=0x10", "=1s", "=\0\0\0\u0001", "=9223372036854775807",
-            "=9223372036854775808", "=18446744073709551617", $"={new string('9', 1000)}",
+            "",
+            "=",
+            "=-1",
+            "=+1",
+            "= 1",
+            "=1 ",
+            "=1 000",
+            "=1.5",
+            "=1e3",
+            "=0x10",
+            "=1s",
+            "=\0\0\0\u0001",
+            "=9223372036854775807",
+            "=9223372036854775808",
+            "=18446744073709551617",
+            $"={new string('9', 1000)}",
         ];
         foreach (var header in (string[])["barnabas.delay.ms", "barnabas.deliver.at", "barnabas.delay.level"])
         {
@@ -60,18 +74,18 @@ public sealed class ValidationTests
     public async Task Action_without_a_name_is_rejected()
     {
         await using var broker = await Start(WithChecks);
-        Assert.All(
-            (string[])["cancel", "replace", "hold", "commit", "rollback"],
-            action => AssertRejected(broker, Later, new(null, "v", $"barnabas.action={action}"), "needs a key or a barnabas.id"));
+        Assert.All((string[])["cancel", "replace", "hold", "commit", "rollback"], action =>
+            AssertRejected(broker, Later, new(null, "v", $"barnabas.action={action}"), "needs a key or a barnabas.id")
+        );
     }
 
     [Fact]
     public async Task Maximum_delay_applies_to_each_time_header()
     {
         await using var broker = await Start("barnabas.schedule.delay.max.ms=5000");
-        Assert.All(
-            (TextRecord[])[Delayed("a", 5_001), DueAt("a", broker.NowMs + 5_001), new("k", "a", "barnabas.delay.level=3")],
-            record => AssertRejected(broker, Later, record, "barnabas.schedule.delay.max.ms"));
+        Assert.All((TextRecord[])[Delayed("a", 5_001), DueAt("a", broker.NowMs + 5_001), new("k", "a", "barnabas.delay.level=3")], record =>
+            AssertRejected(broker, Later, record, "barnabas.schedule.delay.max.ms")
+        );
         broker.Send(Delayed("a", 5_000), DueAt("b", broker.NowMs + 5_000), new("k", "c", "barnabas.delay.level=2"));
         Assert.Equal(["a", "b", "c"], broker.ValuesAfter(5_000));
     }
@@ -81,7 +95,9 @@ public sealed class ValidationTests
     {
         await using var broker = await Start(target: "max.message.bytes=2000");
         Assert.All(Codecs, codec => AssertRejected(broker, Later, new("k", new string('v', 2000)), "max.message.bytes", codec));
-        var largest = Enumerable.Range(0, 500).Select(i => new string('v', 2000 - i))
+        var largest = Enumerable
+            .Range(0, 500)
+            .Select(i => new string('v', 2000 - i))
             .First(value => broker.Produce(Later, [new("k", value)]).ErrorCode == ErrorCode.None);
         Assert.Equal([largest], broker.ValuesAfter(0));
     }
@@ -153,7 +169,12 @@ public sealed class ValidationTests
     }
 
     private static void AssertRejected(
-        ScheduleBroker broker, string topic, TextRecord invalid, string reason, CompressionType codec = CompressionType.None)
+        ScheduleBroker broker,
+        string topic,
+        TextRecord invalid,
+        string reason,
+        CompressionType codec = CompressionType.None
+    )
     {
         var response = broker.Produce(topic, [new("k", "valid"), invalid, new("k", "valid")], new BatchOptions { Compression = codec });
         Assert.Equal(ErrorCode.InvalidRecord, response.ErrorCode);

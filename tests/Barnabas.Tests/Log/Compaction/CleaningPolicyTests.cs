@@ -11,7 +11,10 @@ public sealed class CleaningPolicyTests : IDisposable
 {
     private static readonly BatchOptions Transactional = new()
     {
-        ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true,
+        ProducerId = 7,
+        ProducerEpoch = 0,
+        BaseSequence = 0,
+        IsTransactional = true,
     };
 
     private readonly CompactedLog _log = new(config: LogConfig.Default with { Cleanup = CleanupPolicy.Compact, DeleteRetentionMs = 1000 });

@@ -20,14 +20,20 @@ internal sealed class CompactedLog : IDisposable
 
     public static readonly CleaningMemory Small = new(1 << 20, 0.9, 4096);
 
-    public CompactedLog(IDisk? disk = null, LogConfig? config = null) => Fixture = new LogFixture
-    {
-        Disk = disk ?? new FileDisk(),
-        Config = config ?? LogConfig.Default with
+    public CompactedLog(IDisk? disk = null, LogConfig? config = null) =>
+        Fixture = new LogFixture
         {
-            Cleanup = CleanupPolicy.Compact, SegmentBytes = 500, IndexIntervalBytes = 100, DeleteRetentionMs = 1000, RetentionMs = -1,
-        },
-    };
+            Disk = disk ?? new FileDisk(),
+            Config = config
+                ?? LogConfig.Default with
+                {
+                    Cleanup = CleanupPolicy.Compact,
+                    SegmentBytes = 500,
+                    IndexIntervalBytes = 100,
+                    DeleteRetentionMs = 1000,
+                    RetentionMs = -1,
+                },
+        };
 
     public LogFixture Fixture { get; }
 
@@ -76,8 +82,7 @@ internal sealed class CompactedLog : IDisposable
         return Plan() is { } plan ? Log.Compaction.Begin(plan, Order(memory)) : null;
     }
 
-    public CompactionOptions Order(CleaningMemory? memory = null) =>
-        new(Fixture.Config, Fixture.NowMs, memory ?? Small, new KeyHash(1, 2));
+    public CompactionOptions Order(CleaningMemory? memory = null) => new(Fixture.Config, Fixture.NowMs, memory ?? Small, new KeyHash(1, 2));
 
     public void Flush() => Flush(Log);
 
@@ -137,9 +142,7 @@ internal sealed class CompactedLog : IDisposable
     /// <summary>Cleans until no dirty range remains.</summary>
     public void CleanAll(CleaningMemory? memory = null)
     {
-        while (Clean(memory))
-        {
-        }
+        while (Clean(memory)) { }
     }
 
     /// <summary>Reopens the log without its cleaner checkpoint, so that the whole log is dirty.</summary>
@@ -158,7 +161,7 @@ internal sealed class CompactedLog : IDisposable
         var limit = committed ? ReadLimit.LastStable : ReadLimit.LogEnd;
         var aborted = view.GetAbortedTransactions(view.LogStartOffset, view.LastStableOffset);
         var found = new List<FoundRecord>();
-        for (var offset = view.LogStartOffset; ;)
+        for (var offset = view.LogStartOffset; ; )
         {
             var slice = view.Slice(offset, 1000, limit, minOneBatch: true);
             Assert.Equal(ErrorCode.None, slice.ErrorCode);
@@ -170,8 +173,11 @@ internal sealed class CompactedLog : IDisposable
             var bytes = LogFixture.ReadBytes(slice);
             foreach (var header in LogFixture.ParseHeaders(bytes))
             {
-                var isAborted = header.IsTransactional && aborted.Any(a =>
-                    a.ProducerId == header.ProducerId && a.FirstOffset <= header.BaseOffset && header.BaseOffset < a.LastOffset);
+                var isAborted =
+                    header.IsTransactional
+                    && aborted.Any(a =>
+                        a.ProducerId == header.ProducerId && a.FirstOffset <= header.BaseOffset && header.BaseOffset < a.LastOffset
+                    );
                 if (!committed || (!header.IsControl && !isAborted))
                 {
                     found.AddRange(Records(bytes.AsSpan(0, (int)header.SizeBytes), header));
@@ -205,8 +211,8 @@ internal sealed class CompactedLog : IDisposable
         var reader = new RecordReader(opened.Written, header.RecordCount);
         while (reader.TryRead(out var record))
         {
-            var timestamp = header.TimestampType == TimestampType.LogAppendTime
-                ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
+            var timestamp =
+                header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
             var key = header.IsControl ? "" : Text(record.Key);
             found.Add(new FoundRecord(header.BaseOffset + record.OffsetDelta, key, Text(record.Value), timestamp, header));
         }

@@ -11,7 +11,12 @@ namespace Barnabas.Tests.Log.Compaction;
 /// </summary>
 public sealed class CompactionFaultTests
 {
-    private static readonly BatchOptions Transaction = new() { ProducerId = 9, ProducerEpoch = 0, IsTransactional = true };
+    private static readonly BatchOptions Transaction = new()
+    {
+        ProducerId = 9,
+        ProducerEpoch = 0,
+        IsTransactional = true,
+    };
 
     [Trait("Category", "Slow")]
     [Theory, InlineData(false, false), InlineData(true, false), InlineData(false, true)]
@@ -228,8 +233,7 @@ public sealed class CompactionFaultTests
         Assert.Equal(0, LogFixture.ParseHeaders(LogFixture.ReadBytes(slice))[0].BaseOffset);
         Assert.True(view.Slice(0, 300, ReadLimit.LogEnd, true).IsStale);
 
-        string Read(CompactedLog from, LogView? view) =>
-            string.Join(' ', CompactedLog.Read(view ?? from.View).Select(r => r.Offset));
+        string Read(CompactedLog from, LogView? view) => string.Join(' ', CompactedLog.Read(view ?? from.View).Select(r => r.Offset));
     }
 
     [Fact]
@@ -328,6 +332,10 @@ public sealed class CompactionFaultTests
         disk.FailAt = int.MaxValue;
     }
 
-    internal static List<string> Leftovers(CompactedLog log) => [.. Directory.GetFiles(log.Fixture.Directory)
-        .Where(f => f.EndsWith(".cleaned") || f.EndsWith(".swap") || f.EndsWith(".deleted") || f.EndsWith(".tmp"))];
+    internal static List<string> Leftovers(CompactedLog log) =>
+        [
+            .. Directory
+                .GetFiles(log.Fixture.Directory)
+                .Where(f => f.EndsWith(".cleaned") || f.EndsWith(".swap") || f.EndsWith(".deleted") || f.EndsWith(".tmp")),
+        ];
 }

@@ -5,13 +5,17 @@ namespace Barnabas.Tests.Log.Compaction;
 
 /// <summary>A batch as it was appended. A marker has no records, and its <paramref name="IsAbort"/> is not null.</summary>
 internal sealed record SentBatch(
-    long BaseOffset, long LastOffset, BatchOptions Options, (string Key, string? Value, long TimestampMs)[] Records, bool? IsAbort);
+    long BaseOffset,
+    long LastOffset,
+    BatchOptions Options,
+    (string Key, string? Value, long TimestampMs)[] Records,
+    bool? IsAbort
+);
 
 /// <summary>A list of all appended batches, which determines what compaction must retain.</summary>
 internal sealed class CompactionModel
 {
     private readonly Dictionary<long, long> _horizons = []; // The earliest deletion time of each tombstone, by offset.
-
 
     private long _cleanedBelow;
 
@@ -79,7 +83,8 @@ internal sealed class CompactionModel
             Assert.Equal(before.LastOffset, batch.LastOffset);
             Assert.Equal(
                 (options.ProducerId, options.ProducerEpoch, options.BaseSequence, options.IsTransactional, before.IsAbort is not null),
-                (batch.ProducerId, batch.ProducerEpoch, batch.BaseSequence, batch.IsTransactional, batch.IsControl));
+                (batch.ProducerId, batch.ProducerEpoch, batch.BaseSequence, batch.IsTransactional, batch.IsControl)
+            );
             Assert.True(batch.RecordCount == 0 || batch.Compression == options.Compression);
         }
     }
@@ -96,8 +101,10 @@ internal sealed class CompactionModel
         {
             if (value is null && !read.ContainsKey(key))
             {
-                Assert.True(_horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs,
-                    $"the tombstone of {key} at {offset} was removed too early");
+                Assert.True(
+                    _horizons.TryGetValue(offset, out var horizon) && horizon <= nowMs,
+                    $"the tombstone of {key} at {offset} was removed too early"
+                );
                 continue;
             }
 
@@ -120,8 +127,11 @@ internal sealed class CompactionModel
             {
                 open.TryAdd(producer, sent.BaseOffset);
             }
-            else if (open.Remove(producer, out var first) && sent.IsAbort.Value
-                && batches.Exists(b => b.ProducerId == producer && b.BaseOffset >= first && b.BaseOffset < sent.BaseOffset))
+            else if (
+                open.Remove(producer, out var first)
+                && sent.IsAbort.Value
+                && batches.Exists(b => b.ProducerId == producer && b.BaseOffset >= first && b.BaseOffset < sent.BaseOffset)
+            )
             {
                 Assert.Contains((producer, sent.BaseOffset), indexed);
             }
@@ -129,9 +139,11 @@ internal sealed class CompactionModel
     }
 
     /// <summary>Checks that no record is missing from the range that was never cleaned.</summary>
-    private void CheckDirtyPart(List<FoundRecord> found, IEnumerable<long> all) => Assert.Equal(
-        all.Where(o => o >= _cleanedBelow).Order(),
-        found.Where(r => r.Offset >= _cleanedBelow && !r.Batch.IsControl).Select(r => r.Offset));
+    private void CheckDirtyPart(List<FoundRecord> found, IEnumerable<long> all) =>
+        Assert.Equal(
+            all.Where(o => o >= _cleanedBelow).Order(),
+            found.Where(r => r.Offset >= _cleanedBelow && !r.Batch.IsControl).Select(r => r.Offset)
+        );
 
     /// <summary>Returns the offsets of non-transactional and committed records.</summary>
     public IEnumerable<long> Committed(long below)

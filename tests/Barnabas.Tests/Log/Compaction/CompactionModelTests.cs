@@ -49,15 +49,18 @@ public sealed class CompactionModelTests
         public Run(int seed)
         {
             _random = new Random(seed);
-            _log = new CompactedLog(new FailingDisk(new FileDisk()) { SkipsSyncs = true }, LogConfig.Default with
-            {
-                Cleanup = CleanupPolicy.Compact,
-                SegmentBytes = 400 + _random.Next(1500),
-                IndexIntervalBytes = _random.Next(500),
-                DeleteRetentionMs = _random.Next(4000),
-                RetentionMs = -1,
-                MinCompactionLagMs = _random.Next(3) == 0 ? 2000 : 0,
-            });
+            _log = new CompactedLog(
+                new FailingDisk(new FileDisk()) { SkipsSyncs = true },
+                LogConfig.Default with
+                {
+                    Cleanup = CleanupPolicy.Compact,
+                    SegmentBytes = 400 + _random.Next(1500),
+                    IndexIntervalBytes = _random.Next(500),
+                    DeleteRetentionMs = _random.Next(4000),
+                    RetentionMs = -1,
+                    MinCompactionLagMs = _random.Next(3) == 0 ? 2000 : 0,
+                }
+            );
         }
 
         public string History { get; private set; } = "";
@@ -137,13 +140,21 @@ public sealed class CompactionModelTests
             _model.Check(_log.View, _log.Fixture.NowMs);
         }
 
-        private string Snapshot() => string.Join('\n', LogFixture.ReadAll(_log.View, _log.View.LogStartOffset)
-            .Select(h => $"{h.BaseOffset} {h.LastOffset} {h.RecordCount} {h.Crc}"));
+        private string Snapshot() =>
+            string.Join(
+                '\n',
+                LogFixture
+                    .ReadAll(_log.View, _log.View.LogStartOffset)
+                    .Select(h => $"{h.BaseOffset} {h.LastOffset} {h.RecordCount} {h.Crc}")
+            );
 
         private void CheckProducers()
         {
-            string Producers() => string.Join('\n', _log.Log.DescribeProducers()
-                .Select(p => $"{p.ProducerId} {p.Epoch} {p.LastSequence} {p.TransactionFirstOffset}"));
+            string Producers() =>
+                string.Join(
+                    '\n',
+                    _log.Log.DescribeProducers().Select(p => $"{p.ProducerId} {p.Epoch} {p.LastSequence} {p.TransactionFirstOffset}")
+                );
             var aborted = _log.View.GetAbortedTransactions(0, long.MaxValue);
             var before = Producers();
             _log.Log.Abandon();
@@ -153,10 +164,15 @@ public sealed class CompactionModelTests
 
             // The index may still list a transaction that has no remaining batch.
             var batches = _log.Batches();
-            var needed = aborted.Where(a => batches.Exists(
-                b => b.ProducerId == a.ProducerId && !b.IsControl && b.BaseOffset >= a.FirstOffset && b.LastOffset < a.LastOffset));
-            Assert.Equal(needed.Select(a => (a.ProducerId, a.LastOffset)),
-                _log.View.GetAbortedTransactions(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset)));
+            var needed = aborted.Where(a =>
+                batches.Exists(b =>
+                    b.ProducerId == a.ProducerId && !b.IsControl && b.BaseOffset >= a.FirstOffset && b.LastOffset < a.LastOffset
+                )
+            );
+            Assert.Equal(
+                needed.Select(a => (a.ProducerId, a.LastOffset)),
+                _log.View.GetAbortedTransactions(0, long.MaxValue).Select(a => (a.ProducerId, a.LastOffset))
+            );
         }
 
         private void Clean()
@@ -187,9 +203,16 @@ public sealed class CompactionModelTests
                 IsTransactional = producer > 10,
             };
             var count = 1 + _random.Next(4);
-            var records = Enumerable.Range(0, count).Select(i => (
-                $"key{_random.Next(8)}", _random.Next(5) == 0 ? null : new string((char)('a' + _random.Next(26)), _random.Next(80)),
-                _log.Fixture.NowMs + i)).ToArray();
+            var records = Enumerable
+                .Range(0, count)
+                .Select(i =>
+                    (
+                        $"key{_random.Next(8)}",
+                        _random.Next(5) == 0 ? null : new string((char)('a' + _random.Next(26)), _random.Next(80)),
+                        _log.Fixture.NowMs + i
+                    )
+                )
+                .ToArray();
             var at = _log.Append(options, [.. records.Select(r => r.Item2 is null ? r.Item1 : $"{r.Item1}={r.Item2}")]);
             Assert.Equal(_model.End, at);
             _model.Sent.Add(new SentBatch(at, at + count - 1, options, records, null));
@@ -207,7 +230,12 @@ public sealed class CompactionModelTests
             var epoch = (short)(GetEpoch(producer) + _random.Next(2)); // Transaction version 2 bumps the epoch; version 1 does not.
             var at = _model.End;
             _log.Marker(producer, epoch, isAbort);
-            var options = new BatchOptions { ProducerId = producer, ProducerEpoch = epoch, IsTransactional = true };
+            var options = new BatchOptions
+            {
+                ProducerId = producer,
+                ProducerEpoch = epoch,
+                IsTransactional = true,
+            };
             _model.Sent.Add(new SentBatch(at, at, options, [], isAbort));
         }
 

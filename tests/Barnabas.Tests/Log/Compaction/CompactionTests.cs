@@ -53,15 +53,23 @@ public sealed class CompactionTests : IDisposable
     [Fact]
     public void Empty_batch_that_marks_an_epoch_start_is_not_transactional()
     {
-        var options = new BatchOptions { ProducerId = 7, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
+        var options = new BatchOptions
+        {
+            ProducerId = 7,
+            ProducerEpoch = 0,
+            BaseSequence = 0,
+            IsTransactional = true,
+        };
         _log.Fixture.Append(CompactedLog.Batch(options, _log.Fixture.NowMs, "a=1"), epoch: 1);
         _log.Fixture.Append(CompactedLog.Batch(options with { BaseSequence = 1 }, _log.Fixture.NowMs, "a=2"), epoch: 1);
         _log.Fixture.Append(LogFixture.Marker(7, 0, isAbort: false), epoch: 1);
         _log.Roll();
         _log.CleanAll();
         var first = _log.Batches()[0];
-        Assert.Equal((0L, 0, 1, false, false),
-            (first.BaseOffset, first.RecordCount, first.PartitionLeaderEpoch, first.HasProducerId, first.IsTransactional));
+        Assert.Equal(
+            (0L, 0, 1, false, false),
+            (first.BaseOffset, first.RecordCount, first.PartitionLeaderEpoch, first.HasProducerId, first.IsTransactional)
+        );
     }
 
     [Fact]
@@ -99,12 +107,24 @@ public sealed class CompactionTests : IDisposable
         Assert.Empty(Files(".deleted").Concat(Files(".cleaned")).Concat(Files(".swap")).Concat(Files(".tmp")));
     }
 
-    [Theory, InlineData(CompressionType.None), InlineData(CompressionType.Gzip), InlineData(CompressionType.Snappy),
-        InlineData(CompressionType.Lz4), InlineData(CompressionType.Zstd)]
+    [
+        Theory,
+        InlineData(CompressionType.None),
+        InlineData(CompressionType.Gzip),
+        InlineData(CompressionType.Snappy),
+        InlineData(CompressionType.Lz4),
+        InlineData(CompressionType.Zstd)
+    ]
     public void Rewritten_batches_keep_their_codec_and_header_fields(CompressionType codec)
     {
         Assert.True(RecordCompression.IsKnown(codec));
-        var options = new BatchOptions { Compression = codec, ProducerId = 7, ProducerEpoch = 3, BaseSequence = 10 };
+        var options = new BatchOptions
+        {
+            Compression = codec,
+            ProducerId = 7,
+            ProducerEpoch = 3,
+            BaseSequence = 10,
+        };
         _log.Fixture.Append(CompactedLog.Batch(options, 5000, "a=1", "b=1", "c=1", "d=1"), epoch: 4);
         _log.Append("a=2", "d=2");
         _log.Roll();
@@ -203,7 +223,15 @@ public sealed class CompactionTests : IDisposable
     public void Marker_is_removed_after_its_records_and_its_delete_horizon()
     {
         Transaction(12, isAbort: true, 0, "a=2");
-        _log.Append(new BatchOptions { ProducerId = 12, ProducerEpoch = 1, BaseSequence = 0 }, "z=1");
+        _log.Append(
+            new BatchOptions
+            {
+                ProducerId = 12,
+                ProducerEpoch = 1,
+                BaseSequence = 0,
+            },
+            "z=1"
+        );
         _log.Roll();
         _log.Append("x=1");
         _log.Clean();
@@ -227,7 +255,15 @@ public sealed class CompactionTests : IDisposable
     public void Commit_marker_is_retained_while_its_transaction_has_records()
     {
         Transaction(12, isAbort: false, 0, "a=2");
-        _log.Append(new BatchOptions { ProducerId = 12, ProducerEpoch = 1, BaseSequence = 0 }, "z=1");
+        _log.Append(
+            new BatchOptions
+            {
+                ProducerId = 12,
+                ProducerEpoch = 1,
+                BaseSequence = 0,
+            },
+            "z=1"
+        );
         for (var i = 0; i < 3; i++)
         {
             CleanWith($"x={i}");
@@ -258,7 +294,16 @@ public sealed class CompactionTests : IDisposable
         _log.Append("a=1");
         _log.Append("a=2");
         _log.Roll();
-        _log.Append(new BatchOptions { ProducerId = 11, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true }, "a=3");
+        _log.Append(
+            new BatchOptions
+            {
+                ProducerId = 11,
+                ProducerEpoch = 0,
+                BaseSequence = 0,
+                IsTransactional = true,
+            },
+            "a=3"
+        );
         _log.Append("a=4");
         _log.Roll();
         _log.Append("a=5");
@@ -384,7 +429,13 @@ public sealed class CompactionTests : IDisposable
 
     private void Transaction(long producerId, bool isAbort, int sequence, params string[] records)
     {
-        var options = new BatchOptions { ProducerId = producerId, BaseSequence = sequence, ProducerEpoch = 0, IsTransactional = true };
+        var options = new BatchOptions
+        {
+            ProducerId = producerId,
+            BaseSequence = sequence,
+            ProducerEpoch = 0,
+            IsTransactional = true,
+        };
         _log.Append(options, records);
         _log.Marker(producerId, 0, isAbort);
     }

@@ -221,7 +221,12 @@ public sealed class CorruptSwapTests
     /// <summary>Writes superseded and aborted records in segments that are small enough to be merged.</summary>
     private static void Fill(CompactedLog log)
     {
-        var transaction = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, IsTransactional = true };
+        var transaction = new BatchOptions
+        {
+            ProducerId = 9,
+            ProducerEpoch = 0,
+            IsTransactional = true,
+        };
         for (var i = 0; i < 8; i++)
         {
             log.Append($"a={i}", $"b={i}");

@@ -19,7 +19,11 @@ public sealed class KafkaCompactionTests : IDisposable
 
     private static readonly LogConfig Appending = LogConfig.Default with
     {
-        Cleanup = CleanupPolicy.Compact, SegmentBytes = 3000, IndexIntervalBytes = 500, DeleteRetentionMs = 1, RetentionMs = -1,
+        Cleanup = CleanupPolicy.Compact,
+        SegmentBytes = 3000,
+        IndexIntervalBytes = 500,
+        DeleteRetentionMs = 1,
+        RetentionMs = -1,
     };
 
     private readonly TempFolder _folder = new();
@@ -44,14 +48,39 @@ public sealed class KafkaCompactionTests : IDisposable
     public void Kafka_and_Barnabas_retain_the_same_records_at_every_offset()
     {
         _kafka.Start();
-        Kafka.Tool(0, null, "topics", "--bootstrap-server", _kafka.Address, "--create", "--topic", "c", "--partitions", "1",
-            "--config", "cleanup.policy=compact", "--config", "min.cleanable.dirty.ratio=0", "--config", "delete.retention.ms=1",
-            "--config", "segment.bytes=1048576", "--config", "index.interval.bytes=500");
+        Kafka.Tool(
+            0,
+            null,
+            "topics",
+            "--bootstrap-server",
+            _kafka.Address,
+            "--create",
+            "--topic",
+            "c",
+            "--partitions",
+            "1",
+            "--config",
+            "cleanup.policy=compact",
+            "--config",
+            "min.cleanable.dirty.ratio=0",
+            "--config",
+            "delete.retention.ms=1",
+            "--config",
+            "segment.bytes=1048576",
+            "--config",
+            "index.interval.bytes=500"
+        );
         _kafka.Stop(kill: false);
         var removed = 0;
         for (var round = 0; round < 4; round++)
         {
-            var batches = round < 3 ? History(count: 150 - (round * 40)) : [[CompactedLog.Batch(new BatchOptions(), NowMs, "end=1")]];
+            var batches =
+                round < 3
+                    ? History(count: 150 - (round * 40))
+                    :
+                    [
+                        [CompactedLog.Batch(new BatchOptions(), NowMs, "end=1")],
+                    ];
             AppendToKafka(batches);
             AppendToOurs(batches);
             var end = _ours.Log.LogEndOffset;
@@ -142,10 +171,15 @@ public sealed class KafkaCompactionTests : IDisposable
             foreach (var header in LogFixture.ParseHeaders(bytes))
             {
                 var horizon = header.HasDeleteHorizon ? "horizon" : $"{header.BaseTimestamp}";
-                lines.Add($" {header.BaseOffset}-{header.LastOffset} {header.Attributes} {horizon} {header.MaxTimestamp} "
-                    + $"{header.ProducerId}/{header.ProducerEpoch}/{header.BaseSequence} {header.RecordCount}");
-                lines.AddRange(CompactedLog.Records(bytes.AsSpan(0, (int)header.SizeBytes), header)
-                    .Select(r => $"  {r.Offset} {r.TimestampMs} {r.Key} {r.Value ?? "null"}"));
+                lines.Add(
+                    $" {header.BaseOffset}-{header.LastOffset} {header.Attributes} {horizon} {header.MaxTimestamp} "
+                        + $"{header.ProducerId}/{header.ProducerEpoch}/{header.BaseSequence} {header.RecordCount}"
+                );
+                lines.AddRange(
+                    CompactedLog
+                        .Records(bytes.AsSpan(0, (int)header.SizeBytes), header)
+                        .Select(r => $"  {r.Offset} {r.TimestampMs} {r.Key} {r.Value ?? "null"}")
+                );
                 bytes = bytes[(int)header.SizeBytes..];
             }
 
@@ -162,8 +196,9 @@ public sealed class KafkaCompactionTests : IDisposable
         var files = Directory.GetFiles(_ours.Fixture.Directory).Where(f => !f.EndsWith("-checkpoint")).Order().ToList();
         var dump = Kafka.Tool(0, null, "dump-log", "--files", string.Join(',', files), "--deep-iteration");
         string[] errorMarkers = ["mismatch", "corrupt", "isvalid: false", "exception", "error", "no message", "out of order"];
-        Assert.All(dump.Split('\n'),
-            line => Assert.DoesNotContain(errorMarkers, c => line.Contains(c, StringComparison.OrdinalIgnoreCase)));
+        Assert.All(dump.Split('\n'), line =>
+            Assert.DoesNotContain(errorMarkers, c => line.Contains(c, StringComparison.OrdinalIgnoreCase))
+        );
         var indexes = string.Join(',', files.Where(f => f.EndsWith("index")));
         var sanity = Kafka.Tool(0, null, "dump-log", "--files", indexes, "--index-sanity-check");
         Assert.DoesNotContain("mismatch", sanity, StringComparison.OrdinalIgnoreCase);
@@ -205,9 +240,10 @@ public sealed class KafkaCompactionTests : IDisposable
         return CompactedLog.Batch(options, NowMs, [.. Enumerable.Range(0, count).Select(_ => Record())]);
     }
 
-    private string Record() => _random.Next(5) == 0
-        ? $"key{_random.Next(40)}"
-        : $"key{_random.Next(40)}={new string((char)('a' + _random.Next(26)), _random.Next(60))}";
+    private string Record() =>
+        _random.Next(5) == 0
+            ? $"key{_random.Next(40)}"
+            : $"key{_random.Next(40)}={new string((char)('a' + _random.Next(26)), _random.Next(60))}";
 
     private byte[] End(long producer)
     {

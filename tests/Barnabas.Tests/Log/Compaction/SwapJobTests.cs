@@ -34,7 +34,8 @@ public sealed class SwapJobTests
                 owner.Start();
                 SpinWait.SpinUntil(
                     () => owner.ThreadState.HasFlag(ThreadState.WaitSleepJoin) || !owner.IsAlive || Volatile.Read(ref ownersChanges) > 0,
-                    Polling.Limit);
+                    Polling.Limit
+                );
                 if (isFull)
                 {
                     throw new DiskFullException("injected: the disk is full", 28);

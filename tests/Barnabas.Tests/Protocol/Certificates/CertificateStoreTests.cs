@@ -9,7 +9,8 @@ namespace Barnabas.Tests.Protocol.Certificates;
 /// <summary>Tests reading keystores and truststores in every supported format, regardless of the file name.</summary>
 public sealed class CertificateStoreTests
 {
-    private const string Password = "s3cret-π", Folder = "tests/Barnabas.Tests/Protocol/Certificates/Stores/";
+    private const string Password = "s3cret-π",
+        Folder = "tests/Barnabas.Tests/Protocol/Certificates/Stores/";
 
     private static readonly PbeParameters Encryption = new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000);
 
@@ -22,10 +23,14 @@ public sealed class CertificateStoreTests
         var certificate = authority.Issue(new TestCertificateOptions { IsRsa = isRsa });
         var key = TestCertificateAuthority.GetPrivateKey(certificate);
         var older = isRsa ? ((RSA)key).ExportRSAPrivateKeyPem() : ((ECDsa)key).ExportECPrivateKeyPem();
-        foreach (var (text, password) in new[]
-        {
-            (key.ExportPkcs8PrivateKeyPem(), null), (older, null), (key.ExportEncryptedPkcs8PrivateKeyPem(Password, Encryption), Password),
-        })
+        foreach (
+            var (text, password) in new[]
+            {
+                (key.ExportPkcs8PrivateKeyPem(), null),
+                (older, null),
+                (key.ExportEncryptedPkcs8PrivateKeyPem(Password, Encryption), Password),
+            }
+        )
         {
             // The layout of openssl pkcs12, with the certificate before the key.
             var store = Read($"Bag Attributes\n    friendlyName: x\n{certificate.ExportCertificatePem()}\n{text}\r\n", null, password);
@@ -90,18 +95,26 @@ public sealed class CertificateStoreTests
     [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, Password), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, Password)]
     [InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, null), InlineData(Pkcs12ExportPbeParameters.Pkcs12TripleDesSha1, "")]
     [InlineData(Pkcs12ExportPbeParameters.Pbes2Aes256Sha256, null)]
-    public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(Pkcs12ExportPbeParameters encryption,
-        string? password)
+    public void Unmarked_certificates_of_PKCS12_are_trusted_only_in_a_file_without_keys(
+        Pkcs12ExportPbeParameters encryption,
+        string? password
+    )
     {
         var authority = new TestCertificateAuthority("company");
         X509Certificate2Collection bundle =
-            [X509Certificate2.CreateFromPem(authority.Pem), X509Certificate2.CreateFromPem(new TestCertificateAuthority("other").Pem)];
+        [
+            X509Certificate2.CreateFromPem(authority.Pem),
+            X509Certificate2.CreateFromPem(new TestCertificateAuthority("other").Pem),
+        ];
         Assert.Equal(["CN=company", "CN=other"], Trusted());
         bundle.Add(authority.Issue());
         Assert.Equal(["CN=node"], Trusted());
 
-        IEnumerable<string> Trusted() => CertificateStore.Read(bundle.ExportPkcs12(encryption, password), password, includeKey: false)
-            .Certificates.Select(certificate => certificate.Subject).Order();
+        IEnumerable<string> Trusted() =>
+            CertificateStore
+                .Read(bundle.ExportPkcs12(encryption, password), password, includeKey: false)
+                .Certificates.Select(certificate => certificate.Subject)
+                .Order();
     }
 
     [Fact]
@@ -109,8 +122,8 @@ public sealed class CertificateStoreTests
     {
         var root = new TestCertificateAuthority("root");
         var issuer = new TestCertificateAuthority("issuer", new TestCertificateAuthority("between", root));
-        var text = issuer.IssueKeystore(new TestCertificateOptions { Subject = "CN=leaf" }) + new TestCertificateAuthority("other").Pem
-            + root.Pem;
+        var text =
+            issuer.IssueKeystore(new TestCertificateOptions { Subject = "CN=leaf" }) + new TestCertificateAuthority("other").Pem + root.Pem;
         Assert.Equal(["CN=leaf", "CN=issuer", "CN=between", "CN=root"], Read(text).Chain.Select(certificate => certificate.Subject));
         Assert.Equal(5, Read(text).Certificates.Count);
     }

@@ -8,53 +8,59 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class BatchCheckTests
 {
     private const int Gzip = 1;
-    private static readonly BatchRules Rules =
-        new() { Topic = "t", Partition = 7, NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
+    private static readonly BatchRules Rules = new()
+    {
+        Topic = "t",
+        Partition = 7,
+        NowMs = RawBatch.Now,
+        ValidatesCompressedRecords = true,
+    };
 
     /// <summary>A defect of a record or batch, and Kafka's error code without compression and with gzip.</summary>
-    public static TheoryData<string, ErrorCode, ErrorCode> Cases => new()
-    {
-        { "good", ErrorCode.None, ErrorCode.None },
-        { "crc", ErrorCode.CorruptMessage, ErrorCode.CorruptMessage },
-        { "crc and control", ErrorCode.CorruptMessage, ErrorCode.CorruptMessage },
-        { "crc and base offset", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "control", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "base offset 5", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "base offset -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "no records", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "count 0", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "count -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "count and delta -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "last offset delta 5", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "last offset delta -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "one record more promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "one record fewer promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "all the records of the world promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "unused attributes", ErrorCode.None, ErrorCode.None },
-        { "append time", ErrorCode.None, ErrorCode.None },
-        { "producer without sequence", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "sequence -2", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "sequence without producer", ErrorCode.None, ErrorCode.None },
-        { "offsets 0,2,1", ErrorCode.None, ErrorCode.UnknownServerError },
-        { "offsets from 1", ErrorCode.None, ErrorCode.UnknownServerError },
-        { "record attributes", ErrorCode.None, ErrorCode.None },
-        { "record length +1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "record length -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "record tail", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "key length -2", ErrorCode.None, ErrorCode.None },
-        { "key length huge", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "header count -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "header count 1 of 0", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "header count huge", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "header key null", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
-        { "header key no UTF-8", ErrorCode.None, ErrorCode.None },
-        { "header value null", ErrorCode.None, ErrorCode.None },
-        { "key null", ErrorCode.None, ErrorCode.None },
-        { "value null", ErrorCode.None, ErrorCode.None },
-        { "too new", ErrorCode.InvalidTimestamp, ErrorCode.InvalidTimestamp },
-        { "no timestamps", ErrorCode.None, ErrorCode.None },
-        { "timestamp overflows", ErrorCode.InvalidTimestamp, ErrorCode.InvalidTimestamp },
-    };
+    public static TheoryData<string, ErrorCode, ErrorCode> Cases =>
+        new()
+        {
+            { "good", ErrorCode.None, ErrorCode.None },
+            { "crc", ErrorCode.CorruptMessage, ErrorCode.CorruptMessage },
+            { "crc and control", ErrorCode.CorruptMessage, ErrorCode.CorruptMessage },
+            { "crc and base offset", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "control", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "base offset 5", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "base offset -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "no records", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "count 0", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "count -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "count and delta -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "last offset delta 5", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "last offset delta -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "one record more promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "one record fewer promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "all the records of the world promised", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "unused attributes", ErrorCode.None, ErrorCode.None },
+            { "append time", ErrorCode.None, ErrorCode.None },
+            { "producer without sequence", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "sequence -2", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "sequence without producer", ErrorCode.None, ErrorCode.None },
+            { "offsets 0,2,1", ErrorCode.None, ErrorCode.UnknownServerError },
+            { "offsets from 1", ErrorCode.None, ErrorCode.UnknownServerError },
+            { "record attributes", ErrorCode.None, ErrorCode.None },
+            { "record length +1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "record length -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "record tail", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "key length -2", ErrorCode.None, ErrorCode.None },
+            { "key length huge", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "header count -1", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "header count 1 of 0", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "header count huge", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "header key null", ErrorCode.InvalidRecord, ErrorCode.InvalidRecord },
+            { "header key no UTF-8", ErrorCode.None, ErrorCode.None },
+            { "header value null", ErrorCode.None, ErrorCode.None },
+            { "key null", ErrorCode.None, ErrorCode.None },
+            { "value null", ErrorCode.None, ErrorCode.None },
+            { "too new", ErrorCode.InvalidTimestamp, ErrorCode.InvalidTimestamp },
+            { "no timestamps", ErrorCode.None, ErrorCode.None },
+            { "timestamp overflows", ErrorCode.InvalidTimestamp, ErrorCode.InvalidTimestamp },
+        };
 
     [Theory]
     [MemberData(nameof(Cases))]
@@ -91,7 +97,9 @@ public sealed class BatchCheckTests
     [Fact]
     public void Length_shorter_than_the_header_is_corrupt()
     {
-        var bytes = new RawBatch { LengthError = 48 - (88 - 12) }.ToArray().AsSpan(0, 60);
+        var bytes = new RawBatch { LengthError = 48 - (88 - 12) }
+            .ToArray()
+            .AsSpan(0, 60);
         Assert.Equal(ErrorCode.CorruptMessage, BatchCheck.Check(bytes, Rules).Error);
     }
 
@@ -117,8 +125,12 @@ public sealed class BatchCheckTests
             {
                 Attributes = attributes,
                 MaxTimestamp = RawBatch.Now + claimed,
-                Records = [new() { TimestampDelta = first }, new() { OffsetDelta = 1, TimestampDelta = second },
-                    new() { OffsetDelta = 2, TimestampDelta = third }],
+                Records =
+                [
+                    new() { TimestampDelta = first },
+                    new() { OffsetDelta = 1, TimestampDelta = second },
+                    new() { OffsetDelta = 2, TimestampDelta = third },
+                ],
             };
             var batch = raw.ToArray();
             var result = Run(raw, Rules);
@@ -134,7 +146,12 @@ public sealed class BatchCheckTests
         var rules = Rules with { TimestampType = TimestampType.LogAppendTime, NowMs = RawBatch.Now + 99 };
         foreach (var attributes in new[] { 0, Gzip })
         {
-            var raw = new RawBatch { Attributes = attributes, Records = [new() { TimestampDelta = 7_200_000 }], MaxTimestamp = 5 };
+            var raw = new RawBatch
+            {
+                Attributes = attributes,
+                Records = [new() { TimestampDelta = 7_200_000 }],
+                MaxTimestamp = 5,
+            };
             var batch = raw.ToArray();
             Run(raw, rules).Stamp(batch, rules);
             Assert.Equal((raw with { Attributes = attributes | 8, MaxTimestamp = RawBatch.Now + 99 }).ToArray(), batch);
@@ -168,12 +185,20 @@ public sealed class BatchCheckTests
     [InlineData(Gzip, "PartialDefaultRecord")]
     public void Producer_LogAppendTime_flag_is_rejected_on_a_LogAppendTime_topic(int attributes, string kind)
     {
-        var raw = new RawBatch { Attributes = attributes | 8, MaxTimestamp = 5, Records = [new() { Key = null, Value = "vv" }] };
+        var raw = new RawBatch
+        {
+            Attributes = attributes | 8,
+            MaxTimestamp = 5,
+            Records = [new() { Key = null, Value = "vv" }],
+        };
         var result = Run(raw, Rules with { TimestampType = TimestampType.LogAppendTime });
         Assert.Equal(ErrorCode.InvalidTimestamp, result.Error);
-        Assert.Equal("The batch has a timestamp that the topic does not accept. Check the producer's clock and "
-            + "timestamp type.", result.Message);
-        var message = $"The producer set LogAppendTime on {kind}(offset=0, timestamp=5, key=0 bytes, value=2 bytes). Only the broker "
+        Assert.Equal(
+            "The batch has a timestamp that the topic does not accept. Check the producer's clock and " + "timestamp type.",
+            result.Message
+        );
+        var message =
+            $"The producer set LogAppendTime on {kind}(offset=0, timestamp=5, key=0 bytes, value=2 bytes). Only the broker "
             + "assigns LogAppendTime. Send CreateTime instead.";
         Assert.Equal([new RecordError(0, message)], result.RecordErrors!.Errors);
     }
@@ -181,8 +206,7 @@ public sealed class BatchCheckTests
     [Fact]
     public void Out_of_range_timestamps_are_reported_per_record()
     {
-        RawRecord[] records =
-            [new(), new() { OffsetDelta = 1, TimestampDelta = 1001 }, new() { OffsetDelta = 2, TimestampDelta = -1001 }];
+        RawRecord[] records = [new(), new() { OffsetDelta = 1, TimestampDelta = 1001 }, new() { OffsetDelta = 2, TimestampDelta = -1001 }];
         var rules = Rules with { TimestampBeforeMaxMs = 1000, TimestampAfterMaxMs = 1000 };
         foreach (var attributes in new[] { 0, Gzip })
         {
@@ -194,7 +218,8 @@ public sealed class BatchCheckTests
                     new RecordError(1, "Record 1 has timestamp 1700000001001. " + Limits),
                     new RecordError(2, "Record 2 has timestamp 1699999998999. " + Limits),
                 ],
-                result.RecordErrors!.Errors);
+                result.RecordErrors!.Errors
+            );
         }
     }
 
@@ -219,7 +244,8 @@ public sealed class BatchCheckTests
             Assert.Equal(
                 "The batch failed validation (invalid records: 4). Correct the records, starting with: [RecordError(batchIndex=0, "
                     + $"message='{Text}'), RecordError(batchIndex=2, message='{Text}'), RecordError(batchIndex=3, message='{Text}')]",
-                result.Message);
+                result.Message
+            );
         }
     }
 
@@ -311,7 +337,18 @@ public sealed class BatchCheckTests
     [Fact]
     public void Validation_allocates_nothing()
     {
-        var records = Enumerable.Range(0, 1000).Select(i => new RawRecord { OffsetDelta = i, Headers = [[1], [2]] }).ToArray();
+        var records = Enumerable
+            .Range(0, 1000)
+            .Select(i => new RawRecord
+            {
+                OffsetDelta = i,
+                Headers =
+                [
+                    [1],
+                    [2],
+                ],
+            })
+            .ToArray();
         var batch = new RawBatch { Records = records }.ToArray();
         var rules = Rules;
         Assert.Equal(ErrorCode.None, BatchCheck.Check(batch, rules).Error);
@@ -331,53 +368,72 @@ public sealed class BatchCheckTests
 
     private static BatchCheckResult Run(RawBatch raw, in BatchRules rules) => Run(raw.ToArray(), rules);
 
-    private static RawBatch CreateBatch(string defect) => defect switch
-    {
-        "good" => new(),
-        "crc" => new() { CrcError = 1 },
-        "crc and control" => new() { CrcError = 1, Attributes = 32 },
-        "crc and base offset" => new() { CrcError = 1, BaseOffset = 5 },
-        "control" => new() { Attributes = 32 },
-        "base offset 5" => new() { BaseOffset = 5 },
-        "base offset -1" => new() { BaseOffset = -1 },
-        "no records" => new() { Records = [] },
-        "count 0" => new() { Count = 0 },
-        "count -1" => new() { Count = -1 },
-        "count and delta -1" => new() { Count = -1, LastOffsetDelta = -2 },
-        "last offset delta 5" => new() { LastOffsetDelta = 5 },
-        "last offset delta -1" => new() { LastOffsetDelta = -1 },
-        "one record more promised" => new() { Count = 4, LastOffsetDelta = 3 },
-        "one record fewer promised" => new() { Count = 2, LastOffsetDelta = 1 },
-        "all the records of the world promised" => new() { Count = int.MaxValue, LastOffsetDelta = int.MaxValue - 1 },
-        "unused attributes" => new() { Attributes = 0x7FC0 },
-        "append time" => new() { Attributes = 8 },
-        "producer without sequence" => new() { ProducerId = 5, ProducerEpoch = 0 },
-        "sequence -2" => new() { ProducerId = 5, ProducerEpoch = 0, BaseSequence = -2 },
-        "sequence without producer" => new() { BaseSequence = 5 },
-        "offsets 0,2,1" => new() { Records = [new(), new() { OffsetDelta = 2 }, new() { OffsetDelta = 1 }] },
-        "offsets from 1" => new() { Records = [new() { OffsetDelta = 1 }, new() { OffsetDelta = 2 }] },
-        "no timestamps" => new() { BaseTimestamp = -1 },
-        "timestamp overflows" => new() { BaseTimestamp = long.MaxValue, MaxTimestamp = 3, Records = [new() { TimestampDelta = 5 }] },
-        _ => new() { Records = [CreateRecord(defect), new() { OffsetDelta = 1 }], MaxTimestamp = RawBatch.Now },
-    };
+    private static RawBatch CreateBatch(string defect) =>
+        defect switch
+        {
+            "good" => new(),
+            "crc" => new() { CrcError = 1 },
+            "crc and control" => new() { CrcError = 1, Attributes = 32 },
+            "crc and base offset" => new() { CrcError = 1, BaseOffset = 5 },
+            "control" => new() { Attributes = 32 },
+            "base offset 5" => new() { BaseOffset = 5 },
+            "base offset -1" => new() { BaseOffset = -1 },
+            "no records" => new() { Records = [] },
+            "count 0" => new() { Count = 0 },
+            "count -1" => new() { Count = -1 },
+            "count and delta -1" => new() { Count = -1, LastOffsetDelta = -2 },
+            "last offset delta 5" => new() { LastOffsetDelta = 5 },
+            "last offset delta -1" => new() { LastOffsetDelta = -1 },
+            "one record more promised" => new() { Count = 4, LastOffsetDelta = 3 },
+            "one record fewer promised" => new() { Count = 2, LastOffsetDelta = 1 },
+            "all the records of the world promised" => new() { Count = int.MaxValue, LastOffsetDelta = int.MaxValue - 1 },
+            "unused attributes" => new() { Attributes = 0x7FC0 },
+            "append time" => new() { Attributes = 8 },
+            "producer without sequence" => new() { ProducerId = 5, ProducerEpoch = 0 },
+            "sequence -2" => new()
+            {
+                ProducerId = 5,
+                ProducerEpoch = 0,
+                BaseSequence = -2,
+            },
+            "sequence without producer" => new() { BaseSequence = 5 },
+            "offsets 0,2,1" => new() { Records = [new(), new() { OffsetDelta = 2 }, new() { OffsetDelta = 1 }] },
+            "offsets from 1" => new() { Records = [new() { OffsetDelta = 1 }, new() { OffsetDelta = 2 }] },
+            "no timestamps" => new() { BaseTimestamp = -1 },
+            "timestamp overflows" => new()
+            {
+                BaseTimestamp = long.MaxValue,
+                MaxTimestamp = 3,
+                Records = [new() { TimestampDelta = 5 }],
+            },
+            _ => new() { Records = [CreateRecord(defect), new() { OffsetDelta = 1 }], MaxTimestamp = RawBatch.Now },
+        };
 
-    private static RawRecord CreateRecord(string defect) => defect switch
-    {
-        "record attributes" => new() { Attributes = 0x7F },
-        "record length +1" => new() { LengthError = 1 },
-        "record length -1" => new() { LengthError = -1 },
-        "record tail" => new() { Tail = [1] },
-        "key length -2" => new() { KeyLength = -2 },
-        "key length huge" => new() { KeyLength = 1 << 30 },
-        "header count -1" => new() { HeaderCount = -1 },
-        "header count 1 of 0" => new() { HeaderCount = 1 },
-        "header count huge" => new() { HeaderCount = 1 << 30 },
-        "header key null" => new() { Headers = [null, [1]] },
-        "header key no UTF-8" => new() { Headers = [[0xFF, 0xFE], [1]] },
-        "header value null" => new() { Headers = ["a"u8.ToArray(), null] },
-        "key null" => new() { Key = null },
-        "value null" => new() { Value = null },
-        "too new" => new() { TimestampDelta = 7_200_000 },
-        _ => throw new ArgumentException(defect),
-    };
+    private static RawRecord CreateRecord(string defect) =>
+        defect switch
+        {
+            "record attributes" => new() { Attributes = 0x7F },
+            "record length +1" => new() { LengthError = 1 },
+            "record length -1" => new() { LengthError = -1 },
+            "record tail" => new() { Tail = [1] },
+            "key length -2" => new() { KeyLength = -2 },
+            "key length huge" => new() { KeyLength = 1 << 30 },
+            "header count -1" => new() { HeaderCount = -1 },
+            "header count 1 of 0" => new() { HeaderCount = 1 },
+            "header count huge" => new() { HeaderCount = 1 << 30 },
+            "header key null" => new() { Headers = [null, [1]] },
+            "header key no UTF-8" => new()
+            {
+                Headers =
+                [
+                    [0xFF, 0xFE],
+                    [1],
+                ],
+            },
+            "header value null" => new() { Headers = ["a"u8.ToArray(), null] },
+            "key null" => new() { Key = null },
+            "value null" => new() { Value = null },
+            "too new" => new() { TimestampDelta = 7_200_000 },
+            _ => throw new ArgumentException(defect),
+        };
 }

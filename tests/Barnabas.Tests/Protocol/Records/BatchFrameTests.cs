@@ -35,7 +35,12 @@ public sealed class BatchFrameTests
     [InlineData(-1)]
     public void Unknown_magic_fails_the_whole_request(sbyte magic)
     {
-        var frame = BatchFrame.Read(new RawBatch { Magic = magic }.ToArray().AsSpan(0, 17), 12);
+        var frame = BatchFrame.Read(
+            new RawBatch { Magic = magic }
+                .ToArray()
+                .AsSpan(0, 17),
+            12
+        );
         Assert.Equal(ErrorCode.CorruptMessage, frame.Error);
         Assert.True(frame.FailsRequest);
         Assert.Equal($"The batch has the unknown magic {magic}. Use record format 2.", frame.Message);
@@ -53,7 +58,20 @@ public sealed class BatchFrameTests
     [InlineData(7, ErrorCode.None)]
     [InlineData(13, ErrorCode.None)]
     public void Zstd_requires_Produce_version_7(short version, ErrorCode error) =>
-        Assert.Equal(error, BatchFrame.Read(new RawBatch { Attributes = 4, Body = [1], CrcError = 1 }.ToArray(), version).Error);
+        Assert.Equal(
+            error,
+            BatchFrame
+                .Read(
+                    new RawBatch
+                    {
+                        Attributes = 4,
+                        Body = [1],
+                        CrcError = 1,
+                    }.ToArray(),
+                    version
+                )
+                .Error
+        );
 
     [Fact]
     public void Two_batches_for_one_partition_are_rejected() =>

@@ -9,8 +9,9 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class ControlRecordsTests
 {
     /// <summary>The three batches of a snapshot and the first batch of a metadata log, as Kafka 4.3.1 wrote them.</summary>
-    private static readonly byte[] Golden =
-        File.ReadAllBytes(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/kraft-control.log"));
+    private static readonly byte[] Golden = File.ReadAllBytes(
+        Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/kraft-control.log")
+    );
 
     [Fact]
     public void Kafka_control_records_round_trip_byte_for_byte()
@@ -23,10 +24,14 @@ public sealed class ControlRecordsTests
             var batch = Golden.AsSpan(output.Length);
             Assert.True(RecordBatchHeader.TryRead(batch, out var header));
             Assert.True(header.IsControl);
-            builder.Begin(new BatchOptions
-            {
-                BaseOffset = header.BaseOffset, PartitionLeaderEpoch = header.PartitionLeaderEpoch, IsControl = true,
-            });
+            builder.Begin(
+                new BatchOptions
+                {
+                    BaseOffset = header.BaseOffset,
+                    PartitionLeaderEpoch = header.PartitionLeaderEpoch,
+                    IsControl = true,
+                }
+            );
             var reader = new RecordReader(batch, header);
             while (reader.TryRead(out var record))
             {
@@ -41,11 +46,16 @@ public sealed class ControlRecordsTests
         Assert.Equal(Golden, output.Written.ToArray());
         Assert.Equal(
             [
-                ControlRecordType.SnapshotHeader, ControlRecordType.KRaftVersion, ControlRecordType.KRaftVoters,
-                ControlRecordType.SnapshotFooter, ControlRecordType.LeaderChange, ControlRecordType.KRaftVersion,
+                ControlRecordType.SnapshotHeader,
+                ControlRecordType.KRaftVersion,
+                ControlRecordType.KRaftVoters,
+                ControlRecordType.SnapshotFooter,
+                ControlRecordType.LeaderChange,
+                ControlRecordType.KRaftVersion,
                 ControlRecordType.KRaftVoters,
             ],
-            types);
+            types
+        );
     }
 
     [Theory]
@@ -95,20 +105,27 @@ public sealed class ControlRecordsTests
     private static void WriteMarker(ByteWriter output, bool commit)
     {
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions
-        {
-            BaseOffset = commit ? 0 : 1, IsControl = true, IsTransactional = true, ProducerId = 3, ProducerEpoch = 2,
-        });
+        builder.Begin(
+            new BatchOptions
+            {
+                BaseOffset = commit ? 0 : 1,
+                IsControl = true,
+                IsTransactional = true,
+                ProducerId = 3,
+                ProducerEpoch = 2,
+            }
+        );
         ControlRecords.AppendMarker(builder, RawBatch.Now, commit, 7);
         builder.End();
     }
 
-    private static IMessage Read(ControlRecordType type, OptionalBytes value) => type switch
-    {
-        ControlRecordType.LeaderChange => ControlRecords.Read<LeaderChangeMessage>(value),
-        ControlRecordType.SnapshotHeader => ControlRecords.Read<SnapshotHeaderRecord>(value),
-        ControlRecordType.SnapshotFooter => ControlRecords.Read<SnapshotFooterRecord>(value),
-        ControlRecordType.KRaftVersion => ControlRecords.Read<KRaftVersionRecord>(value),
-        _ => ControlRecords.Read<VotersRecord>(value),
-    };
+    private static IMessage Read(ControlRecordType type, OptionalBytes value) =>
+        type switch
+        {
+            ControlRecordType.LeaderChange => ControlRecords.Read<LeaderChangeMessage>(value),
+            ControlRecordType.SnapshotHeader => ControlRecords.Read<SnapshotHeaderRecord>(value),
+            ControlRecordType.SnapshotFooter => ControlRecords.Read<SnapshotFooterRecord>(value),
+            ControlRecordType.KRaftVersion => ControlRecords.Read<KRaftVersionRecord>(value),
+            _ => ControlRecords.Read<VotersRecord>(value),
+        };
 }

@@ -13,8 +13,14 @@ public sealed class FuzzTests
     /// <summary>Enough for an lz4 block, which can expand 255 times, when the pool has no buffer left.</summary>
     private const long MaxAllocatedBytes = 1024 * 1024;
 
-    private static readonly BatchRules Rules =
-        new() { Topic = "t", NowMs = RawBatch.Now, KeysRequired = true, ValidatesCompressedRecords = true, MaxDecompressedBytes = 1 << 20 };
+    private static readonly BatchRules Rules = new()
+    {
+        Topic = "t",
+        NowMs = RawBatch.Now,
+        KeysRequired = true,
+        ValidatesCompressedRecords = true,
+        MaxDecompressedBytes = 1 << 20,
+    };
 
     [Fact]
     public void Mutated_batches_yield_an_error_code_and_allocate_little()
@@ -36,7 +42,13 @@ public sealed class FuzzTests
 
         // Each of these codes requires a batch that passed all earlier checks.
         ErrorCode[] reached =
-            [ErrorCode.None, ErrorCode.CorruptMessage, ErrorCode.InvalidRecord, ErrorCode.InvalidTimestamp, ErrorCode.UnknownServerError];
+        [
+            ErrorCode.None,
+            ErrorCode.CorruptMessage,
+            ErrorCode.InvalidRecord,
+            ErrorCode.InvalidTimestamp,
+            ErrorCode.UnknownServerError,
+        ];
         Assert.All(reached, error => Assert.True(outcomes.GetValueOrDefault(error) > 20, $"{error}: {outcomes.GetValueOrDefault(error)}"));
     }
 
@@ -69,9 +81,7 @@ public sealed class FuzzTests
             while (reader.TryRead(out var record))
             {
                 var headers = record.Headers;
-                while (headers.TryRead(out _, out _))
-                {
-                }
+                while (headers.TryRead(out _, out _)) { }
             }
         }
 
@@ -84,18 +94,24 @@ public sealed class FuzzTests
         return result.Error;
     }
 
-    private static byte[] CreateSeed(int codec, Random random) => new RawBatch
-    {
-        Attributes = codec,
-        Records =
-        [
-            .. Enumerable.Range(0, 30).Select(i => new RawRecord
-            {
-                OffsetDelta = i, TimestampDelta = random.Next(1000), Key = $"key {i % 3}", Value = new string('v', random.Next(100)),
-                Headers = i % 4 == 0 ? ["name"u8.ToArray(), null, "other"u8.ToArray(), [1, 2, 3]] : [],
-            }),
-        ],
-    }.ToArray();
+    private static byte[] CreateSeed(int codec, Random random) =>
+        new RawBatch
+        {
+            Attributes = codec,
+            Records =
+            [
+                .. Enumerable
+                    .Range(0, 30)
+                    .Select(i => new RawRecord
+                    {
+                        OffsetDelta = i,
+                        TimestampDelta = random.Next(1000),
+                        Key = $"key {i % 3}",
+                        Value = new string('v', random.Next(100)),
+                        Headers = i % 4 == 0 ? ["name"u8.ToArray(), null, "other"u8.ToArray(), [1, 2, 3]] : [],
+                    }),
+            ],
+        }.ToArray();
 
     /// <summary>Changes a few bytes, and usually recomputes the checksum so that the later checks are reached.</summary>
     private static byte[] Mutate(byte[] seed, Random random)

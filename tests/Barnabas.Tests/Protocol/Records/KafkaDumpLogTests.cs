@@ -21,22 +21,35 @@ public sealed class KafkaDumpLogTests
         var expected = new List<string>();
         for (var codec = CompressionType.None; codec <= CompressionType.Zstd; codec++)
         {
-            builder.Begin(new BatchOptions
-            {
-                BaseOffset = 100 * (int)codec, PartitionLeaderEpoch = 4, Compression = codec,
-                ProducerId = 9, ProducerEpoch = 1, BaseSequence = 100 * (int)codec, IsTransactional = true,
-            });
+            builder.Begin(
+                new BatchOptions
+                {
+                    BaseOffset = 100 * (int)codec,
+                    PartitionLeaderEpoch = 4,
+                    Compression = codec,
+                    ProducerId = 9,
+                    ProducerEpoch = 1,
+                    BaseSequence = 100 * (int)codec,
+                    IsTransactional = true,
+                }
+            );
             for (var i = 0; i < 100; i++)
             {
                 var value = $"value {i} of {codec} {new string('x', i * 50)}.";
                 builder.Append(
-                    i, RawBatch.Now + i, i % 9 == 0 ? OptionalBytes.Null : "key"u8,
+                    i,
+                    RawBatch.Now + i,
+                    i % 9 == 0 ? OptionalBytes.Null : "key"u8,
                     i == 50 ? OptionalBytes.Null : Encoding.UTF8.GetBytes(value),
-                    i % 2 * 2, i % 2 == 0 ? default : headers.Written);
-                expected.Add($"| offset: {(100 * (int)codec) + i} CreateTime: {RawBatch.Now + i} keySize: {(i % 9 == 0 ? -1 : 3)} "
-                    + $"valueSize: {(i == 50 ? -1 : value.Length)} sequence: {(100 * (int)codec) + i} "
-                    + $"headerKeys: [{(i % 2 == 0 ? "" : "trace,origin")}]{(i % 9 == 0 ? "" : " key: key")}"
-                    + (i == 50 ? "" : $" payload: {value}"));
+                    i % 2 * 2,
+                    i % 2 == 0 ? default : headers.Written
+                );
+                expected.Add(
+                    $"| offset: {(100 * (int)codec) + i} CreateTime: {RawBatch.Now + i} keySize: {(i % 9 == 0 ? -1 : 3)} "
+                        + $"valueSize: {(i == 50 ? -1 : value.Length)} sequence: {(100 * (int)codec) + i} "
+                        + $"headerKeys: [{(i % 2 == 0 ? "" : "trace,origin")}]{(i % 9 == 0 ? "" : " key: key")}"
+                        + (i == 50 ? "" : $" payload: {value}")
+                );
             }
 
             builder.End();

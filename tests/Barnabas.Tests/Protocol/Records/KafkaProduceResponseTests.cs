@@ -19,7 +19,9 @@ public sealed class KafkaProduceResponseTests
     {
         using var file = File.OpenRead(Checkout.At("tests/Barnabas.Tests/Protocol/Records/Golden/produce-answers.gz"));
         using var lines = new StreamReader(new GZipStream(file, CompressionMode.Decompress));
-        int same = 0, stricter = 0, otherwise = 0;
+        int same = 0,
+            stricter = 0,
+            otherwise = 0;
         while (lines.ReadLine() is { } line)
         {
             var parts = line.Split(' ');
@@ -101,8 +103,10 @@ public sealed class KafkaProduceResponseTests
             Assert.True(outcome == $"{parts[3]} {parts[4]}", $"{outcome}, not {parts[3]} {parts[4]}: {parts[0]} {parts[7]}");
 
             // The limit forces decompression even if only headers are checked otherwise.
-            Assert.Equal(result.Error,
-                BatchCheckTests.Run(batch, rules with { ValidatesCompressedRecords = false, StoredCompression = null }).Error);
+            Assert.Equal(
+                result.Error,
+                BatchCheckTests.Run(batch, rules with { ValidatesCompressedRecords = false, StoredCompression = null }).Error
+            );
             count++;
         }
 
@@ -133,14 +137,15 @@ public sealed class KafkaProduceResponseTests
         return (result.Error, GetErrorIndexes(result), result.Error == ErrorCode.None ? batch : null);
     }
 
-    private static BatchRules CreateRules(string[] parts) => new()
-    {
-        NowMs = long.Parse(parts[2], CultureInfo.InvariantCulture),
-        ValidatesCompressedRecords = true,
-        KeysRequired = parts[0] == "fzc",
-        TimestampType = parts[0] == "fzl" ? TimestampType.LogAppendTime : TimestampType.CreateTime,
-        StoredCompression = parts[0] == "fzg" ? CompressionType.Gzip : null,
-    };
+    private static BatchRules CreateRules(string[] parts) =>
+        new()
+        {
+            NowMs = long.Parse(parts[2], CultureInfo.InvariantCulture),
+            ValidatesCompressedRecords = true,
+            KeysRequired = parts[0] == "fzc",
+            TimestampType = parts[0] == "fzl" ? TimestampType.LogAppendTime : TimestampType.CreateTime,
+            StoredCompression = parts[0] == "fzg" ? CompressionType.Gzip : null,
+        };
 
     private static string GetErrorIndexes(in BatchCheckResult result) =>
         result.RecordErrors is { } errors ? string.Join(',', errors.Errors.Select(e => e.BatchIndex)) : "-";
@@ -156,9 +161,10 @@ public sealed class KafkaProduceResponseTests
         }
 
         Assert.NotNull(stored);
-        var kafka = parts[6][0] == '='
-            ? sent.AsSpan(0, int.Parse(parts[6].AsSpan(1), CultureInfo.InvariantCulture)).ToArray()
-            : Convert.FromHexString(parts[6]);
+        var kafka =
+            parts[6][0] == '='
+                ? sent.AsSpan(0, int.Parse(parts[6].AsSpan(1), CultureInfo.InvariantCulture)).ToArray()
+                : Convert.FromHexString(parts[6]);
         Assert.Equal(kafka.Length, stored.Length);
         const int From = RecordBatchHeader.MagicAt;
         Assert.Equal(Convert.ToHexString(kafka.AsSpan(From)), Convert.ToHexString(stored.AsSpan(From)));

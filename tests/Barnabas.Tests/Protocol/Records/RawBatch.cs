@@ -37,7 +37,15 @@ internal sealed record RawRecord
         body.WriteInt8(Attributes);
         body.WriteVarLong(TimestampDelta);
         body.WriteVarInt(OffsetDelta);
-        WriteBytes(body, KeyLength is null ? Key is null ? null : Encoding.UTF8.GetBytes(Key) : [], KeyLength);
+        WriteBytes(
+            body,
+            KeyLength is null
+                ? Key is null
+                    ? null
+                    : Encoding.UTF8.GetBytes(Key)
+                : [],
+            KeyLength
+        );
         WriteBytes(body, Value is null ? null : Encoding.UTF8.GetBytes(Value), null);
         body.WriteVarInt(HeaderCount ?? (Headers.Length / 2));
         foreach (var part in Headers)

@@ -25,7 +25,15 @@ public sealed class RoundTripTests
             var codec = (CompressionType)(iteration % 5);
             var items = RandomItems(random);
             output.Reset();
-            builder.Begin(new BatchOptions { Compression = codec, ProducerId = 9, ProducerEpoch = 3, BaseSequence = iteration });
+            builder.Begin(
+                new BatchOptions
+                {
+                    Compression = codec,
+                    ProducerId = 9,
+                    ProducerEpoch = 3,
+                    BaseSequence = iteration,
+                }
+            );
             Append(builder, headers, items);
             Assert.Equal(builder.End(), output.Length);
 
@@ -61,7 +69,9 @@ public sealed class RoundTripTests
             var stored = (CompressionType)(iteration / 5 % 5);
             var rules = new BatchRules
             {
-                NowMs = RawBatch.Now + 1, StoredCompression = stored, TimestampType = (TimestampType)(iteration / 25 % 2),
+                NowMs = RawBatch.Now + 1,
+                StoredCompression = stored,
+                TimestampType = (TimestampType)(iteration / 25 % 2),
             };
             Assert.True(RecordBatchHeader.TryRead(output.Written, out var header));
             var result = BatchRewriter.Rewrite(output.Written, header, rules, rewritten);
@@ -80,8 +90,18 @@ public sealed class RoundTripTests
     {
         var raw = new RawBatch
         {
-            Attributes = 0x7FC8 | 1, MaxTimestamp = RawBatch.Now + 9,
-            Records = [new() { OffsetDelta = 2, TimestampDelta = -10, Attributes = 9 }, new() { OffsetDelta = 0, TimestampDelta = 50 }],
+            Attributes = 0x7FC8 | 1,
+            MaxTimestamp = RawBatch.Now + 9,
+            Records =
+            [
+                new()
+                {
+                    OffsetDelta = 2,
+                    TimestampDelta = -10,
+                    Attributes = 9,
+                },
+                new() { OffsetDelta = 0, TimestampDelta = 50 },
+            ],
         };
         using var output = new ByteWriter();
         var batch = raw.ToArray();
@@ -98,7 +118,12 @@ public sealed class RoundTripTests
         var batch = new RawBatch { Attributes = 1, Records = [new() { Value = new string('x', 5000) }] }.ToArray();
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         using var output = new ByteWriter();
-        var rules = new BatchRules { NowMs = RawBatch.Now, StoredCompression = CompressionType.None, MaxBatchBytes = 4000 };
+        var rules = new BatchRules
+        {
+            NowMs = RawBatch.Now,
+            StoredCompression = CompressionType.None,
+            MaxBatchBytes = 4000,
+        };
         Assert.Equal(ErrorCode.MessageTooLarge, BatchRewriter.Rewrite(batch, header, rules, output).Error);
         Assert.Equal(0, output.Length);
     }
@@ -160,7 +185,15 @@ public sealed class RoundTripTests
     {
         using var output = new ByteWriter();
         using var builder = new RecordBatchBuilder(output);
-        builder.Begin(new BatchOptions { BaseOffset = 100, ProducerId = 4, ProducerEpoch = 1, BaseSequence = int.MaxValue });
+        builder.Begin(
+            new BatchOptions
+            {
+                BaseOffset = 100,
+                ProducerId = 4,
+                ProducerEpoch = 1,
+                BaseSequence = int.MaxValue,
+            }
+        );
         Assert.Equal(RecordBatchHeader.HeaderBytes, builder.End(lastOffsetDelta: 9));
         Assert.True(RecordBatchHeader.TryRead(output.Written, out var header));
         Assert.Equal((109, 0, -1, 8), (header.LastOffset, header.RecordCount, header.BaseTimestamp, header.LastSequence));
@@ -195,7 +228,8 @@ public sealed class RoundTripTests
     {
         Assert.Equal(
             ErrorCode.None,
-            RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], decompressed, 1 << 24));
+            RecordCompression.Decompress(header.Compression, batch[RecordBatchHeader.HeaderBytes..], decompressed, 1 << 24)
+        );
         return new RecordReader(decompressed.Written, header.RecordCount);
     }
 
@@ -240,11 +274,16 @@ public sealed class RoundTripTests
     }
 
     private static Item[] RandomItems(Random random) =>
-        [.. Enumerable.Range(0, random.Next(1, 60)).Select(_ => new Item(
-            RawBatch.Now + random.Next(-100_000, 100_000),
-            RandomBytes(random),
-            RandomBytes(random),
-            [.. Enumerable.Range(0, random.Next(0, 3)).Select(_ => (RandomBytes(random) ?? [], RandomBytes(random)))]))];
+        [
+            .. Enumerable
+                .Range(0, random.Next(1, 60))
+                .Select(_ => new Item(
+                    RawBatch.Now + random.Next(-100_000, 100_000),
+                    RandomBytes(random),
+                    RandomBytes(random),
+                    [.. Enumerable.Range(0, random.Next(0, 3)).Select(_ => (RandomBytes(random) ?? [], RandomBytes(random)))]
+                )),
+        ];
 
     /// <summary>Returns null, empty, repetitive or random bytes, occasionally larger than a decoder's window.</summary>
     private static byte[]? RandomBytes(Random random)

@@ -7,18 +7,33 @@ namespace Barnabas.Tests.Protocol.Records;
 public sealed class SimpleRecordRunTests
 {
     private const int Gzip = 1;
-    private static readonly BatchRules Rules = new() { Topic = "t", NowMs = RawBatch.Now, ValidatesCompressedRecords = true };
+    private static readonly BatchRules Rules = new()
+    {
+        Topic = "t",
+        NowMs = RawBatch.Now,
+        ValidatesCompressedRecords = true,
+    };
 
     [Fact]
     public void Fast_path_covers_records_while_the_offset_delta_fits_in_two_bytes()
     {
-        var records = Enumerable.Range(0, 9000).Select(i => new RawRecord
-        {
-            OffsetDelta = i, TimestampDelta = i % 500, Key = i % 2 == 0 ? null : "key", Value = new string('v', 3 + (i % 200)),
-        }).ToArray();
-        var sizeBytes = new RawBatch { Records = records[..8192] }.PlainRecords().Length;
-        Assert.Equal(new SimpleRecordRun(sizeBytes, 8192, 499),
-            SimpleRecordRun.Scan(new RawBatch { Records = records }.PlainRecords(), 0, 9000, keysRequired: false));
+        var records = Enumerable
+            .Range(0, 9000)
+            .Select(i => new RawRecord
+            {
+                OffsetDelta = i,
+                TimestampDelta = i % 500,
+                Key = i % 2 == 0 ? null : "key",
+                Value = new string('v', 3 + (i % 200)),
+            })
+            .ToArray();
+        var sizeBytes = new RawBatch { Records = records[..8192] }
+            .PlainRecords()
+            .Length;
+        Assert.Equal(
+            new SimpleRecordRun(sizeBytes, 8192, 499),
+            SimpleRecordRun.Scan(new RawBatch { Records = records }.PlainRecords(), 0, 9000, keysRequired: false)
+        );
         var result = BatchCheck.Check(new RawBatch { Records = records }.ToArray(), Rules);
         Assert.Equal((ErrorCode.None, RawBatch.Now + 499), (result.Error, result.MaxTimestamp));
     }
@@ -35,11 +50,26 @@ public sealed class SimpleRecordRunTests
             var (first, count, keysRequired) = (Any(0, 62, 8190), random.Next(1, 5), random.Next(4) == 0);
             var bytes = new RawBatch
             {
-                Records = [.. Enumerable.Range(first, count).Select(i => new RawRecord
-                {
-                    OffsetDelta = i, TimestampDelta = Any(0, 0, 1, 63, 64, 8191, 8192, -1), Key = Text(), Value = Text(),
-                    Headers = random.Next(9) == 0 ? [[], []] : [],
-                })],
+                Records =
+                [
+                    .. Enumerable
+                        .Range(first, count)
+                        .Select(i => new RawRecord
+                        {
+                            OffsetDelta = i,
+                            TimestampDelta = Any(0, 0, 1, 63, 64, 8191, 8192, -1),
+                            Key = Text(),
+                            Value = Text(),
+                            Headers =
+                                random.Next(9) == 0
+                                    ?
+                                    [
+                                        [],
+                                        [],
+                                    ]
+                                    : [],
+                        }),
+                ],
             }.PlainRecords();
             for (var left = random.Next(3); left > 0; left--)
             {
@@ -55,8 +85,10 @@ public sealed class SimpleRecordRunTests
             for (var index = first; index < run.NextIndex; index++)
             {
                 Assert.Equal(RecordParseError.None, RecordFields.Read(given, record.End, SimpleRecordRun.MaxVarint, ref record));
-                Assert.True(record.OffsetDelta == index && record.TimestampDelta >= 0 && (record.KeyLength >= 0 || !keysRequired),
-                    $"turn {iteration}");
+                Assert.True(
+                    record.OffsetDelta == index && record.TimestampDelta >= 0 && (record.KeyLength >= 0 || !keysRequired),
+                    $"turn {iteration}"
+                );
                 maxTimestampDelta = Math.Max(maxTimestampDelta, record.TimestampDelta);
             }
 
@@ -74,7 +106,16 @@ public sealed class SimpleRecordRunTests
     [InlineData(100_000 - 8191, 8191, ErrorCode.None), InlineData(100_000 - 8190, 8191, ErrorCode.InvalidTimestamp)]
     public void Fast_path_enforces_the_topic_timestamp_limits(long fromNowMs, long deltaMs, ErrorCode expected)
     {
-        RawRecord[] records = [new() { Value = "plain" }, new() { Value = "plain", OffsetDelta = 1, TimestampDelta = deltaMs }];
+        RawRecord[] records =
+        [
+            new() { Value = "plain" },
+            new()
+            {
+                Value = "plain",
+                OffsetDelta = 1,
+                TimestampDelta = deltaMs,
+            },
+        ];
         var batch = new RawBatch { BaseTimestamp = RawBatch.Now + fromNowMs, Records = records }.ToArray();
         Assert.Equal(expected, BatchCheck.Check(batch, Rules with { TimestampBeforeMaxMs = 1000, TimestampAfterMaxMs = 100_000 }).Error);
     }

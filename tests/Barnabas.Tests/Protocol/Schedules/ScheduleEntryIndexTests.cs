@@ -18,10 +18,14 @@ public sealed class ScheduleEntryIndexTests
             if (model.Count == 0 || random.Next(10) < (isGrowing ? 8 : 2))
             {
                 var name = random.Next(names + 1);
-                model.Add(new ScheduleEntry
-                {
-                    OriginalOffset = (long)step * offsetStride, TimeMs = random.Next(50), Name = new UInt128((ulong)name, (ulong)name),
-                });
+                model.Add(
+                    new ScheduleEntry
+                    {
+                        OriginalOffset = (long)step * offsetStride,
+                        TimeMs = random.Next(50),
+                        Name = new UInt128((ulong)name, (ulong)name),
+                    }
+                );
                 index.Add(model[^1]);
                 continue;
             }
@@ -29,9 +33,11 @@ public sealed class ScheduleEntryIndexTests
             var other = model[random.Next(model.Count)];
             index.FindByName(other.Name, other.OriginalOffset, found);
             Assert.Equal(
-                model.Where(e => e.Name != 0 && e.Name == other.Name && e.OriginalOffset < other.OriginalOffset)
+                model
+                    .Where(e => e.Name != 0 && e.Name == other.Name && e.OriginalOffset < other.OriginalOffset)
                     .Select(e => e.OriginalOffset),
-                found.Order());
+                found.Order()
+            );
             if (random.Next(300) == 0)
             {
                 var median = index.EstimateMedian();

@@ -8,11 +8,30 @@ namespace Barnabas.Tests.Protocol.Schedules;
 /// <summary>Tests the stored format of journal records, which every later version must read.</summary>
 public sealed class ScheduleJournalTests
 {
-    private const string Release = "01" + "00" + "04" + "0E" + "12" + "C801" + "06" + "00"
-        + "02" + "64" + "00" + "00" + "01020304" + "00"
-        + "02" + "02" + "0A" + "28" + "0A0B0C0D" + "04";
+    private const string Release =
+        "01"
+        + "00"
+        + "04"
+        + "0E"
+        + "12"
+        + "C801"
+        + "06"
+        + "00"
+        + "02"
+        + "64"
+        + "00"
+        + "00"
+        + "01020304"
+        + "00"
+        + "02"
+        + "02"
+        + "0A"
+        + "28"
+        + "0A0B0C0D"
+        + "04";
 
-    private const string Done = "0201", Carry = "03" + "02" + "C801" + "0A" + "9003" + "06" + "01";
+    private const string Done = "0201",
+        Carry = "03" + "02" + "C801" + "0A" + "9003" + "06" + "01";
 
     [Fact]
     public void Release_has_the_documented_layout()
@@ -20,8 +39,19 @@ public sealed class ScheduleJournalTests
         var identity = new ReleaseIdentity(IsCheck: false, Partition: 2, ProducerId: 7, BaseSequence: 9);
         ScheduleEntry[] entries =
         [
-            new() { OriginalOffset = 1, DueMs = 50, Location = new(1, 0, 0x01020304) },
-            new() { OriginalOffset = 2, DueMs = 51, Location = new(7, 20, 0x0A0B0C0D), Attempts = 2 },
+            new()
+            {
+                OriginalOffset = 1,
+                DueMs = 50,
+                Location = new(1, 0, 0x01020304),
+            },
+            new()
+            {
+                OriginalOffset = 2,
+                DueMs = 51,
+                Location = new(7, 20, 0x0A0B0C0D),
+                Attempts = 2,
+            },
         ];
         using var bytes = new ByteWriter();
         ScheduleRelease.Write(bytes, identity, new ScheduleKey(100, 3), defaultDelayMs: 0, entries);
@@ -61,7 +91,9 @@ public sealed class ScheduleJournalTests
             journal = journal[..(journal.Length - random.Next(2))];
             state.Apply(CreateBatch(offset, journal));
 
-            var isDecodable = ScheduleRelease.TryRead(journal, offset) is not null || ScheduleJournal.TryReadDone(journal, out _)
+            var isDecodable =
+                ScheduleRelease.TryRead(journal, offset) is not null
+                || ScheduleJournal.TryReadDone(journal, out _)
                 || (ScheduleJournal.TryReadCarry(journal, out var carried) && carried.OriginalOffset < offset);
             undecodable += isDecodable ? 0 : 1;
             Assert.Equal(!isDecodable, state.TryFind(offset, out var entry) && entry.Traits == ScheduleTraits.Undeliverable);

@@ -48,7 +48,12 @@ public sealed class ScheduleStateTests
                 ScheduleJournal.WriteDone(journal, (ReleaseOutcome)random.Next(4));
                 break;
             case 1:
-                var entry = new ScheduleEntry { OriginalOffset = Earlier(), DueMs = Time(), Location = new(Earlier(), 0, 0) };
+                var entry = new ScheduleEntry
+                {
+                    OriginalOffset = Earlier(),
+                    DueMs = Time(),
+                    Location = new(Earlier(), 0, 0),
+                };
                 ScheduleRelease.Write(journal, new(random.Next(2) == 0, 0, 0, 0), new(Time(), Time()), 0, [entry, entry]);
                 break;
             default:

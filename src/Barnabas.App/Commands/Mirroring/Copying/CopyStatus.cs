@@ -17,12 +17,19 @@ internal static class CopyStatus
         StateTopic.GetNames(ConnectorKind.Mirror, await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>Returns the control of a mirror on the cluster that the command line selects.</summary>
-    public static MirrorControl CreateControl(Admin admin, ParseResult parsed, string name) => new(
-        admin, new KafkaClients(ConnectorKind.Mirror, name, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options)));
+    public static MirrorControl CreateControl(Admin admin, ParseResult parsed, string name) =>
+        new(
+            admin,
+            new KafkaClients(ConnectorKind.Mirror, name, options => ConnectionOptions.Shared.GetSettings(parsed).Configure(options))
+        );
 
     /// <summary>Returns the mirror with a name if it exists, or all mirrors if the name is null.</summary>
     public static async Task<List<MirrorReport>> DescribeAsync(
-        Admin admin, ParseResult parsed, string? name, CancellationToken cancellationToken)
+        Admin admin,
+        ParseResult parsed,
+        string? name,
+        CancellationToken cancellationToken
+    )
     {
         List<MirrorReport> reports = [];
         foreach (var found in (await ListAsync(admin, cancellationToken).ConfigureAwait(false)).Where(each => name is null || each == name))
@@ -34,10 +41,15 @@ internal static class CopyStatus
                     reports.Add(report);
                 }
             }
-            catch (Exception failure) when (name is null && failure is ConnectException
-                or BarnabasException { Error: ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed })
+            catch (Exception failure)
+                when (name is null
+                    && failure
+                        is ConnectException
+                            or BarnabasException { Error: ErrorCode.TopicAuthorizationFailed or ErrorCode.GroupAuthorizationFailed }
+                )
             {
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(Terminal.Escape($"mirror {found} is omitted: {failure.Message}"))
+                await parsed
+                    .InvocationConfiguration.Error.WriteLineAsync(Terminal.Escape($"mirror {found} is omitted: {failure.Message}"))
                     .ConfigureAwait(false);
             }
         }

@@ -11,17 +11,26 @@ namespace Barnabas.App.Commands.Mirroring.Copying;
 /// <summary><c>barnabas mirror run</c>: runs one instance of a mirror in copy mode in the foreground. Stateless.</summary>
 internal static class MirrorRunCommand
 {
-    private const string SourceKey = "source.bootstrap.servers", TargetKey = "target.bootstrap.servers";
+    private const string SourceKey = "source.bootstrap.servers",
+        TargetKey = "target.bootstrap.servers";
 
     public static Command CreateCommand()
     {
         var file = new Argument<string>("file") { Description = "The properties file of the mirror" };
-        var command =
-            new Command("run", "Copy topics into any cluster until interrupted (copy mode). A second instance stands by") { file };
+        var command = new Command("run", "Copy topics into any cluster until interrupted (copy mode). A second instance stands by")
+        {
+            file,
+        };
 
         // The usual hint after an authorization error names connection options, which this command takes from the file.
-        command.SetAction((parsed, cancellationToken) => CommandRunner.RunAsync(
-            () => RunAsync(MirrorFile.Load(parsed.GetValue(file)!), cancellationToken), failure => failure.Message, cancellationToken));
+        command.SetAction(
+            (parsed, cancellationToken) =>
+                CommandRunner.RunAsync(
+                    () => RunAsync(MirrorFile.Load(parsed.GetValue(file)!), cancellationToken),
+                    failure => failure.Message,
+                    cancellationToken
+                )
+        );
         return command;
     }
 
@@ -38,7 +47,9 @@ internal static class MirrorRunCommand
             HttpListen = settings.HttpListen,
             GetHealth = () => GetHealth(pipeline.Status),
             WriteMetrics = text => CopyMetrics.Write(text, settings.Name, pipeline.Status),
-        }.RunAsync(pipeline.RunAsync, cancellationToken).ConfigureAwait(false);
+        }
+            .RunAsync(pipeline.RunAsync, cancellationToken)
+            .ConfigureAwait(false);
         output.Inform("Stopped.");
         return 0;
     }

@@ -15,25 +15,38 @@ internal static class MirrorSkipCommand
         var topic = new Argument<string>("topic") { Description = "The name of the topic at the source" };
         var execute = AdminCommand.CreateExecuteOption();
         const string Description = "Accept a loss, and continue each partition of a failed topic at its next record (copy mode)";
-        return AdminCommand.Create("skip", Description, [name, topic, execute], async (admin, parsed, cancellationToken) =>
-        {
-            var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
-            var report = (await CopyStatus.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)).FirstOrDefault()
-                ?? throw new ArgumentException($"there is no mirror '{mirror}' in copy mode; select its target cluster with --brokers");
-            var failure = report.Failures.GetValueOrDefault(source) ?? throw new ArgumentException(
-                $"no loss has stopped a topic '{source}'; 'barnabas mirror status {mirror}' shows the topics by their names at the source");
-            if (!failure.CanSkip)
+        return AdminCommand.Create(
+            "skip",
+            Description,
+            [name, topic, execute],
+            async (admin, parsed, cancellationToken) =>
             {
-                throw new ArgumentException($"the topic {source} cannot continue: {failure.Reason}");
-            }
+                var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
+                var report = (
+                    await CopyStatus.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
+                ).FirstOrDefault()
+                    ?? throw new ArgumentException($"there is no mirror '{mirror}' in copy mode; select its target cluster with --brokers");
+                var failure = report.Failures.GetValueOrDefault(source)
+                    ?? throw new ArgumentException(
+                        $"no loss has stopped a topic '{source}'; "
+                            + $"'barnabas mirror status {mirror}' shows the topics by their names at the source"
+                    );
+                if (!failure.CanSkip)
+                {
+                    throw new ArgumentException($"the topic {source} cannot continue: {failure.Reason}");
+                }
 
-            var plan = new Table("topic", "accepted loss");
-            plan.Add(source, failure.Reason.Split(';')[0]);
-            if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken).ConfigureAwait(false))
-            {
-                await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
-                Console.Error.WriteLine($"{source} continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}");
-            }
-        }, ClientKinds.Producer);
+                var plan = new Table("topic", "accepted loss");
+                plan.Add(source, failure.Reason.Split(';')[0]);
+                if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken).ConfigureAwait(false))
+                {
+                    await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
+                    Console.Error.WriteLine(
+                        $"{source} continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}"
+                    );
+                }
+            },
+            ClientKinds.Producer
+        );
     }
 }

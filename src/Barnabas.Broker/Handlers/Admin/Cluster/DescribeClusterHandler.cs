@@ -7,7 +7,8 @@ namespace Barnabas.Broker.Handlers.Admin.Cluster;
 /// <summary>Lists the brokers or, on a controller listener, the controllers.</summary>
 public sealed class DescribeClusterHandler(AdminContext context) : MessageHandler<DescribeClusterRequest>(ApiKey.DescribeCluster)
 {
-    private const sbyte Brokers = 1, Controllers = 2;
+    private const sbyte Brokers = 1,
+        Controllers = 2;
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClusterRequest message)
@@ -39,16 +40,18 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
 
     private static DescribeClusterResponse CreateMismatchResponse(sbyte requestedType, sbyte listenerType) =>
         requestedType is Brokers or Controllers
-        ? new DescribeClusterResponse
-        {
-            ErrorCode = ErrorCode.MismatchedEndpointType,
-            ErrorMessage = $"This is a {GetEndpointTypeName(listenerType)} listener. "
-                + $"Connect to a {GetEndpointTypeName(requestedType)} listener for this request.",
-        }
-        : new DescribeClusterResponse
-        {
-            ErrorCode = ErrorCode.UnsupportedEndpointType, ErrorMessage = $"Unsupported endpoint type {requestedType}",
-        };
+            ? new DescribeClusterResponse
+            {
+                ErrorCode = ErrorCode.MismatchedEndpointType,
+                ErrorMessage =
+                    $"This is a {GetEndpointTypeName(listenerType)} listener. "
+                    + $"Connect to a {GetEndpointTypeName(requestedType)} listener for this request.",
+            }
+            : new DescribeClusterResponse
+            {
+                ErrorCode = ErrorCode.UnsupportedEndpointType,
+                ErrorMessage = $"Unsupported endpoint type {requestedType}",
+            };
 
     private static string GetEndpointTypeName(sbyte type) => type == Brokers ? "BROKER" : "CONTROLLER";
 
@@ -59,10 +62,16 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
         {
             if ((includeFenced || !broker.IsFenced) && broker.FindEndpoint(listener) is { } endpoint)
             {
-                response.Brokers.Add(new DescribeClusterResponse.DescribeClusterBroker
-                {
-                    BrokerId = broker.Id, Host = endpoint.Host, Port = endpoint.Port, Rack = broker.Rack, IsFenced = broker.IsFenced,
-                });
+                response.Brokers.Add(
+                    new DescribeClusterResponse.DescribeClusterBroker
+                    {
+                        BrokerId = broker.Id,
+                        Host = endpoint.Host,
+                        Port = endpoint.Port,
+                        Rack = broker.Rack,
+                        IsFenced = broker.IsFenced,
+                    }
+                );
             }
         }
     }
@@ -75,10 +84,14 @@ public sealed class DescribeClusterHandler(AdminContext context) : MessageHandle
         {
             if (voter.Endpoints is [var endpoint, ..])
             {
-                response.Brokers.Add(new DescribeClusterResponse.DescribeClusterBroker
-                {
-                    BrokerId = voter.Key.Id, Host = endpoint.Host, Port = endpoint.Port,
-                });
+                response.Brokers.Add(
+                    new DescribeClusterResponse.DescribeClusterBroker
+                    {
+                        BrokerId = voter.Key.Id,
+                        Host = endpoint.Host,
+                        Port = endpoint.Port,
+                    }
+                );
             }
         }
     }

@@ -19,7 +19,8 @@ namespace Barnabas.Broker.Handlers.Admin.Cluster;
 internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, BrokerMirrors mirrors, Loop lookups)
     : MessageHandler<DescribeStatisticsRequest>(ApiKey.DescribeStatistics)
 {
-    private const int MaxPoints = 1000, MaxStepMs = 3_600_000;
+    private const int MaxPoints = 1000,
+        MaxStepMs = 3_600_000;
 
     /// <summary>The time after which the remaining unread records are reported as unknown, so that other lookups can run.</summary>
     private const long MaxLookupUs = 250_000;
@@ -68,10 +69,15 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
         }
     }
 
-    private static DescribeStatisticsResponse.Failure ToResponse(ContainedFailure failure) => new()
-    {
-        Kind = (sbyte)failure.Kind, Subject = failure.Subject, Message = failure.Message, Count = failure.Count, AgeMs = failure.AgeMs,
-    };
+    private static DescribeStatisticsResponse.Failure ToResponse(ContainedFailure failure) =>
+        new()
+        {
+            Kind = (sbyte)failure.Kind,
+            Subject = failure.Subject,
+            Message = failure.Message,
+            Count = failure.Count,
+            AgeMs = failure.AgeMs,
+        };
 
     private static bool HasValidGrid(DescribeStatisticsRequest message) =>
         message is { PointCount: > 0 and <= MaxPoints, StepMs: >= Series.LiveStepMs and <= MaxStepMs, EndMs: > 0 and < long.MaxValue / 2 };
@@ -81,13 +87,17 @@ internal sealed class DescribeStatisticsHandler(BrokerStatistics statistics, Bro
         var endUs = lookups.MeasureUs() + MaxLookupUs;
         return new DescribeStatisticsResponse
         {
-            Unread = message.Positions.ConvertAll(position => lookups.MeasureUs() < endUs
+            Unread = message.Positions.ConvertAll(position =>
+                lookups.MeasureUs() < endUs
                 && RecordTimes.TryRead(statistics.Sources.Replicas.Find(position.TopicId, position.Partition), position.Offset) is { } found
                     ? new DescribeStatisticsResponse.UnreadRecord
                     {
-                        Offset = found.Offset, Exists = found.Exists, TimestampMs = found.TimestampMs,
+                        Offset = found.Offset,
+                        Exists = found.Exists,
+                        TimestampMs = found.TimestampMs,
                     }
-                    : new DescribeStatisticsResponse.UnreadRecord { Offset = -1 }),
+                    : new DescribeStatisticsResponse.UnreadRecord { Offset = -1 }
+            ),
         };
     }
 }

@@ -18,8 +18,11 @@ public sealed class AlterConfigsHandler(AdminContext context)
         if (message.Resources.Find(resource => resource is { ResourceType: (sbyte)ConfigKind.Broker, ResourceName: "" }) is { } cluster)
         {
             var listed = cluster.Configs.Select(config => config.Name).ToHashSet(StringComparer.Ordinal);
-            cluster.Configs.AddRange(Context.Image.Configs.Backups.All.Where(backup => !listed.Contains(backup.BrokerKey))
-                .Select(backup => new AlterConfigsRequest.AlterableConfig { Name = backup.BrokerKey, Value = backup.Value }));
+            cluster.Configs.AddRange(
+                Context
+                    .Image.Configs.Backups.All.Where(backup => !listed.Contains(backup.BrokerKey))
+                    .Select(backup => new AlterConfigsRequest.AlterableConfig { Name = backup.BrokerKey, Value = backup.Value })
+            );
         }
 
         base.Handle(request, message);
@@ -29,13 +32,17 @@ public sealed class AlterConfigsHandler(AdminContext context)
     protected override List<AlterConfigsResource> GetResources(AlterConfigsRequest message) => message.Resources;
 
     /// <inheritdoc/>
-    protected override (ConfigResource Resource, List<ConfigChange> Changes) ParseResource(AlterConfigsResource resource) => (
-        new ConfigResource((ConfigKind)resource.ResourceType, resource.ResourceName),
-        [
-            .. Context.Config().Dynamic.Keys.Where(key => !resource.Configs.Exists(config => config.Name == key))
-                .Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
-            .. resource.Configs.Select(config => new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value)),
-        ]);
+    protected override (ConfigResource Resource, List<ConfigChange> Changes) ParseResource(AlterConfigsResource resource) =>
+        (
+            new ConfigResource((ConfigKind)resource.ResourceType, resource.ResourceName),
+            [
+                .. Context
+                    .Config()
+                    .Dynamic.Keys.Where(key => !resource.Configs.Exists(config => config.Name == key))
+                    .Select(key => new ConfigChange(key, ConfigChangeKind.Delete, null)),
+                .. resource.Configs.Select(config => new ConfigChange(config.Name, ConfigChangeKind.Set, config.Value)),
+            ]
+        );
 
     /// <inheritdoc/>
     protected override AlterConfigsRequest CreateValidationRequest(AlterConfigsResource resource) =>
@@ -46,8 +53,13 @@ public sealed class AlterConfigsHandler(AdminContext context)
 
     /// <inheritdoc/>
     protected override void AddResult(AlterConfigsResponse response, AlterConfigsResource resource, ErrorCode error, string? message) =>
-        response.Responses.Add(new()
-    {
-        ResourceType = resource.ResourceType, ResourceName = resource.ResourceName, ErrorCode = error, ErrorMessage = message,
-    });
+        response.Responses.Add(
+            new()
+            {
+                ResourceType = resource.ResourceType,
+                ResourceName = resource.ResourceName,
+                ErrorCode = error,
+                ErrorMessage = message,
+            }
+        );
 }

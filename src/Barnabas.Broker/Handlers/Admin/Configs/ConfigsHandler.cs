@@ -64,13 +64,19 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
         SendToController(request, CreateValidationRequest(localResource), caller, validation =>
         {
             var config = Context.Config();
-            var outcome = GetFirstError(validation) == ErrorCode.None
-                ? ConfigEdits.Broker(config, isClusterWide: false, config.Dynamic, changes) : default;
-            if (outcome.Values is { } values && Context.ValidateCertificates is { } validateCertificates
-                && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal)))
+            var outcome =
+                GetFirstError(validation) == ErrorCode.None
+                    ? ConfigEdits.Broker(config, isClusterWide: false, config.Dynamic, changes)
+                    : default;
+            if (
+                outcome.Values is { } values
+                && Context.ValidateCertificates is { } validateCertificates
+                && changes.Exists(change => change.Key.Contains("ssl.", StringComparison.Ordinal))
+            )
             {
-                validateCertificates(config.WithDynamic(config.DynamicDefault, values), problem => Forward(problem is null ? null
-                    : $"The new TLS settings cannot be used ({problem}). Correct them and retry."));
+                validateCertificates(config.WithDynamic(config.DynamicDefault, values), problem =>
+                    Forward(problem is null ? null : $"The new TLS settings cannot be used ({problem}). Correct them and retry.")
+                );
             }
             else
             {

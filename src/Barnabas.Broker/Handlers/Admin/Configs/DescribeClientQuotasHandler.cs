@@ -12,8 +12,12 @@ using EntityPart = ClientQuotaRecord.EntityData;
 public sealed class DescribeClientQuotasHandler(AdminContext context)
     : MessageHandler<DescribeClientQuotasRequest>(ApiKey.DescribeClientQuotas)
 {
-    private const sbyte Exact = 0, Default = 1, Any = 2;
-    private const string User = "user", ClientId = "client-id", Ip = "ip";
+    private const sbyte Exact = 0,
+        Default = 1,
+        Any = 2;
+    private const string User = "user",
+        ClientId = "client-id",
+        Ip = "ip";
 
     /// <inheritdoc/>
     protected override void Handle(Request request, DescribeClientQuotasRequest message) =>
@@ -24,20 +28,33 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
     {
         if (Validate(request.Components) is var (error, message) && error != ErrorCode.None)
         {
-            return new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = message, Entries = null };
+            return new DescribeClientQuotasResponse
+            {
+                ErrorCode = error,
+                ErrorMessage = message,
+                Entries = null,
+            };
         }
 
         var entries = new List<DescribeClientQuotasResponse.EntryData>();
         foreach (var quotas in image.Quotas.Where(quota => Matches(request, quota.Entity)).GroupBy(quota => GetEntityKey(quota.Entity)))
         {
-            entries.Add(new DescribeClientQuotasResponse.EntryData
-            {
-                Entity = quotas.First().Entity.ConvertAll(part => new DescribeClientQuotasResponse.EntityData
+            entries.Add(
+                new DescribeClientQuotasResponse.EntryData
                 {
-                    EntityType = part.EntityType, EntityName = part.EntityName,
-                }),
-                Values = [.. quotas.Select(quota => new DescribeClientQuotasResponse.ValueData { Key = quota.Key, Value = quota.Value })],
-            });
+                    Entity = quotas
+                        .First()
+                        .Entity.ConvertAll(part => new DescribeClientQuotasResponse.EntityData
+                        {
+                            EntityType = part.EntityType,
+                            EntityName = part.EntityName,
+                        }),
+                    Values =
+                    [
+                        .. quotas.Select(quota => new DescribeClientQuotasResponse.ValueData { Key = quota.Key, Value = quota.Value }),
+                    ],
+                }
+            );
         }
 
         return new DescribeClientQuotasResponse { Entries = entries };
@@ -48,12 +65,13 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
         && request.Components.TrueForAll(component => entity.Exists(part => Matches(component, part)));
 
     private static bool Matches(Component component, EntityPart part) =>
-        part.EntityType == component.EntityType && component.MatchType switch
-    {
-        Exact => part.EntityName == component.Match,
-        Default => part.EntityName is null,
-        _ => true,
-    };
+        part.EntityType == component.EntityType
+        && component.MatchType switch
+        {
+            Exact => part.EntityName == component.Match,
+            Default => part.EntityName is null,
+            _ => true,
+        };
 
     private static string GetEntityKey(List<EntityPart> entity) =>
         string.Join('\0', entity.Select(part => $"{part.EntityType}{(part.EntityName is null ? '-' : '=')}{part.EntityName}"));
@@ -69,7 +87,8 @@ public sealed class DescribeClientQuotasHandler(AdminContext context)
                 return (ErrorCode.UnsupportedVersion, $"Unsupported entity type {type}");
             }
 
-            var problem = type.Length == 0 ? "Invalid empty entity type."
+            var problem =
+                type.Length == 0 ? "Invalid empty entity type."
                 : !types.Add(type) ? $"The filter repeats '{type}'. Use one component for each entity type."
                 : component.MatchType switch
                 {

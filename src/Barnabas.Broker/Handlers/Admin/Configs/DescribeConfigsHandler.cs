@@ -20,7 +20,8 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
         {
             var result = new DescribeConfigsResponse.DescribeConfigsResult
             {
-                ResourceType = requested.ResourceType, ResourceName = requested.ResourceName,
+                ResourceType = requested.ResourceType,
+                ResourceName = requested.ResourceName,
             };
             var resource = new ConfigResource((ConfigKind)requested.ResourceType, requested.ResourceName);
             var names = requested.ConfigurationKeys is { Count: > 0 } keys ? keys : null;
@@ -38,21 +39,26 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
         request.Complete(response);
     }
 
-    private static DescribeConfigsResponse.DescribeConfigsResourceResult Describe(
-        ConfigEntry entry, DescribeConfigsRequest message) => new()
-    {
-        Name = entry.Name,
-        Value = entry.Value,
-        ReadOnly = entry.IsReadOnly,
-        ConfigSource = (sbyte)entry.Source,
-        IsSensitive = entry.IsSensitive,
-        ConfigType = (sbyte)entry.Type,
-        Documentation = message.IncludeDocumentation ? entry.Description : null,
-        Synonyms = message.IncludeSynonyms
-            ? [.. entry.Synonyms.Select(s => new DescribeConfigsResponse.DescribeConfigsSynonym
-            {
-                Name = s.Name, Value = s.Value, Source = (sbyte)s.Source,
-            })]
-            : [],
-    };
+    private static DescribeConfigsResponse.DescribeConfigsResourceResult Describe(ConfigEntry entry, DescribeConfigsRequest message) =>
+        new()
+        {
+            Name = entry.Name,
+            Value = entry.Value,
+            ReadOnly = entry.IsReadOnly,
+            ConfigSource = (sbyte)entry.Source,
+            IsSensitive = entry.IsSensitive,
+            ConfigType = (sbyte)entry.Type,
+            Documentation = message.IncludeDocumentation ? entry.Description : null,
+            Synonyms = message.IncludeSynonyms
+                ?
+                [
+                    .. entry.Synonyms.Select(s => new DescribeConfigsResponse.DescribeConfigsSynonym
+                    {
+                        Name = s.Name,
+                        Value = s.Value,
+                        Source = (sbyte)s.Source,
+                    }),
+                ]
+                : [],
+        };
 }

@@ -11,14 +11,22 @@ public sealed class ListConfigResourcesHandler(AdminContext context)
     : MessageHandler<ListConfigResourcesRequest>(ApiKey.ListConfigResources)
 {
     private static readonly ConfigKind[] All =
-        [ConfigKind.Group, ConfigKind.ClientMetrics, ConfigKind.BrokerLogger, ConfigKind.Broker, ConfigKind.Topic];
+    [
+        ConfigKind.Group,
+        ConfigKind.ClientMetrics,
+        ConfigKind.BrokerLogger,
+        ConfigKind.Broker,
+        ConfigKind.Topic,
+    ];
 
     /// <inheritdoc/>
     protected override void Handle(Request request, ListConfigResourcesRequest message)
     {
         var response = new ListConfigResourcesResponse();
-        var kinds = request.ApiVersion == 0 ? [ConfigKind.ClientMetrics]
-            : message.ResourceTypes.Count == 0 ? All : message.ResourceTypes.Select(type => (ConfigKind)type).Distinct().ToArray();
+        var kinds =
+            request.ApiVersion == 0 ? [ConfigKind.ClientMetrics]
+            : message.ResourceTypes.Count == 0 ? All
+            : message.ResourceTypes.Select(type => (ConfigKind)type).Distinct().ToArray();
         if (kinds.Any(kind => !All.Contains(kind)))
         {
             response.ErrorCode = ErrorCode.UnsupportedVersion;
@@ -37,11 +45,13 @@ public sealed class ListConfigResourcesHandler(AdminContext context)
         request.Complete(response);
     }
 
-    private static IEnumerable<string> GetNames(MetadataImage image, ConfigKind kind) => kind switch
-    {
-        ConfigKind.Topic => image.Topics.All.Select(topic => topic.Name),
-        ConfigKind.Broker or ConfigKind.BrokerLogger =>
-            image.Brokers.Values.Where(broker => !broker.IsFenced).Select(broker => broker.Id.ToString(CultureInfo.InvariantCulture)),
-        _ => image.Configs.All.Where(config => config.Resource.Kind == kind).Select(config => config.Resource.Name),
-    };
+    private static IEnumerable<string> GetNames(MetadataImage image, ConfigKind kind) =>
+        kind switch
+        {
+            ConfigKind.Topic => image.Topics.All.Select(topic => topic.Name),
+            ConfigKind.Broker or ConfigKind.BrokerLogger => image
+                .Brokers.Values.Where(broker => !broker.IsFenced)
+                .Select(broker => broker.Id.ToString(CultureInfo.InvariantCulture)),
+            _ => image.Configs.All.Where(config => config.Resource.Kind == kind).Select(config => config.Resource.Name),
+        };
 }

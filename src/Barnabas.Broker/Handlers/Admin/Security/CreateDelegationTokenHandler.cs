@@ -11,16 +11,22 @@ public sealed class CreateDelegationTokenHandler(AdminContext context)
     private const long NoTime = -1;
 
     /// <inheritdoc/>
-    protected override CreateDelegationTokenResponse CreateErrorResponse(CreateDelegationTokenRequest request, ErrorCode error) => new()
-    {
-        ErrorCode = error, IssueTimestampMs = NoTime, ExpiryTimestampMs = NoTime, MaxTimestampMs = NoTime,
-    };
+    protected override CreateDelegationTokenResponse CreateErrorResponse(CreateDelegationTokenRequest request, ErrorCode error) =>
+        new()
+        {
+            ErrorCode = error,
+            IssueTimestampMs = NoTime,
+            ExpiryTimestampMs = NoTime,
+            MaxTimestampMs = NoTime,
+        };
 
     /// <inheritdoc/>
     protected override IMessage CreateNotAllowedResponse(Request request, CreateDelegationTokenRequest message)
     {
-        var (response, principal) =
-            (CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed), request.Connection.Principal);
+        var (response, principal) = (
+            CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed),
+            request.Connection.Principal
+        );
         (response.PrincipalType, response.PrincipalName) = (principal.Type, principal.Name);
         if (request.ApiVersion >= 3)
         {

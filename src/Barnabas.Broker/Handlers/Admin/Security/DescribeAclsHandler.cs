@@ -14,9 +14,12 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
     internal const string NoAuthorizerMessage = "ACLs are disabled. Set authorizer.class.name on all nodes to enable them.";
 
     /// <inheritdoc/>
-    protected override void Handle(Request request, DescribeAclsRequest message) => request.Complete(context.Authorizer is null
-        ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = NoAuthorizerMessage }
-        : CreateResponse(context.Image.Security, message));
+    protected override void Handle(Request request, DescribeAclsRequest message) =>
+        request.Complete(
+            context.Authorizer is null
+                ? new DescribeAclsResponse { ErrorCode = ErrorCode.SecurityDisabled, ErrorMessage = NoAuthorizerMessage }
+                : CreateResponse(context.Image.Security, message)
+        );
 
     /// <summary>Creates the response from the stored ACLs, grouped by resource pattern.</summary>
     internal static DescribeAclsResponse CreateResponse(SecurityImage image, DescribeAclsRequest request)
@@ -24,20 +27,29 @@ public sealed class DescribeAclsHandler(AdminContext context) : MessageHandler<D
         var filter = AclFilter.From(request);
         return new DescribeAclsResponse
         {
-            Resources = [.. image.Acls.Select(AclEntry.From).Where(filter.Matches).GroupBy(acl => (acl.Kind, acl.Name, acl.Pattern))
-                .Select(acls => new DescribeAclsResponse.DescribeAclsResource
-                {
-                    ResourceType = (sbyte)acls.Key.Kind,
-                    ResourceName = acls.Key.Name,
-                    PatternType = (sbyte)acls.Key.Pattern,
-                    Acls = [.. acls.Select(acl => new DescribeAclsResponse.AclDescription
+            Resources =
+            [
+                .. image
+                    .Acls.Select(AclEntry.From)
+                    .Where(filter.Matches)
+                    .GroupBy(acl => (acl.Kind, acl.Name, acl.Pattern))
+                    .Select(acls => new DescribeAclsResponse.DescribeAclsResource
                     {
-                        Principal = acl.Principal,
-                        Host = acl.Host,
-                        Operation = (sbyte)acl.Operation,
-                        PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
-                    })],
-                })],
+                        ResourceType = (sbyte)acls.Key.Kind,
+                        ResourceName = acls.Key.Name,
+                        PatternType = (sbyte)acls.Key.Pattern,
+                        Acls =
+                        [
+                            .. acls.Select(acl => new DescribeAclsResponse.AclDescription
+                            {
+                                Principal = acl.Principal,
+                                Host = acl.Host,
+                                Operation = (sbyte)acl.Operation,
+                                PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+                            }),
+                        ],
+                    }),
+            ],
         };
     }
 }

@@ -22,25 +22,46 @@ public sealed class DescribeUserScramCredentialsHandler(AdminContext context)
         var requested = request.Users is { Count: > 0 } users ? users.ConvertAll(user => user.Name) : null;
         return new DescribeUserScramCredentialsResponse
         {
-            Results = [.. (requested ?? credentials.Select(user => user.Key)).Distinct(StringComparer.Ordinal).Select(user =>
-                requested?.Count(name => name == user) > 1
-                    ? CreateErrorResult(user, ErrorCode.DuplicateResource,
-                        $"The request repeats user '{user}'. List each user once.")
-                    : !credentials.Contains(user)
-                        ? CreateErrorResult(
-                            user, ErrorCode.ResourceNotFound, $"User '{user}' has no SCRAM credential. Check the name, or create one.")
+            Results =
+            [
+                .. (requested ?? credentials.Select(user => user.Key))
+                    .Distinct(StringComparer.Ordinal)
+                    .Select(user =>
+                        requested?.Count(name => name == user) > 1
+                            ? CreateErrorResult(
+                                user,
+                                ErrorCode.DuplicateResource,
+                                $"The request repeats user '{user}'. List each user once."
+                            )
+                        : !credentials.Contains(user)
+                            ? CreateErrorResult(
+                                user,
+                                ErrorCode.ResourceNotFound,
+                                $"User '{user}' has no SCRAM credential. Check the name, or create one."
+                            )
                         : new UserResult
                         {
                             User = user,
-                            CredentialInfos = [.. credentials[user].Select(
-                                credential => new DescribeUserScramCredentialsResponse.CredentialInfo
-                            {
-                                Mechanism = credential.Mechanism, Iterations = credential.Iterations,
-                            })],
-                        })],
+                            CredentialInfos =
+                            [
+                                .. credentials[user]
+                                    .Select(credential => new DescribeUserScramCredentialsResponse.CredentialInfo
+                                    {
+                                        Mechanism = credential.Mechanism,
+                                        Iterations = credential.Iterations,
+                                    }),
+                            ],
+                        }
+                    ),
+            ],
         };
     }
 
     private static UserResult CreateErrorResult(string user, ErrorCode error, string message) =>
-        new() { User = user, ErrorCode = error, ErrorMessage = message };
+        new()
+        {
+            User = user,
+            ErrorCode = error,
+            ErrorMessage = message,
+        };
 }

@@ -5,13 +5,16 @@ namespace Barnabas.Broker.Handlers.Admin.Topics;
 
 public sealed class AlterPartitionReassignmentsHandler(AdminContext context)
     : ControllerHandler<AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse>(
-        context, ApiKey.AlterPartitionReassignments)
+        context,
+        ApiKey.AlterPartitionReassignments
+    )
 {
     /// <inheritdoc/>
     protected override long GetTimeoutMs(AlterPartitionReassignmentsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
     protected override AlterPartitionReassignmentsResponse CreateErrorResponse(
-        AlterPartitionReassignmentsRequest request, ErrorCode error) =>
-        new() { ErrorCode = error };
+        AlterPartitionReassignmentsRequest request,
+        ErrorCode error
+    ) => new() { ErrorCode = error };
 }

@@ -21,8 +21,13 @@ public sealed class CreatePartitionsHandler(AdminContext context)
             where !error.IsNone
             select new CreatePartitionsResponse.CreatePartitionsTopicResult
             {
-                Name = topic.Name, ErrorCode = error.Error, ErrorMessage = error.Message,
-            }).DistinctBy(result => result.Name).ToDictionary(result => result.Name);
+                Name = topic.Name,
+                ErrorCode = error.Error,
+                ErrorMessage = error.Message,
+            }
+        )
+            .DistinctBy(result => result.Name)
+            .ToDictionary(result => result.Name);
         message.Topics.RemoveAll(topic => rejected.ContainsKey(topic.Name));
         SendToController(request, message, GetCaller(request), response =>
         {
@@ -35,11 +40,15 @@ public sealed class CreatePartitionsHandler(AdminContext context)
     protected override long GetTimeoutMs(CreatePartitionsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override CreatePartitionsResponse CreateErrorResponse(CreatePartitionsRequest request, ErrorCode error) => new()
-    {
-        Results = request.Topics.ConvertAll(topic =>
-            new CreatePartitionsResponse.CreatePartitionsTopicResult { Name = topic.Name, ErrorCode = error }),
-    };
+    protected override CreatePartitionsResponse CreateErrorResponse(CreatePartitionsRequest request, ErrorCode error) =>
+        new()
+        {
+            Results = request.Topics.ConvertAll(topic => new CreatePartitionsResponse.CreatePartitionsTopicResult
+            {
+                Name = topic.Name,
+                ErrorCode = error,
+            }),
+        };
 
     /// <inheritdoc/>
     protected override void Respond(Request request, CreatePartitionsRequest message, CreatePartitionsResponse response) =>

@@ -13,10 +13,15 @@ public sealed class CreateTopicsHandler(AdminContext context)
     protected override long GetTimeoutMs(CreateTopicsRequest request) => request.TimeoutMs;
 
     /// <inheritdoc/>
-    protected override CreateTopicsResponse CreateErrorResponse(CreateTopicsRequest request, ErrorCode error) => new()
-    {
-        Topics = request.Topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, ErrorCode = error }),
-    };
+    protected override CreateTopicsResponse CreateErrorResponse(CreateTopicsRequest request, ErrorCode error) =>
+        new()
+        {
+            Topics = request.Topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult
+            {
+                Name = topic.Name,
+                ErrorCode = error,
+            }),
+        };
 
     /// <inheritdoc/>
     protected override void Respond(Request request, CreateTopicsRequest message, CreateTopicsResponse response)
@@ -47,7 +52,9 @@ public sealed class CreateTopicsHandler(AdminContext context)
 
             var requestedConfigs = message.Topics.Find(topic => topic.Name == result.Name)!.Configs;
             var entries = ConfigDescriber.Topic(
-                config, config.GetTopicConfig(requestedConfigs.Select(c => KeyValuePair.Create(c.Name, c.Value ?? ""))));
+                config,
+                config.GetTopicConfig(requestedConfigs.Select(c => KeyValuePair.Create(c.Name, c.Value ?? "")))
+            );
             result.Configs = entries.ConvertAll(entry => new CreateTopicsResponse.CreatableTopicConfigs
             {
                 Name = entry.Name,

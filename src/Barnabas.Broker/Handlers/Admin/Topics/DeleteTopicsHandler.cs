@@ -15,7 +15,14 @@ public sealed class DeleteTopicsHandler(AdminContext context)
         var response = new DeleteTopicsResponse();
         foreach (var topic in request.Topics)
         {
-            response.Responses.Add(new() { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error });
+            response.Responses.Add(
+                new()
+                {
+                    Name = topic.Name,
+                    TopicId = topic.TopicId,
+                    ErrorCode = error,
+                }
+            );
         }
 
         foreach (var name in request.TopicNames)

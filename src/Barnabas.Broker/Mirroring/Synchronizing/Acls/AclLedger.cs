@@ -36,18 +36,31 @@ internal sealed class AclLedger
     /// <summary>Returns the changes after which the ledger has exactly these ACLs. A null value deletes its key.</summary>
     public List<KeyValuePair<string, string?>> GetChanges(IEnumerable<AclEntry> copies)
     {
-        var values = copies.Select(Hash).Distinct().Order(StringComparer.Ordinal).Chunk(HashesPerKey)
-            .Select(chunk => string.Join(',', chunk)).ToList();
+        var values = copies
+            .Select(Hash)
+            .Distinct()
+            .Order(StringComparer.Ordinal)
+            .Chunk(HashesPerKey)
+            .Select(chunk => string.Join(',', chunk))
+            .ToList();
         return
         [
-            .. Enumerable.Range(0, Math.Max(values.Count, _values.Count))
+            .. Enumerable
+                .Range(0, Math.Max(values.Count, _values.Count))
                 .Where(index => values.ElementAtOrDefault(index) != _values.ElementAtOrDefault(index))
                 .Select(index => KeyValuePair.Create(GetKey(index), values.ElementAtOrDefault(index))),
         ];
     }
 
-    private static string Hash(AclEntry acl) => Convert.ToHexString(XxHash64.Hash(Encoding.UTF8.GetBytes(
-        $"{(int)acl.Kind}\0{(int)acl.Pattern}\0{acl.Name}\0{acl.Principal}\0{acl.Host}\0{(int)acl.Operation}\0{(acl.IsDenial ? 1 : 0)}")));
+    private static string Hash(AclEntry acl) =>
+        Convert.ToHexString(
+            XxHash64.Hash(
+                Encoding.UTF8.GetBytes(
+                    $"{(int)acl.Kind}\0{(int)acl.Pattern}\0{acl.Name}\0{acl.Principal}\0{acl.Host}\0"
+                        + $"{(int)acl.Operation}\0{(acl.IsDenial ? 1 : 0)}"
+                )
+            )
+        );
 
     private string GetKey(int index) => MirrorKeys.GetBrokerKey(_mirror, $"{MirrorKeys.CopiedAcls}.{index}");
 }

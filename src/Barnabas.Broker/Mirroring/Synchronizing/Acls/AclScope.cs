@@ -8,7 +8,11 @@ namespace Barnabas.Broker.Mirroring.Synchronizing.Acls;
 /// <param name="grantedGroups">The selected groups that the source's literal grants name. They need not exist.</param>
 /// <param name="selectsGroup">Returns whether the mirror selects a group, which need not exist.</param>
 internal sealed class AclScope(
-    IReadOnlySet<string> topics, IReadOnlySet<string> groups, IReadOnlySet<string> grantedGroups, Predicate<string> selectsGroup)
+    IReadOnlySet<string> topics,
+    IReadOnlySet<string> groups,
+    IReadOnlySet<string> grantedGroups,
+    Predicate<string> selectsGroup
+)
 {
     /// <summary>Returns whether an ACL names more than one resource.</summary>
     public static bool IsBroad(AclEntry acl) => acl.Pattern == NamePattern.Prefixed || acl.Name == AclEntry.Wildcard;
@@ -29,8 +33,14 @@ internal sealed class AclScope(
         }
 
         // A grant is never copied without the denials that limit it.
-        return from name in acl.Kind == ResourceKind.Topic ? topics : acl.IsDenial ? groups.Union(grantedGroups) : groups
-               where name != AclEntry.Wildcard && acl.MatchesName(name)
-               select acl with { Name = name, Pattern = NamePattern.Literal };
+        return from name in acl.Kind == ResourceKind.Topic ? topics
+            : acl.IsDenial ? groups.Union(grantedGroups)
+            : groups
+            where name != AclEntry.Wildcard && acl.MatchesName(name)
+            select acl with
+            {
+                Name = name,
+                Pattern = NamePattern.Literal,
+            };
     }
 }

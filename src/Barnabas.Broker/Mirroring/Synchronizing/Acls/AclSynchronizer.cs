@@ -28,40 +28,68 @@ internal static class AclSynchronizer
 
         var request = new DescribeAclsRequest
         {
-            ResourceTypeFilter = Any, ResourceNameFilter = null, PatternTypeFilter = Any, PrincipalFilter = null, HostFilter = null,
-            Operation = Any, PermissionType = Any,
+            ResourceTypeFilter = Any,
+            ResourceNameFilter = null,
+            PatternTypeFilter = Any,
+            PrincipalFilter = null,
+            HostFilter = null,
+            Operation = Any,
+            PermissionType = Any,
         };
         context.Source.Send<DescribeAclsResponse>(address, request, context.Local.Loop, (response, error) =>
         {
-            if (response is { ErrorCode: ErrorCode.None } && context.IsActive()
-                && topics.TrueForAll(topic => topic.IsCurrent(context.Local.Image)))
+            if (
+                response is { ErrorCode: ErrorCode.None }
+                && context.IsActive()
+                && topics.TrueForAll(topic => topic.IsCurrent(context.Local.Image))
+            )
             {
-                var source = response.Resources.SelectMany(resource => resource.Acls, (resource, acl) => new AclEntry(
-                    (ResourceKind)resource.ResourceType, resource.ResourceName, (NamePattern)resource.PatternType, acl.Principal, acl.Host,
-                    (AclOperationCode)acl.Operation, acl.PermissionType == AclEntry.Deny));
+                var source = response.Resources.SelectMany(
+                    resource => resource.Acls,
+                    (resource, acl) =>
+                        new AclEntry(
+                            (ResourceKind)resource.ResourceType,
+                            resource.ResourceName,
+                            (NamePattern)resource.PatternType,
+                            acl.Principal,
+                            acl.Host,
+                            (AclOperationCode)acl.Operation,
+                            acl.PermissionType == AclEntry.Deny
+                        )
+                );
                 Copy(context, [.. source], topics, groups, done);
                 return;
             }
 
-            context.Result.AddError(error ?? response!.ErrorCode switch
-            {
-                ErrorCode.None => null,
-                ErrorCode.ClusterAuthorizationFailed =>
-                    "to copy ACLs, the mirror's principal needs the Describe permission on the source cluster",
-                ErrorCode.SecurityDisabled => "cannot copy ACLs, because the source has no authorizer",
-                var other => $"cannot read the source's ACLs: {other.ProtocolName()}",
-            });
+            context.Result.AddError(
+                error
+                    ?? response!.ErrorCode switch
+                    {
+                        ErrorCode.None => null,
+                        ErrorCode.ClusterAuthorizationFailed =>
+                            "to copy ACLs, the mirror's principal needs the Describe permission on the source cluster",
+                        ErrorCode.SecurityDisabled => "cannot copy ACLs, because the source has no authorizer",
+                        var other => $"cannot read the source's ACLs: {other.ProtocolName()}",
+                    }
+            );
             done();
         });
     }
 
     private static void Copy(
-        SyncContext context, List<AclEntry> source, List<MirrorTopic> topics, IEnumerable<string> sourceGroups, Action done)
+        SyncContext context,
+        List<AclEntry> source,
+        List<MirrorTopic> topics,
+        IEnumerable<string> sourceGroups,
+        Action done
+    )
     {
         var (image, selectsGroup) = (context.Local.Image, context.Config.CreateMatcher(MirrorKeys.Groups));
         var (ledger, local) = (new AclLedger(image, context.Config.Name), image.Security.Acls.Select(AclEntry.From).ToHashSet());
         var copies = local.Where(ledger.Contains).ToHashSet();
-        var mirrored = image.Configs.GetMirrorTopics().Where(found => found.Settings.Mirror == context.Config.Name)
+        var mirrored = image
+            .Configs.GetMirrorTopics()
+            .Where(found => found.Settings.Mirror == context.Config.Name)
             .ToLookup(found => found.Settings.State is MirrorState.Promoting or MirrorState.Promoted, found => found.Topic);
         var deleted = copies.Where(acl => acl.Kind == ResourceKind.Topic && image.Topics.Find(acl.Name) is null).Select(acl => acl.Name);
         var names = mirrored[false].Concat(deleted).ToHashSet();
@@ -70,8 +98,11 @@ internal static class AclSynchronizer
         var earlierGroups = copies.Where(acl => acl.Kind == ResourceKind.Group && (context.Result.Error is not null || topics.Count == 0));
         var granted = source.Where(acl => acl is { Kind: ResourceKind.Group, IsDenial: false } && !AclScope.IsBroad(acl));
         var scope = new AclScope(
-            names, sourceGroups.Concat(earlierGroups.Select(acl => acl.Name)).Where(selectsGroup.Invoke).ToHashSet(),
-            granted.Select(acl => acl.Name).Where(selectsGroup.Invoke).ToHashSet(), selectsGroup);
+            names,
+            sourceGroups.Concat(earlierGroups.Select(acl => acl.Name)).Where(selectsGroup.Invoke).ToHashSet(),
+            granted.Select(acl => acl.Name).Where(selectsGroup.Invoke).ToHashSet(),
+            selectsGroup
+        );
         var wanted = source.SelectMany(scope.Narrow).ToHashSet();
         var missing = wanted.Except(local.SelectMany(scope.Narrow)).ToList();
         var revoked = copies.Where(acl => scope.Narrow(acl).Except(wanted).Any()).ToList();
@@ -128,10 +159,18 @@ internal static class AclSynchronizer
 
     // After a promotion, access to groups is only restricted, and only for the principals that have not moved to this cluster.
     private static void LimitGroupChanges(
-        SyncContext context, string promoted, PromotedReaders readers, List<AclEntry> missing, List<AclEntry> revoked)
+        SyncContext context,
+        string promoted,
+        PromotedReaders readers,
+        List<AclEntry> missing,
+        List<AclEntry> revoked
+    )
     {
-        if (missing.RemoveAll(acl => acl.Kind == ResourceKind.Group && (!acl.IsDenial || readers.AreAffectedBy(acl)))
-            + revoked.RemoveAll(acl => acl is { Kind: ResourceKind.Group, IsDenial: true }) > 0)
+        if (
+            missing.RemoveAll(acl => acl.Kind == ResourceKind.Group && (!acl.IsDenial || readers.AreAffectedBy(acl)))
+                + revoked.RemoveAll(acl => acl is { Kind: ResourceKind.Group, IsDenial: true })
+            > 0
+        )
         {
             context.Result.AddNote("", $"the ACLs of groups are not copied, because the topic '{promoted}' is promoted");
         }
@@ -146,7 +185,12 @@ internal static class AclSynchronizer
 
     // The last ACLs of a resource wait for a placeholder. That counts as a revoked copy, so it is deleted once there is another ACL.
     private static void KeepResourcesClosed(
-        SyncContext context, List<AclEntry> source, HashSet<AclEntry> local, List<AclEntry> missing, List<AclEntry> revoked)
+        SyncContext context,
+        List<AclEntry> source,
+        HashSet<AclEntry> local,
+        List<AclEntry> missing,
+        List<AclEntry> revoked
+    )
     {
         var remaining = local.Except(revoked).ToLookup(AclScope.IsBroad);
         var closed = remaining[false].Select(acl => (acl.Kind, acl.Name)).ToHashSet();
@@ -156,15 +200,25 @@ internal static class AclSynchronizer
         {
             // A group that has expired in the source has lost no ACL there. Placeholders for such groups would accumulate without limit.
             var (kind, name) = acls.Key;
-            var hasExpired = acls.All(acl => groupPatterns.Exists(
-                pattern => pattern.MatchesName(name) && pattern with { Name = name, Pattern = NamePattern.Literal } == acl));
+            var hasExpired = acls.All(acl =>
+                groupPatterns.Exists(pattern =>
+                    pattern.MatchesName(name) && pattern with { Name = name, Pattern = NamePattern.Literal } == acl
+                )
+            );
             if (hasExpired || remaining[true].Any(acl => acl.Kind == kind && acl.MatchesName(name)))
             {
                 continue;
             }
 
             var placeholder = new AclEntry(
-                kind, name, NamePattern.Literal, MirrorKeys.PlaceholderPrincipal, AclEntry.Wildcard, AclOperationCode.All, IsDenial: true);
+                kind,
+                name,
+                NamePattern.Literal,
+                MirrorKeys.PlaceholderPrincipal,
+                AclEntry.Wildcard,
+                AclOperationCode.All,
+                IsDenial: true
+            );
             if (local.Contains(placeholder))
             {
                 kept.Add(placeholder);
@@ -183,7 +237,12 @@ internal static class AclSynchronizer
     }
 
     private static void NoteOwnAcls(
-        SyncContext context, IEnumerable<AclEntry> own, List<AclEntry> source, AclScope scope, HashSet<AclEntry> wanted)
+        SyncContext context,
+        IEnumerable<AclEntry> own,
+        List<AclEntry> source,
+        AclScope scope,
+        HashSet<AclEntry> wanted
+    )
     {
         var image = context.Local.Image;
         foreach (var acl in own)
@@ -192,9 +251,15 @@ internal static class AclSynchronizer
             {
                 context.Result.AddNote("", $"the source does not have this ACL: {acl}");
             }
-            else if (acl is { Kind: ResourceKind.Topic, IsDenial: false } && AclScope.IsBroad(acl) && source.Contains(acl)
-                && image.Topics.All.FirstOrDefault(topic => acl.MatchesName(topic.Name) && !TopicNames.IsInternal(topic.Name)
-                    && image.Configs.FindMirrorTopic(topic.Name) is null) is { } opened)
+            else if (
+                acl is { Kind: ResourceKind.Topic, IsDenial: false }
+                && AclScope.IsBroad(acl)
+                && source.Contains(acl)
+                && image.Topics.All.FirstOrDefault(topic =>
+                    acl.MatchesName(topic.Name) && !TopicNames.IsInternal(topic.Name) && image.Configs.FindMirrorTopic(topic.Name) is null
+                )
+                    is { } opened
+            )
             {
                 context.Result.AddNote("", $"this ACL may be a copy, and also applies to this cluster's own topic '{opened.Name}': {acl}");
             }
@@ -206,8 +271,10 @@ internal static class AclSynchronizer
     {
         (bool Creates, List<AclEntry> Acls)[] steps =
         [
-            (false, revoked.FindAll(acl => !acl.IsDenial)), (true, missing.FindAll(acl => acl.IsDenial)),
-            (true, missing.FindAll(acl => !acl.IsDenial)), (false, revoked.FindAll(acl => acl.IsDenial)),
+            (false, revoked.FindAll(acl => !acl.IsDenial)),
+            (true, missing.FindAll(acl => acl.IsDenial)),
+            (true, missing.FindAll(acl => !acl.IsDenial)),
+            (false, revoked.FindAll(acl => acl.IsDenial)),
         ];
         if (Array.Find(steps, step => step.Acls.Count > 0) is not (var creates, { } all))
         {
@@ -223,15 +290,16 @@ internal static class AclSynchronizer
         {
             context.Local.SendToController<CreateAclsResponse>(
                 new CreateAclsRequest { Creations = acls.ConvertAll(ToCreation) },
-                (response, error) =>
-                    End("create", error, response?.Results.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage))));
+                (response, error) => End("create", error, response?.Results.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)))
+            );
         }
         else
         {
             context.Local.SendToController<DeleteAclsResponse>(
                 new DeleteAclsRequest { Filters = acls.ConvertAll(ToFilter) },
                 (response, error) =>
-                    End("delete", error, response?.FilterResults.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage))));
+                    End("delete", error, response?.FilterResults.Select(each => new ApiError(each.ErrorCode, each.ErrorMessage)))
+            );
         }
 
         void End(string verb, ErrorCode error, IEnumerable<ApiError>? results)
@@ -241,16 +309,27 @@ internal static class AclSynchronizer
         }
     }
 
-    private static DeleteAclsRequest.DeleteAclsFilter ToFilter(AclEntry acl) => new()
-    {
-        ResourceTypeFilter = (sbyte)acl.Kind, ResourceNameFilter = acl.Name, PatternTypeFilter = (sbyte)acl.Pattern,
-        PrincipalFilter = acl.Principal, HostFilter = acl.Host, Operation = (sbyte)acl.Operation,
-        PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
-    };
+    private static DeleteAclsRequest.DeleteAclsFilter ToFilter(AclEntry acl) =>
+        new()
+        {
+            ResourceTypeFilter = (sbyte)acl.Kind,
+            ResourceNameFilter = acl.Name,
+            PatternTypeFilter = (sbyte)acl.Pattern,
+            PrincipalFilter = acl.Principal,
+            HostFilter = acl.Host,
+            Operation = (sbyte)acl.Operation,
+            PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+        };
 
-    private static CreateAclsRequest.AclCreation ToCreation(AclEntry acl) => new()
-    {
-        ResourceType = (sbyte)acl.Kind, ResourceName = acl.Name, ResourcePatternType = (sbyte)acl.Pattern, Principal = acl.Principal,
-        Host = acl.Host, Operation = (sbyte)acl.Operation, PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
-    };
+    private static CreateAclsRequest.AclCreation ToCreation(AclEntry acl) =>
+        new()
+        {
+            ResourceType = (sbyte)acl.Kind,
+            ResourceName = acl.Name,
+            ResourcePatternType = (sbyte)acl.Pattern,
+            Principal = acl.Principal,
+            Host = acl.Host,
+            Operation = (sbyte)acl.Operation,
+            PermissionType = acl.IsDenial ? AclEntry.Deny : AclEntry.Allow,
+        };
 }

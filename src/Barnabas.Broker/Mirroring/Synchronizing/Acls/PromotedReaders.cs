@@ -16,14 +16,20 @@ internal sealed class PromotedReaders
     /// <param name="allowsEveryone">Whether every principal may read a topic that has no ACL.</param>
     public PromotedReaders(IReadOnlySet<string> topics, IEnumerable<AclEntry> acls, bool allowsEveryone)
     {
-        var applying = acls.Where(acl => acl.Kind == ResourceKind.Topic).SelectMany(acl =>
-            (AclScope.IsBroad(acl) ? topics.Where(acl.MatchesName) : topics.Contains(acl.Name) ? [acl.Name] : [])
-            .Select(topic => (Topic: topic, Acl: acl))).ToList();
+        var applying = acls.Where(acl => acl.Kind == ResourceKind.Topic)
+            .SelectMany(acl =>
+                (
+                    AclScope.IsBroad(acl) ? topics.Where(acl.MatchesName)
+                    : topics.Contains(acl.Name) ? [acl.Name]
+                    : []
+                ).Select(topic => (Topic: topic, Acl: acl))
+            )
+            .ToList();
         _principals =
         [
             .. from each in applying
-               where each.Acl is { IsDenial: false, Operation: AclOperationCode.Read or AclOperationCode.All }
-               select each.Acl.Principal,
+            where each.Acl is { IsDenial: false, Operation: AclOperationCode.Read or AclOperationCode.All }
+            select each.Acl.Principal,
         ];
         if (allowsEveryone && topics.Except(applying.Select(each => each.Topic)).Any())
         {
@@ -32,6 +38,8 @@ internal sealed class PromotedReaders
     }
 
     /// <summary>Returns whether an ACL applies to one of the principals.</summary>
-    public bool AreAffectedBy(AclEntry acl) => acl.Principal == AclEntry.WildcardPrincipal ? _principals.Count > 0
-        : _principals.Contains(acl.Principal) || _principals.Contains(AclEntry.WildcardPrincipal);
+    public bool AreAffectedBy(AclEntry acl) =>
+        acl.Principal == AclEntry.WildcardPrincipal
+            ? _principals.Count > 0
+            : _principals.Contains(acl.Principal) || _principals.Contains(AclEntry.WildcardPrincipal);
 }

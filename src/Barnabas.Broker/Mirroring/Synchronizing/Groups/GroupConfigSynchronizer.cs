@@ -30,16 +30,22 @@ internal sealed class GroupConfigSynchronizer
     /// <param name="isReader">For each group that is known to have offsets, whether it reads a mirror topic in the source.</param>
     /// <param name="done">Runs at the end.</param>
     public void Run(
-        SyncContext context, HostAndPort address, List<ListGroupsResponse.ListedGroup> listed, Dictionary<string, bool> isReader,
-        Action done) =>
-        ListConfigured(context, address, configured =>
+        SyncContext context,
+        HostAndPort address,
+        List<ListGroupsResponse.ListedGroup> listed,
+        Dictionary<string, bool> isReader,
+        Action done
+    ) => ListConfigured(context, address, configured =>
         {
             // A classic group has no settings, and a group can have settings before its first member joins.
             // A group that has no offsets yet, or whose offsets are unavailable, may read a mirror topic.
-            var names = listed.Where(group => group.GroupType is not ("" or "classic" or "Classic")).Select(group => group.GroupId)
+            var names = listed
+                .Where(group => group.GroupType is not ("" or "classic" or "Classic"))
+                .Select(group => group.GroupId)
                 .Where(group => isReader.GetValueOrDefault(group, true))
-                .Union(configured.Except(listed.Select(group => group.GroupId))
-                    .Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
+                .Union(
+                    configured.Except(listed.Select(group => group.GroupId)).Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke)
+                );
             SyncContext.ForEach(names.Chunk(GroupsPerRequest), (chunk, next) => Read(context, address, chunk, isReader, next), done);
         });
 
@@ -51,7 +57,9 @@ internal sealed class GroupConfigSynchronizer
             [
                 .. names.Select(name => new DescribeConfigsRequest.DescribeConfigsResource
                 {
-                    ResourceType = (sbyte)ConfigKind.Group, ResourceName = name, ConfigurationKeys = null,
+                    ResourceType = (sbyte)ConfigKind.Group,
+                    ResourceName = name,
+                    ConfigurationKeys = null,
                 }),
             ],
         };
@@ -61,14 +69,21 @@ internal sealed class GroupConfigSynchronizer
             var results = context.IsActive() ? response?.Results ?? [] : [];
             foreach (var failed in results.Where(result => result.ErrorCode != ErrorCode.None))
             {
-                Report(context, failed.ResourceName, failed.ErrorCode, failed.ErrorCode == ErrorCode.GroupAuthorizationFailed
-                    ? "the mirror's principal needs the DescribeConfigs permission on the source's group"
-                    : failed.ErrorMessage);
+                Report(
+                    context,
+                    failed.ResourceName,
+                    failed.ErrorCode,
+                    failed.ErrorCode == ErrorCode.GroupAuthorizationFailed
+                        ? "the mirror's principal needs the DescribeConfigs permission on the source's group"
+                        : failed.ErrorMessage
+                );
             }
 
             SyncContext.ForEach(
                 results.Where(result => result.ErrorCode == ErrorCode.None),
-                (result, next) => Copy(context, result, isReader.GetValueOrDefault(result.ResourceName), next), done);
+                (result, next) => Copy(context, result, isReader.GetValueOrDefault(result.ResourceName), next),
+                done
+            );
         });
     }
 
@@ -78,9 +93,11 @@ internal sealed class GroupConfigSynchronizer
         var current = context.Local.Image.Configs.GetValues(resource);
 
         // Unless the group reads a mirror topic, a local configuration may belong to another application.
-        var changes = source.Configs.DistinctBy(config => config.Name)
+        var changes = source
+            .Configs.DistinctBy(config => config.Name)
             .Select(config => KeyValuePair.Create(config.Name, config.ConfigSource == (sbyte)ConfigSource.Group ? config.Value : null))
-            .Where(change => change.Value != current.Find(change.Key) && (isReader || current.Find(change.Key) is null)).ToList();
+            .Where(change => change.Value != current.Find(change.Key) && (isReader || current.Find(change.Key) is null))
+            .ToList();
         Set(changes, error =>
         {
             if (error.IsNone)
@@ -91,10 +108,10 @@ internal sealed class GroupConfigSynchronizer
 
             // A value outside this cluster's bounds must not hold back the others.
             SyncContext.ForEach(changes, (change, next) => Set([change], failure =>
-            {
-                Report(context, source.ResourceName, failure.Error, failure.Message);
-                next();
-            }), done);
+                    {
+                        Report(context, source.ResourceName, failure.Error, failure.Message);
+                        next();
+                    }), done);
         });
 
         void Set(List<KeyValuePair<string, string?>> values, Action<ApiError> next)
@@ -134,11 +151,18 @@ internal sealed class GroupConfigSynchronizer
 
         // Kafka before 4.1 does not have this request.
         var request = new ListConfigResourcesRequest { ResourceTypes = [(sbyte)ConfigKind.Group] };
-        context.Source.Send<ListConfigResourcesResponse>(address, request, loop, (response, error) =>
-        {
-            context.Result.AddError(error);
-            _listAtUs = response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed ? loop.DueIn(DeniedRetryMs) : _listAtUs;
-            done(response?.ConfigResources.Select(resource => resource.ResourceName) ?? []);
-        }, FirstListVersionWithTypes, isOptional: true);
+        context.Source.Send<ListConfigResourcesResponse>(
+            address,
+            request,
+            loop,
+            (response, error) =>
+            {
+                context.Result.AddError(error);
+                _listAtUs = response?.ErrorCode == ErrorCode.ClusterAuthorizationFailed ? loop.DueIn(DeniedRetryMs) : _listAtUs;
+                done(response?.ConfigResources.Select(resource => resource.ResourceName) ?? []);
+            },
+            FirstListVersionWithTypes,
+            isOptional: true
+        );
     }
 }

@@ -41,10 +41,10 @@ internal sealed class GroupSynchronizer(TargetCluster local)
         }
 
         InheritLocalGroups(() => Read(context, metadata, address, topics, (listed, read) =>
-        {
-            var errorCount = context.Result.ErrorCount;
-            _configs.Run(context, address, listed, Classify(read, topics), () => done(context.Result.ErrorCount == errorCount));
-        }));
+            {
+                var errorCount = context.Result.ErrorCount;
+                _configs.Run(context, address, listed, Classify(read, topics), () => done(context.Result.ErrorCount == errorCount));
+            }));
     }
 
     /// <summary>Copies the offsets of some topics, and the configuration of their groups. Errors are recorded in the context.</summary>
@@ -56,22 +56,27 @@ internal sealed class GroupSynchronizer(TargetCluster local)
             return;
         }
 
-        InheritLocalGroups(topics.Count == 0 ? done : () => context.Source.GetMetadata(
-            topics.Select(topic => topic.Name), _rotation, local.Loop, (metadata, address, error) =>
-            {
-                context.Result.AddError(error);
-                if (metadata is null)
-                {
-                    done();
-                    return;
-                }
+        InheritLocalGroups(
+            topics.Count == 0
+                ? done
+                : () => context.Source.GetMetadata(topics.Select(topic => topic.Name), _rotation, local.Loop, (metadata, address, error) =>
+                    {
+                        context.Result.AddError(error);
+                        if (metadata is null)
+                        {
+                            done();
+                            return;
+                        }
 
-                Copy(context, metadata, address!, topics, done);
-            }));
+                        Copy(context, metadata, address!, topics, done);
+                    })
+        );
     }
 
     private static Dictionary<string, bool> Classify(ReadGroups read, ICollection<string> topics) =>
-        read.SelectMany(kind => kind.Groups).Where(group => group.Positions.Count > 0).GroupBy(group => group.Group)
+        read.SelectMany(kind => kind.Groups)
+            .Where(group => group.Positions.Count > 0)
+            .GroupBy(group => group.Group)
             .ToDictionary(group => group.Key, group => group.Any(positions => positions.Reads(topics)));
 
     private void InheritLocalGroups(Action done)
@@ -82,12 +87,14 @@ internal sealed class GroupSynchronizer(TargetCluster local)
             return;
         }
 
-        local.ListGroups((groups, isComplete) =>
-        {
-            _hasLocalGroups |= isComplete;
-            Array.ForEach(_offsets, offsets => offsets.Inherit(groups, isComplete));
-            done();
-        });
+        local.ListGroups(
+            (groups, isComplete) =>
+            {
+                _hasLocalGroups |= isComplete;
+                Array.ForEach(_offsets, offsets => offsets.Inherit(groups, isComplete));
+                done();
+            }
+        );
     }
 
     private void Copy(SyncContext context, MetadataResponse metadata, HostAndPort address, List<MirrorTopic> topics, Action done)
@@ -101,28 +108,31 @@ internal sealed class GroupSynchronizer(TargetCluster local)
         }
 
         // A local coordinator that does not respond must not delay the configurations, which need only the controller.
-        Read(context, metadata, address, confirmed.Keys, (listed, read) => AsyncSteps.RunConcurrently(
-            [
-                next => _configs.Run(context, address, listed, Classify(read, confirmed.Keys), next),
-                next => SyncContext.ForEach(read, (kind, copied) => kind.Offsets.Copy(context, kind.Groups, confirmed, copied), next),
-            ],
-            done));
+        Read(context, metadata, address, confirmed.Keys, (listed, read) =>
+            AsyncSteps.RunConcurrently(
+                [
+                    next => _configs.Run(context, address, listed, Classify(read, confirmed.Keys), next),
+                    next => SyncContext.ForEach(read, (kind, copied) => kind.Offsets.Copy(context, kind.Groups, confirmed, copied), next),
+                ],
+                done
+            )
+        );
     }
 
     private void Read(
-        SyncContext context, MetadataResponse metadata, HostAndPort address, ICollection<string> topics,
-        Action<List<ListGroupsResponse.ListedGroup>, ReadGroups> done) =>
-        SourceGroups.List(context, metadata, listed =>
+        SyncContext context,
+        MetadataResponse metadata,
+        HostAndPort address,
+        ICollection<string> topics,
+        Action<List<ListGroupsResponse.ListedGroup>, ReadGroups> done
+    ) => SourceGroups.List(context, metadata, listed =>
         {
             _listed = listed.ConvertAll(group => group.GroupId);
             var read = new ReadGroups();
-            SyncContext.ForEach(
-                _offsets,
-                (offsets, next) => offsets.Read(context, address, listed, topics, groups =>
-                {
-                    read.Add((offsets, groups));
-                    next();
-                }),
-                () => done(listed, read));
+            SyncContext.ForEach(_offsets, (offsets, next) => offsets.Read(context, address, listed, topics, groups =>
+                    {
+                        read.Add((offsets, groups));
+                        next();
+                    }), () => done(listed, read));
         });
 }

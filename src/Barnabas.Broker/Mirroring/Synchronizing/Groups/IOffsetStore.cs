@@ -15,9 +15,7 @@ internal readonly record struct GroupPosition(long Offset, string Metadata = "",
 internal sealed record GroupPositions(string Group, ErrorCode Error, IReadOnlyDictionary<TopicPartition, GroupPosition> Positions)
 {
     public GroupPositions(string group, ErrorCode error)
-        : this(group, error, new Dictionary<TopicPartition, GroupPosition>())
-    {
-    }
+        : this(group, error, new Dictionary<TopicPartition, GroupPosition>()) { }
 
     /// <summary>Returns whether the group has a position in one of some topics.</summary>
     public bool Reads(ICollection<string> topics) => Positions.Keys.Any(partition => topics.Contains(partition.Topic));

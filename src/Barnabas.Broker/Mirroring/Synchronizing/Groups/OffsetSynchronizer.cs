@@ -34,10 +34,14 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     }
 
     /// <summary>Returns the groups that were last seen with a position in a source topic, and are not known to have its copy.</summary>
-    public IEnumerable<string> FindUncopied(MirrorTopic topic) => _known
-        .Where(group => group.Value.SourcePartitions.Exists(partition =>
-            partition.Topic == topic.Name && !group.Value.Copied.ContainsKey(new(topic.Image.Id, partition.Partition))))
-        .Select(group => group.Key);
+    public IEnumerable<string> FindUncopied(MirrorTopic topic) =>
+        _known
+            .Where(group =>
+                group.Value.SourcePartitions.Exists(partition =>
+                    partition.Topic == topic.Name && !group.Value.Copied.ContainsKey(new(topic.Image.Id, partition.Partition))
+                )
+            )
+            .Select(group => group.Key);
 
     /// <summary>Reads the positions in the source. Errors are recorded in the context.</summary>
     /// <param name="context">The synchronization.</param>
@@ -46,9 +50,16 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     /// <param name="topics">The topics whose groups are tracked from now on.</param>
     /// <param name="done">Receives the groups that could be read.</param>
     public void Read(
-        SyncContext context, HostAndPort address, ListedGroups listed, ICollection<string> topics, Action<List<GroupPositions>> done)
+        SyncContext context,
+        HostAndPort address,
+        ListedGroups listed,
+        ICollection<string> topics,
+        Action<List<GroupPositions>> done
+    )
     {
-        var names = listed.Where(store.Contains).Select(group => group.GroupId)
+        var names = listed
+            .Where(store.Contains)
+            .Select(group => group.GroupId)
             .Union(_known.Keys.Where(context.Config.CreateMatcher(MirrorKeys.Groups).Invoke));
         SourceGroups.Read(context, store, address, names, groups =>
         {
@@ -83,8 +94,11 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
             return;
         }
 
-        context.Local.PrepareGroups(() => context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
-            SyncContext.ForEach(tracked, (source, next) => CopyGroup(context, topics, reports, source, next), done)));
+        context.Local.PrepareGroups(() =>
+            context.Local.DescribePartitions(context.Config.Name, [.. topics.Values], reports =>
+                SyncContext.ForEach(tracked, (source, next) => CopyGroup(context, topics, reports, source, next), done)
+            )
+        );
     }
 
     // No later round repairs what the round of a promotion omits.
@@ -111,11 +125,21 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
 
     private static void Report(SyncContext context, string group, ErrorCode error, Topics topics, IEnumerable<TopicPartition> partitions)
     {
-        if (error is ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration or ErrorCode.StaleMemberEpoch or ErrorCode.RebalanceInProgress
-            or ErrorCode.GroupIdNotFound or ErrorCode.NonEmptyGroup or ErrorCode.GroupSubscribedToTopic)
+        if (
+            error
+            is ErrorCode.UnknownMemberId
+                or ErrorCode.IllegalGeneration
+                or ErrorCode.StaleMemberEpoch
+                or ErrorCode.RebalanceInProgress
+                or ErrorCode.GroupIdNotFound
+                or ErrorCode.NonEmptyGroup
+                or ErrorCode.GroupSubscribedToTopic
+        )
         {
             context.Result.AddNote(
-                "", $"the offsets of the group '{group}' are not synchronized, because the group is in use in this cluster");
+                "",
+                $"the offsets of the group '{group}' are not synchronized, because the group is in use in this cluster"
+            );
         }
         else if (error == ErrorCode.UnsupportedVersion)
         {
@@ -124,7 +148,8 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         else if (error != ErrorCode.None)
         {
             var remedy = FindRemedy(error);
-            var text = $"cannot commit the offsets of the group '{group}': {error.ProtocolName()}"
+            var text =
+                $"cannot commit the offsets of the group '{group}': {error.ProtocolName()}"
                 + (remedy is null ? "" : $". {remedy}, or omit the group from the mirror's --groups");
             var affected = partitions.Select(partition => partition.Topic).Distinct().Where(topics.ContainsKey).ToList();
             if (remedy is null || affected.Exists(topic => IsFinal(topics[topic])))
@@ -139,15 +164,16 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     }
 
     // Returns null unless a retry gets the same error.
-    private static string? FindRemedy(ErrorCode error) => error switch
-    {
-        ErrorCode.OffsetMetadataTooLarge => "Raise offset.metadata.max.bytes in this cluster",
-        ErrorCode.InvalidCommitOffsetSize => $"Raise max.message.bytes of {GroupPartition.Topic} in this cluster",
-        ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed =>
-            "Grant the brokers' principal Read on the group and its topics in this cluster",
-        ErrorCode.InvalidGroupId or ErrorCode.InvalidRequest => "Delete the group in the source",
-        _ => null,
-    };
+    private static string? FindRemedy(ErrorCode error) =>
+        error switch
+        {
+            ErrorCode.OffsetMetadataTooLarge => "Raise offset.metadata.max.bytes in this cluster",
+            ErrorCode.InvalidCommitOffsetSize => $"Raise max.message.bytes of {GroupPartition.Topic} in this cluster",
+            ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed =>
+                "Grant the brokers' principal Read on the group and its topics in this cluster",
+            ErrorCode.InvalidGroupId or ErrorCode.InvalidRequest => "Delete the group in the source",
+            _ => null,
+        };
 
     private bool IsTracked(GroupPositions group, ICollection<string> topics) => group.Reads(topics) || _known.ContainsKey(group.Group);
 
@@ -186,7 +212,12 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         });
 
     private Dictionary<TopicPartition, GroupPosition> FindChanged(
-        SyncContext context, Topics topics, Reports reports, GroupPositions source, GroupPositions local)
+        SyncContext context,
+        Topics topics,
+        Reports reports,
+        GroupPositions source,
+        GroupPositions local
+    )
     {
         var (group, changed) = (_known[source.Group], new Dictionary<TopicPartition, GroupPosition>());
 
@@ -214,8 +245,11 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
             }
             else if (isRewound && current.HasLeaderEpoch)
             {
-                context.Result.AddNote("", $"the group '{source.Group}' has read further in this cluster than in the source; a promotion "
-                    + "resets it to the source's offsets, unless it has members");
+                context.Result.AddNote(
+                    "",
+                    $"the group '{source.Group}' has read further in this cluster than in the source; a promotion "
+                        + "resets it to the source's offsets, unless it has members"
+                );
             }
         }
 
@@ -228,8 +262,11 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         var (group, deleted, isNoted) = (_known[source.Group], new List<TopicPartition>(), false);
         foreach (var (partition, current) in local.Positions.Where(position => position.Value.Offset >= 0))
         {
-            if (source.Positions.ContainsKey(partition) || !topics.TryGetValue(partition.Topic, out var topic)
-                || !topic.IsCurrent(context.Local.Image))
+            if (
+                source.Positions.ContainsKey(partition)
+                || !topics.TryGetValue(partition.Topic, out var topic)
+                || !topic.IsCurrent(context.Local.Image)
+            )
             {
                 continue;
             }
@@ -255,7 +292,13 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     }
 
     private void Write(
-        SyncContext context, string name, KnownGroup group, Topics topics, Dictionary<TopicPartition, GroupPosition> changed, Action done)
+        SyncContext context,
+        string name,
+        KnownGroup group,
+        Topics topics,
+        Dictionary<TopicPartition, GroupPosition> changed,
+        Action done
+    )
     {
         if (changed.Count == 0)
         {

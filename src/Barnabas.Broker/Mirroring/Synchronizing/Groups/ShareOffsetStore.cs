@@ -28,20 +28,38 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
 
     /// <inheritdoc/>
     public void ReadSource(
-        SyncContext context, HostAndPort coordinator, IEnumerable<string> groups, Action<IEnumerable<GroupPositions>> done) =>
-        context.Source.Send<DescribeShareGroupOffsetsResponse>(coordinator, CreateRequest(groups), local.Loop, (response, error) =>
-        {
-            // A local share group is also looked up in a source that has no share groups.
-            context.Result.AddError(error);
-            done(response?.Groups.Where(group => group.ErrorCode != ErrorCode.UnsupportedVersion).Select(Convert) ?? []);
-        }, isOptional: true);
+        SyncContext context,
+        HostAndPort coordinator,
+        IEnumerable<string> groups,
+        Action<IEnumerable<GroupPositions>> done
+    ) =>
+        context.Source.Send<DescribeShareGroupOffsetsResponse>(
+            coordinator,
+            CreateRequest(groups),
+            local.Loop,
+            (response, error) =>
+            {
+                // A local share group is also looked up in a source that has no share groups.
+                context.Result.AddError(error);
+                done(response?.Groups.Where(group => group.ErrorCode != ErrorCode.UnsupportedVersion).Select(Convert) ?? []);
+            },
+            isOptional: true
+        );
 
     /// <inheritdoc/>
-    public void Read(string group, Action<GroupPositions> done) => local.SendToCoordinator<DescribeShareGroupOffsetsResponse>(
-        group, CreateRequest([group]),
-        reply => local.Groups.Submit(group, new ListSharePartitionsOperation(group, listed => local.Post(() =>
-            ReadStartOffsets(group, listed, found => reply(new() { Groups = [found] }))))),
-        response => done(response?.Groups is [var found] ? Convert(found) : new(group, ErrorCode.CoordinatorNotAvailable)));
+    public void Read(string group, Action<GroupPositions> done) =>
+        local.SendToCoordinator<DescribeShareGroupOffsetsResponse>(
+            group,
+            CreateRequest([group]),
+            reply =>
+                local.Groups.Submit(
+                    group,
+                    new ListSharePartitionsOperation(group, listed =>
+                        local.Post(() => ReadStartOffsets(group, listed, found => reply(new() { Groups = [found] })))
+                    )
+                ),
+            response => done(response?.Groups is [var found] ? Convert(found) : new(group, ErrorCode.CoordinatorNotAvailable))
+        );
 
     /// <inheritdoc/>
     public void Write(string group, IReadOnlyDictionary<TopicPartition, GroupPosition> positions, Action<ErrorCode> done)
@@ -53,16 +71,37 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
         }
 
         var request = new AlterShareGroupOffsetsRequest { GroupId = group };
-        request.Topics.AddRange(positions.GroupBy(each => each.Key.Topic).Select(topic => new AlteredTopic
-        {
-            TopicName = topic.Key,
-            Partitions =
-                [.. topic.Select(each => new AlteredPartition { PartitionIndex = each.Key.Partition, StartOffset = each.Value.Offset })],
-        }));
+        request.Topics.AddRange(
+            positions
+                .GroupBy(each => each.Key.Topic)
+                .Select(topic => new AlteredTopic
+                {
+                    TopicName = topic.Key,
+                    Partitions =
+                    [
+                        .. topic.Select(each => new AlteredPartition
+                        {
+                            PartitionIndex = each.Key.Partition,
+                            StartOffset = each.Value.Offset,
+                        }),
+                    ],
+                })
+        );
         local.SendToCoordinator<AlterShareGroupOffsetsResponse>(
-            group, request, reply => local.Groups.Submit(group, new AlterShareOffsetsOperation(request, reply)),
-            response => done(response is null ? ErrorCode.CoordinatorNotAvailable : SyncResult.FindError(
-                response.Responses.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode).Prepend(response.ErrorCode))));
+            group,
+            request,
+            reply => local.Groups.Submit(group, new AlterShareOffsetsOperation(request, reply)),
+            response =>
+                done(
+                    response is null
+                        ? ErrorCode.CoordinatorNotAvailable
+                        : SyncResult.FindError(
+                            response
+                                .Responses.SelectMany(topic => topic.Partitions, (_, each) => each.ErrorCode)
+                                .Prepend(response.ErrorCode)
+                        )
+                )
+        );
     }
 
     /// <inheritdoc/>
@@ -87,20 +126,37 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
     private void ReadStartOffsets(string group, InitializedPartitions listed, Action<ResponseGroup> done)
     {
         var found = new ResponseGroup { GroupId = group, ErrorCode = listed.Error };
-        SyncContext.ForEach(listed.Partitions, (partition, next) => local.Groups.ShareState(
-            ShareStateRequest.ReadSummary(new SharePartitionKey(group, partition.TopicId, partition.Partition)), state => local.Post(() =>
-            {
-                if (local.Image.Topics.Find(partition.TopicId) is { } topic)
-                {
-                    found.Topics.Add(new()
-                    {
-                        TopicName = topic.Name,
-                        Partitions =
-                            [new() { PartitionIndex = partition.Partition, StartOffset = state.StartOffset, ErrorCode = state.Error }],
-                    });
-                }
+        SyncContext.ForEach(
+            listed.Partitions,
+            (partition, next) =>
+                local.Groups.ShareState(
+                    ShareStateRequest.ReadSummary(new SharePartitionKey(group, partition.TopicId, partition.Partition)),
+                    state =>
+                        local.Post(() =>
+                        {
+                            if (local.Image.Topics.Find(partition.TopicId) is { } topic)
+                            {
+                                found.Topics.Add(
+                                    new()
+                                    {
+                                        TopicName = topic.Name,
+                                        Partitions =
+                                        [
+                                            new()
+                                            {
+                                                PartitionIndex = partition.Partition,
+                                                StartOffset = state.StartOffset,
+                                                ErrorCode = state.Error,
+                                            },
+                                        ],
+                                    }
+                                );
+                            }
 
-                next();
-            })), () => done(found));
+                            next();
+                        })
+                ),
+            () => done(found)
+        );
     }
 }

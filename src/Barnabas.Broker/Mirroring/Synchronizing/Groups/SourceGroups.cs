@@ -22,12 +22,13 @@ internal static class SourceGroups
         SyncContext.ForEach(
             metadata.Brokers.Select(broker => SourceCluster.ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>(),
             (broker, next) => context.Source.Send<ListGroupsResponse>(broker, request, context.Local.Loop, (response, error) =>
-            {
-                context.Result.AddError(error ?? Describe(response!.ErrorCode, $"list the groups of {broker}"));
-                groups.AddRange(response?.Groups.Where(group => isSelected(group.GroupId)) ?? []);
-                next();
-            }),
-            () => done(groups));
+                {
+                    context.Result.AddError(error ?? Describe(response!.ErrorCode, $"list the groups of {broker}"));
+                    groups.AddRange(response?.Groups.Where(group => isSelected(group.GroupId)) ?? []);
+                    next();
+                }),
+            () => done(groups)
+        );
     }
 
     /// <summary>Reads the positions of groups. A group that does not exist has none.</summary>
@@ -37,27 +38,40 @@ internal static class SourceGroups
     /// <param name="names">The groups.</param>
     /// <param name="done">Receives the groups that could be read, and those that the principal may not describe.</param>
     public static void Read(
-        SyncContext context, IOffsetStore store, HostAndPort address, IEnumerable<string> names, Action<List<GroupPositions>> done)
+        SyncContext context,
+        IOffsetStore store,
+        HostAndPort address,
+        IEnumerable<string> names,
+        Action<List<GroupPositions>> done
+    )
     {
         var groups = new List<GroupPositions>();
         SyncContext.ForEach(names.Chunk(GroupsPerRequest), FindCoordinators, () => done(groups));
 
-        void FindCoordinators(string[] chunk, Action next) => context.Source.Send<FindCoordinatorResponse>(
-            address, new FindCoordinatorRequest { CoordinatorKeys = [.. chunk] }, context.Local.Loop, (response, error) =>
-            {
-                context.Result.AddError(error);
-                var isFound = (response?.Coordinators ?? []).ToLookup(each => each.ErrorCode == ErrorCode.None);
-                Add(isFound[false].Select(each => new GroupPositions(each.Key, each.ErrorCode)));
-                SyncContext.ForEach(
-                    isFound[true].GroupBy(each => SourceCluster.ToAddress(each.Host, each.Port), each => each.Key)
-                        .Where(coordinator => coordinator.Key is not null),
-                    (coordinator, read) => store.ReadSource(context, coordinator.Key!, coordinator, found =>
-                    {
-                        Add(found);
-                        read();
-                    }),
-                    next);
-            }, FirstBatchedFindVersion);
+        void FindCoordinators(string[] chunk, Action next) =>
+            context.Source.Send<FindCoordinatorResponse>(
+                address,
+                new FindCoordinatorRequest { CoordinatorKeys = [.. chunk] },
+                context.Local.Loop,
+                (response, error) =>
+                {
+                    context.Result.AddError(error);
+                    var isFound = (response?.Coordinators ?? []).ToLookup(each => each.ErrorCode == ErrorCode.None);
+                    Add(isFound[false].Select(each => new GroupPositions(each.Key, each.ErrorCode)));
+                    SyncContext.ForEach(
+                        isFound[true]
+                            .GroupBy(each => SourceCluster.ToAddress(each.Host, each.Port), each => each.Key)
+                            .Where(coordinator => coordinator.Key is not null),
+                        (coordinator, read) => store.ReadSource(context, coordinator.Key!, coordinator, found =>
+                            {
+                                Add(found);
+                                read();
+                            }),
+                        next
+                    );
+                },
+                FirstBatchedFindVersion
+            );
 
         void Add(IEnumerable<GroupPositions> found)
         {

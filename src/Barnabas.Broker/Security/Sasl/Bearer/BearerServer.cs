@@ -14,7 +14,8 @@ namespace Barnabas.Broker.Security.Sasl.Bearer;
 internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISaslServer
 {
     private const char Separator = '\u0001';
-    private const string Prefix = "auth=Bearer ", InvalidTokenResponse = "{\"status\":\"invalid_token\"}";
+    private const string Prefix = "auth=Bearer ",
+        InvalidTokenResponse = "{\"status\":\"invalid_token\"}";
 
     private static readonly string[] Algorithms = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512"];
     private static readonly JsonWebTokenHandler TokenHandler = new();
@@ -36,10 +37,14 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
 
         // The format is: n,a=AUTHZID,\x01auth=Bearer TOKEN\x01name=value\x01\x01
         var parts = Encoding.UTF8.GetString(message).Split(Separator);
-        if (parts.Length < 4 || parts[0] is not ['n' or 'y', ',', .. var authorizationId, ','] || parts[^1].Length > 0
+        if (
+            parts.Length < 4
+            || parts[0] is not ['n' or 'y', ',', .. var authorizationId, ',']
+            || parts[^1].Length > 0
             || parts[^2].Length > 0
             || parts.Count(part => part.StartsWith("auth=", StringComparison.Ordinal)) != 1
-            || Array.Find(parts, part => part.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)) is not { } bearer)
+            || Array.Find(parts, part => part.StartsWith(Prefix, StringComparison.OrdinalIgnoreCase)) is not { } bearer
+        )
         {
             return new SaslResult.Rejected("the OAUTHBEARER message is malformed");
         }
@@ -96,7 +101,8 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     {
         if (keys is null)
         {
-            return token.Alg.Equals(SecurityAlgorithms.None, StringComparison.OrdinalIgnoreCase) && !token.IsSigned ? Validate(token, [])
+            return token.Alg.Equals(SecurityAlgorithms.None, StringComparison.OrdinalIgnoreCase) && !token.IsSigned
+                ? Validate(token, [])
                 : "the token is signed, but no keys are configured to verify it; set sasl.oauthbearer.jwks.endpoint.url";
         }
 
@@ -118,10 +124,15 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     {
         var parameters = new TokenValidationParameters
         {
-            RequireSignedTokens = keys is not null, IssuerSigningKeys = candidateKeys, TryAllIssuerSigningKeys = true,
-            ValidAlgorithms = Algorithms, CryptoProviderFactory = Uncached,
-            ValidateIssuer = rules.Issuer is not null, ValidIssuer = rules.Issuer,
-            ValidateAudience = rules.Audiences.Count > 0, ValidAudiences = rules.Audiences,
+            RequireSignedTokens = keys is not null,
+            IssuerSigningKeys = candidateKeys,
+            TryAllIssuerSigningKeys = true,
+            ValidAlgorithms = Algorithms,
+            CryptoProviderFactory = Uncached,
+            ValidateIssuer = rules.Issuer is not null,
+            ValidIssuer = rules.Issuer,
+            ValidateAudience = rules.Audiences.Count > 0,
+            ValidAudiences = rules.Audiences,
             IgnoreTrailingSlashWhenValidatingAudience = false,
             ValidateLifetime = false,
         };

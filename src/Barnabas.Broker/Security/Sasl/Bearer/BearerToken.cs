@@ -38,19 +38,26 @@ internal sealed class BearerToken(JsonWebToken jwt)
     public long? GetTimeMs(string claim) => GetValue(claim) is long seconds and >= 0 and < 1_000_000_000_000 ? seconds * 1000 : null;
 
     /// <summary>Returns a claim that is either an array of strings or a space-separated string.</summary>
-    public IReadOnlyList<string> GetStrings(string claim) => GetValue(claim) switch
-    {
-        string text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
-        IReadOnlyList<string> list => list,
-        _ => [],
-    };
+    public IReadOnlyList<string> GetStrings(string claim) =>
+        GetValue(claim) switch
+        {
+            string text => text.Split(' ', StringSplitOptions.RemoveEmptyEntries),
+            IReadOnlyList<string> list => list,
+            _ => [],
+        };
 
     /// <summary>Parses array claims eagerly. The library would defer that, and a non-string element would then throw later.</summary>
     private static bool ReadList(ref Utf8JsonReader reader, JwtSegmentType segment, string claim, out object? value)
     {
-        value = reader.TokenType != JsonTokenType.StartArray ? null
-            : JsonElement.ParseValue(ref reader).EnumerateArray().Where(item => item.ValueKind == JsonValueKind.String)
-                .Select(item => item.GetString()!).ToList();
+        value =
+            reader.TokenType != JsonTokenType.StartArray
+                ? null
+                : JsonElement
+                    .ParseValue(ref reader)
+                    .EnumerateArray()
+                    .Where(item => item.ValueKind == JsonValueKind.String)
+                    .Select(item => item.GetString()!)
+                    .ToList();
         return value is not null;
     }
 

@@ -21,7 +21,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     private CachedToken? _token;
     private TokenState _reportedState;
     private int _failures;
-    private bool _isFetching, _isStopped;
+    private bool _isFetching,
+        _isStopped;
 
     private enum TokenState
     {
@@ -45,37 +46,46 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     /// Fetches a token if necessary, and calls <paramref name="done"/> on the token's loop with whether a valid token is available. During
     /// the backoff after a failure, it calls back immediately.
     /// </summary>
-    public void EnsureToken(Action<bool> done) => loop.Post(new ActionTask(() =>
-    {
-        if (IsValid || _isStopped || (_failures > 0 && !_isFetching))
-        {
-            done(IsValid);
-            return;
-        }
+    public void EnsureToken(Action<bool> done) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                if (IsValid || _isStopped || (_failures > 0 && !_isFetching))
+                {
+                    done(IsValid);
+                    return;
+                }
 
-        _waiting.Add(done);
-        Fetch();
-    }));
+                _waiting.Add(done);
+                Fetch();
+            })
+        );
 
     /// <summary>Calls <paramref name="onFirstToken"/> on the token's loop once the first token has been obtained.</summary>
-    public void WhenAvailable(Action onFirstToken) => loop.Post(new ActionTask(() =>
-    {
-        if (_token is not null)
-        {
-            onFirstToken();
-        }
-        else
-        {
-            _onFirstToken += onFirstToken;
-        }
-    }));
+    public void WhenAvailable(Action onFirstToken) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                if (_token is not null)
+                {
+                    onFirstToken();
+                }
+                else
+                {
+                    _onFirstToken += onFirstToken;
+                }
+            })
+        );
 
     /// <summary>Stops refreshing. Any thread may call it.</summary>
-    public void Stop() => loop.Post(new ActionTask(() =>
-    {
-        _isStopped = true;
-        _timer?.Cancel();
-    }));
+    public void Stop() =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isStopped = true;
+                _timer?.Cancel();
+            })
+        );
 
     private void Fetch()
     {
@@ -113,7 +123,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     {
         var token = BearerToken.TryRead(text, out var read) ? read : null;
         var (user, endMs) = (token?.GetString(config.UserClaim), token?.GetTimeMs("exp"));
-        problem = token is null ? $"{config} did not return a valid token"
+        problem =
+            token is null ? $"{config} did not return a valid token"
             : string.IsNullOrEmpty(user) ? $"the token from {config} has no principal in its claim {config.UserClaim}"
             : endMs is null ? $"the token from {config} has no exp claim"
             : endMs <= loop.NowWallMs ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct"
@@ -124,17 +135,22 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     // Only state changes are reported, not every retry.
     private void ReportState(string? problem)
     {
-        var now = problem is null ? TokenState.Fresh : IsValid ? TokenState.Stale : TokenState.None;
+        var now =
+            problem is null ? TokenState.Fresh
+            : IsValid ? TokenState.Stale
+            : TokenState.None;
         if (now != _reportedState)
         {
-            report(now switch
-            {
-                TokenState.Fresh => "this node obtained a new token to authenticate to other nodes",
-                TokenState.Stale =>
-                    $"cannot refresh the token that authenticates this node to other nodes, retrying; the current token is valid until "
-                    + $"{DateTimeOffset.FromUnixTimeMilliseconds(_token!.EndMs):u}: {problem}",
-                _ => $"this node has no token to authenticate to other nodes, retrying: {problem}",
-            });
+            report(
+                now switch
+                {
+                    TokenState.Fresh => "this node obtained a new token to authenticate to other nodes",
+                    TokenState.Stale =>
+                        $"cannot refresh the token that authenticates this node to other nodes, retrying; the current token is valid until "
+                            + $"{DateTimeOffset.FromUnixTimeMilliseconds(_token!.EndMs):u}: {problem}",
+                    _ => $"this node has no token to authenticate to other nodes, retrying: {problem}",
+                }
+            );
         }
 
         _reportedState = now;
@@ -147,10 +163,14 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     {
         var (renewal, nowMs) = (config.Renewal, loop.NowWallMs);
         var fraction = renewal.WindowFactor + (renewal.Jitter * randomness.Next(1000) / 1000);
-        var dueMs = nowMs + renewal.MinPeriodMs + renewal.BufferMs > cached.EndMs
-            ? nowMs + (long)((cached.EndMs - nowMs) * fraction)
-            : Math.Clamp(cached.StartMs + (long)((cached.EndMs - cached.StartMs) * fraction), nowMs + renewal.MinPeriodMs,
-                cached.EndMs - renewal.BufferMs);
+        var dueMs =
+            nowMs + renewal.MinPeriodMs + renewal.BufferMs > cached.EndMs
+                ? nowMs + (long)((cached.EndMs - nowMs) * fraction)
+                : Math.Clamp(
+                    cached.StartMs + (long)((cached.EndMs - cached.StartMs) * fraction),
+                    nowMs + renewal.MinPeriodMs,
+                    cached.EndMs - renewal.BufferMs
+                );
         return Math.Max(dueMs - nowMs, renewal.RetryMs);
     }
 

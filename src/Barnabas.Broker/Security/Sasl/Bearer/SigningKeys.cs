@@ -23,7 +23,8 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
     /// <summary>
     /// The bounds of the refresh delay: a configured 0 must not flood the issuer, and a very large value must not overflow the timer.
     /// </summary>
-    private const long MinDelayMs = 100, MaxDelayMs = int.MaxValue;
+    private const long MinDelayMs = 100,
+        MaxDelayMs = int.MaxValue;
 
     /// <summary>The minimum time between fetches caused by unknown key IDs, which any client can send.</summary>
     private const long UnknownKeyMs = 60_000;
@@ -55,7 +56,9 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
         try
         {
             using var parsed = JsonDocument.Parse(document);
-            return parsed.RootElement.ValueKind == JsonValueKind.Object && parsed.RootElement.TryGetProperty("keys", out var keys)
+            return
+                parsed.RootElement.ValueKind == JsonValueKind.Object
+                && parsed.RootElement.TryGetProperty("keys", out var keys)
                 && keys.ValueKind == JsonValueKind.Array
                 ? [.. keys.EnumerateArray().Select(key => Read(key.GetRawText())).OfType<SecurityKey>()]
                 : throw new FormatException("the document has no keys array");
@@ -74,19 +77,25 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
     public void Refresh(Action done) => Fetch(LastError is not null ? retryMs : UnknownKeyMs, done);
 
     /// <summary>Stops the periodic refresh.</summary>
-    public void Stop() => loop.Post(new ActionTask(() =>
-    {
-        _isStopped = true;
-        _timer?.Cancel();
-    }));
+    public void Stop() =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                _isStopped = true;
+                _timer?.Cancel();
+            })
+        );
 
-    private void ScheduleRefresh(long delayMs) => loop.Post(new ActionTask(() =>
-    {
-        if (!_isStopped)
-        {
-            (_timer ??= new LoopTimer(loop, () => Fetch(0, static () => { }))).Set(Math.Clamp(delayMs, MinDelayMs, MaxDelayMs));
-        }
-    }));
+    private void ScheduleRefresh(long delayMs) =>
+        loop.Post(
+            new ActionTask(() =>
+            {
+                if (!_isStopped)
+                {
+                    (_timer ??= new LoopTimer(loop, () => Fetch(0, static () => { }))).Set(Math.Clamp(delayMs, MinDelayMs, MaxDelayMs));
+                }
+            })
+        );
 
     private void Fetch(long minAgeMs, Action done)
     {
@@ -117,8 +126,12 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
             // As in Kafka, the key's parameters define the key, and an attached certificate is ignored.
             var webKey = new JsonWebKey(json);
             webKey.X5c.Clear();
-            return webKey.Use is null or JsonWebKeyUseNames.Sig && JsonWebKeyConverter.TryConvertToSecurityKey(webKey, out var key)
-                && key is RsaSecurityKey { KeySize: >= MinRsaBits } or ECDsaSecurityKey ? key : null;
+            return
+                webKey.Use is null or JsonWebKeyUseNames.Sig
+                && JsonWebKeyConverter.TryConvertToSecurityKey(webKey, out var key)
+                && key is RsaSecurityKey { KeySize: >= MinRsaBits } or ECDsaSecurityKey
+                ? key
+                : null;
         }
         catch (ArgumentException)
         {
@@ -153,9 +166,12 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
 
             if (problem != LastError)
             {
-                report(problem is null ? "the token issuer's signing keys are available again"
-                    : "cannot fetch the token issuer's signing keys, "
-                    + $"{(_keys is null or [] ? "so all tokens are rejected" : "so the cached keys remain in use")}: {problem}");
+                report(
+                    problem is null
+                        ? "the token issuer's signing keys are available again"
+                        : "cannot fetch the token issuer's signing keys, "
+                            + $"{(_keys is null or [] ? "so all tokens are rejected" : "so the cached keys remain in use")}: {problem}"
+                );
             }
 
             (LastError, _isFetching) = (problem, false);

@@ -37,37 +37,48 @@ internal static class TokenSource
             var scope = config.Scope is null ? "" : $"&scope={config.Scope.Replace(' ', '+')}";
             request = request with
             {
-                Form = $"grant_type=client_credentials{scope}", Credentials = $"{config.ClientId}:{config.ClientSecret}",
+                Form = $"grant_type=client_credentials{scope}",
+                Credentials = $"{config.ClientId}:{config.ClientSecret}",
             };
             return done => FetchToken(request, done);
         }
 
-        var otherFields = "&grant_type=client_credentials" + (config.ClientId.Length > 0 ? $"&client_id={config.ClientId}" : "")
+        var otherFields =
+            "&grant_type=client_credentials"
+            + (config.ClientId.Length > 0 ? $"&client_id={config.ClientId}" : "")
             + (config.Scope is null ? "" : $"&scope={WebUtility.UrlEncode(config.Scope)}");
         return done => FetchFile(new Uri(Path.GetFullPath(file)), (assertion, problem) =>
-        {
-            if (assertion is null)
             {
-                done(null, problem);
-                return;
-            }
+                if (assertion is null)
+                {
+                    done(null, problem);
+                    return;
+                }
 
-            FetchToken(request with { Form = $"client_assertion_type={AssertionType}&client_assertion={assertion}{otherFields}" }, done);
-        });
+                FetchToken(
+                    request with
+                    {
+                        Form = $"client_assertion_type={AssertionType}&client_assertion={assertion}{otherFields}",
+                    },
+                    done
+                );
+            });
     }
 
     private static void FetchFile(Uri file, Action<string?, string?> done) =>
-        WebDocument.Fetch(new WebDocumentRequest(file),
-            (document, problem) => done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem));
+        WebDocument.Fetch(new WebDocumentRequest(file), (document, problem) =>
+            done(document is null ? null : Encoding.UTF8.GetString(document).Trim(), problem)
+        );
 
     private static void FetchToken(WebDocumentRequest request, Action<string?, string?> done) =>
         WebDocument.Fetch(request, (document, problem) =>
-    {
-        var token = document is null ? null : ExtractToken(document);
-        done(token, problem ?? (token is null ? $"the response of {request.Url} contains no token" : null));
-    });
+        {
+            var token = document is null ? null : ExtractToken(document);
+            done(token, problem ?? (token is null ? $"the response of {request.Url} contains no token" : null));
+        });
 
     private static string? ExtractToken(byte[] response) =>
-        ((string[])["access_token", "id_token"]).Select(name => WebDocument.GetJsonString(response, name)?.Trim())
+        ((string[])["access_token", "id_token"])
+            .Select(name => WebDocument.GetJsonString(response, name)?.Trim())
             .FirstOrDefault(token => !string.IsNullOrEmpty(token));
 }

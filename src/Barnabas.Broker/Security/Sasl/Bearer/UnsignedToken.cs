@@ -18,8 +18,12 @@ internal static class UnsignedToken
     /// <summary>Creates a token that is valid from the given time.</summary>
     public static string Create(IReadOnlyDictionary<string, string> options, long nowMs)
     {
-        var lifetimeSeconds = long.TryParse(options.GetValueOrDefault(NodeTokenConfigReader.UnsignedPrefix + "LifetimeSeconds"),
-            out var set) ? set : DefaultLifetimeSeconds;
+        var lifetimeSeconds = long.TryParse(
+            options.GetValueOrDefault(NodeTokenConfigReader.UnsignedPrefix + "LifetimeSeconds"),
+            out var set
+        )
+            ? set
+            : DefaultLifetimeSeconds;
         var claims = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(claims))
         {
@@ -43,8 +47,10 @@ internal static class UnsignedToken
         {
             json.WriteString(option[Text.Length..], value);
         }
-        else if (option.StartsWith(Number, StringComparison.Ordinal)
-            && double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        else if (
+            option.StartsWith(Number, StringComparison.Ordinal)
+            && double.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+        )
         {
             json.WriteNumber(option[Number.Length..], number);
         }

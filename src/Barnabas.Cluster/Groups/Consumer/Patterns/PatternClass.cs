@@ -9,13 +9,15 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = false, char Other = '\0')
 {
     // The only non-ASCII characters that are another case of an ASCII letter.
-    private const int LongS = 0x17F, KelvinSign = 0x212A;
+    private const int LongS = 0x17F,
+        KelvinSign = 0x212A;
 
     public static readonly PatternClass All = new(UInt128.MaxValue, HasOthers: true);
     public static readonly PatternClass Digits = FromPredicate(c => c is >= '0' and <= '9');
     public static readonly PatternClass Words = FromPredicate(c => char.IsAsciiLetterOrDigit(c) || c == '_');
     public static readonly PatternClass Spaces = FromPredicate(c => c is '\t' or '\n' or '\f' or '\r' or ' ');
 
+    // csharpier-ignore
     private static readonly string[] Scripts =
     [
         "Adlam", "Ahom", "Anatolian_Hieroglyphs", "Arabic", "Armenian", "Avestan", "Balinese", "Bamum", "Bassa_Vah", "Batak", "Bengali",
@@ -36,6 +38,7 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
         "Thai", "Tibetan", "Tifinagh", "Tirhuta", "Ugaritic", "Vai", "Wancho", "Warang_Citi", "Yezidi", "Yi", "Zanabazar_Square",
     ];
 
+    // csharpier-ignore
     private static readonly string[] Categories =
     [
         "L", "Lu", "Ll", "Lt", "Lm", "Lo", "M", "Mn", "Mc", "Me", "N", "Nd", "Nl", "No", "Z", "Zs", "Zl", "Zp", "C", "Cc", "Cf", "Cs", "Co",
@@ -43,6 +46,7 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
     ];
 
     // In the order of UnicodeCategory.
+    // csharpier-ignore
     private static readonly string[] CategoryNames =
     [
         "Lu", "Ll", "Lt", "Lm", "Lo", "Mn", "Mc", "Me", "Nd", "Nl", "No", "Zs", "Zl", "Zp", "Cc", "Cf", "Cs", "Co", "Pc", "Pd", "Ps", "Pe",
@@ -56,7 +60,10 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
 
     /// <summary>Returns a range of characters. Non-ASCII characters are included only if the range covers all of them.</summary>
     public static PatternClass Range(int first, int last) =>
-        FromPredicate(c => c >= first && c <= last) with { HasOthers = first <= 128 && last >= 0x10FFFF };
+        FromPredicate(c => c >= first && c <= last) with
+        {
+            HasOthers = first <= 128 && last >= 0x10FFFF,
+        };
 
     /// <summary>Like <see cref="Range(int, int)"/>, optionally with every ASCII letter that is another case of a character in it.</summary>
     public static PatternClass Range(int first, int last, bool ignoresCase)
@@ -71,29 +78,32 @@ internal readonly record struct PatternClass(UInt128 Bits, bool HasOthers = fals
     public PatternClass IgnoreCase()
     {
         var bits = Bits;
-        return FromPredicate(
-            c => Contains(bits, char.ToLowerInvariant(c)) || Contains(bits, char.ToUpperInvariant(c))) with { HasOthers = HasOthers };
+        return FromPredicate(c => Contains(bits, char.ToLowerInvariant(c)) || Contains(bits, char.ToUpperInvariant(c))) with
+        {
+            HasOthers = HasOthers,
+        };
     }
 
     /// <summary>Returns the POSIX class with the name between <c>[:</c> and <c>:]</c>, or null.</summary>
-    public static PatternClass? Posix(string name) => name switch
-    {
-        "alnum" => FromPredicate(char.IsAsciiLetterOrDigit),
-        "alpha" => FromPredicate(char.IsAsciiLetter),
-        "ascii" => All,
-        "blank" => FromPredicate(c => c is ' ' or '\t'),
-        "cntrl" => FromPredicate(char.IsControl),
-        "digit" => Digits,
-        "graph" => FromPredicate(c => c is > ' ' and < '\x7f'),
-        "lower" => FromPredicate(char.IsAsciiLetterLower),
-        "print" => FromPredicate(c => c is >= ' ' and < '\x7f'),
-        "punct" => FromPredicate(c => c is > ' ' and < '\x7f' && !char.IsAsciiLetterOrDigit(c)),
-        "space" => Spaces | Range('\v', '\v'),
-        "upper" => FromPredicate(char.IsAsciiLetterUpper),
-        "word" => Words,
-        "xdigit" => FromPredicate(char.IsAsciiHexDigit),
-        _ => null,
-    };
+    public static PatternClass? Posix(string name) =>
+        name switch
+        {
+            "alnum" => FromPredicate(char.IsAsciiLetterOrDigit),
+            "alpha" => FromPredicate(char.IsAsciiLetter),
+            "ascii" => All,
+            "blank" => FromPredicate(c => c is ' ' or '\t'),
+            "cntrl" => FromPredicate(char.IsControl),
+            "digit" => Digits,
+            "graph" => FromPredicate(c => c is > ' ' and < '\x7f'),
+            "lower" => FromPredicate(char.IsAsciiLetterLower),
+            "print" => FromPredicate(c => c is >= ' ' and < '\x7f'),
+            "punct" => FromPredicate(c => c is > ' ' and < '\x7f' && !char.IsAsciiLetterOrDigit(c)),
+            "space" => Spaces | Range('\v', '\v'),
+            "upper" => FromPredicate(char.IsAsciiLetterUpper),
+            "word" => Words,
+            "xdigit" => FromPredicate(char.IsAsciiHexDigit),
+            _ => null,
+        };
 
     /// <summary>Returns the Unicode category or script with this name, or null.</summary>
     public static PatternClass? Unicode(string name, bool ignoresCase)

@@ -5,8 +5,10 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// <summary>Parses RE2/J escape sequences. Stateless.</summary>
 internal static class PatternEscapes
 {
-    private const string OctalDigits = "01234567", HexDigits = "0123456789abcdefABCDEF";
-    private const string ControlLetters = "atnvfr", ControlCharacters = "\a\t\n\v\f\r";
+    private const string OctalDigits = "01234567",
+        HexDigits = "0123456789abcdefABCDEF";
+    private const string ControlLetters = "atnvfr",
+        ControlCharacters = "\a\t\n\v\f\r";
     private const int MaxCodePoint = 0x10FFFF;
 
     /// <summary>Consumes an escape that stands for one code point, starting at its backslash.</summary>
@@ -51,9 +53,10 @@ internal static class PatternEscapes
         return reader.TryTake(@"\P") ? Named(reader, isNegated: true, ignoresCase) : null;
     }
 
-    private static int TakeOctal(PatternReader reader) => reader.TakeAny(OctalDigits, 3) is (['0'] or { Length: > 1 }) and var digits
-        ? Convert.ToInt32(digits.ToString(), 8)
-        : throw new PatternException(PatternErrors.UnknownEscape);
+    private static int TakeOctal(PatternReader reader) =>
+        reader.TakeAny(OctalDigits, 3) is (['0'] or { Length: > 1 }) and var digits
+            ? Convert.ToInt32(digits.ToString(), 8)
+            : throw new PatternException(PatternErrors.UnknownEscape);
 
     private static int TakeHex(PatternReader reader)
     {

@@ -32,9 +32,12 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     }
 
     /// <summary>Whether the topics have changed since the last resolution, and the minimum refresh interval has elapsed.</summary>
-    public bool IsStale(string groupId, long nowMs) => !_last.TryGetValue(groupId, out var last)
-        || (!ReferenceEquals(last.Topics, coordinator.Image.Topics)
-            && Math.Abs(nowMs - last.AtMs) >= ConsumerGroupConfig.MinPatternRefreshMs);
+    public bool IsStale(string groupId, long nowMs) =>
+        !_last.TryGetValue(groupId, out var last)
+        || (
+            !ReferenceEquals(last.Topics, coordinator.Image.Topics)
+            && Math.Abs(nowMs - last.AtMs) >= ConsumerGroupConfig.MinPatternRefreshMs
+        );
 
     /// <summary>Clears all results and abandons running jobs.</summary>
     public void Clear()
@@ -53,7 +56,9 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
 
         var image = coordinator.Image;
         (string Text, TopicPattern Pattern)[] patterns =
-            [.. group.MemberPatterns.Order(StringComparer.Ordinal).Select(text => (text, TopicPattern.Compile(text)))];
+        [
+            .. group.MemberPatterns.Order(StringComparer.Ordinal).Select(text => (text, TopicPattern.Compile(text))),
+        ];
         if (background is null || image.Topics.Count * patterns.Sum(entry => entry.Pattern.Size) <= MaxStepsOnLoop)
         {
             End(groupId, image, Resolve(patterns, image, isAuthorized, coordinator.Loop.NowWallMs));
@@ -61,11 +66,13 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
         }
 
         var nowMs = coordinator.Loop.NowWallMs;
-        background.Post(new ActionTask(() =>
-        {
-            var resolved = Resolve(patterns, image, isAuthorized, nowMs);
-            coordinator.Loop.Post(new ActionTask(() => End(groupId, image, resolved)));
-        }));
+        background.Post(
+            new ActionTask(() =>
+            {
+                var resolved = Resolve(patterns, image, isAuthorized, nowMs);
+                coordinator.Loop.Post(new ActionTask(() => End(groupId, image, resolved)));
+            })
+        );
     }
 
     private void End(string groupId, MetadataImage image, SortedDictionary<string, ResolvedPattern> resolved)
@@ -78,7 +85,11 @@ internal sealed class PatternMatching(GroupCoordinator coordinator, Loop? backgr
     }
 
     private static SortedDictionary<string, ResolvedPattern> Resolve(
-        (string Text, TopicPattern Pattern)[] patterns, MetadataImage image, Func<string, bool>? isAuthorized, long nowMs)
+        (string Text, TopicPattern Pattern)[] patterns,
+        MetadataImage image,
+        Func<string, bool>? isAuthorized,
+        long nowMs
+    )
     {
         var resolved = new SortedDictionary<string, ResolvedPattern>(StringComparer.Ordinal);
         foreach (var (text, pattern) in patterns)
@@ -125,7 +136,10 @@ internal sealed class RecordResolvedPatternsOperation(string groupId, SortedDict
         if (changed)
         {
             GroupEpoch.Bump(
-                group, GroupTopics.Resolve(after, group.Members, stateMachine.Image), new GroupContext(stateMachine, decision, nowMs));
+                group,
+                GroupTopics.Resolve(after, group.Members, stateMachine.Image),
+                new GroupContext(stateMachine, decision, nowMs)
+            );
         }
     }
 }

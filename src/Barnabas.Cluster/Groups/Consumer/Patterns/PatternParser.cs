@@ -15,7 +15,10 @@ internal sealed class PatternParser
 
     private static readonly (string Text, PatternAnchor Anchor)[] Anchors =
     [
-        (@"\A", PatternAnchor.Start), (@"\z", PatternAnchor.End), (@"\b", PatternAnchor.WordEdge), (@"\B", PatternAnchor.NoWordEdge),
+        (@"\A", PatternAnchor.Start),
+        (@"\z", PatternAnchor.End),
+        (@"\b", PatternAnchor.WordEdge),
+        (@"\B", PatternAnchor.NoWordEdge),
     ];
 
     private readonly PatternReader _reader;
@@ -23,7 +26,8 @@ internal sealed class PatternParser
     private bool _ignoresCase;
     private bool _dotAll;
     private bool _multiline;
-    private int _depth, _stackedRepetitions;
+    private int _depth,
+        _stackedRepetitions;
 
     private PatternParser(string expression) => _reader = new PatternReader(expression);
 

@@ -6,14 +6,17 @@ namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 /// </summary>
 internal sealed class PatternProgram
 {
-    private const int Split = -1, Anchor = -2, Accept = -3;
+    private const int Split = -1,
+        Anchor = -2,
+        Accept = -3;
 
     // Each step has a character class index or a step kind, and one or two successors.
     private readonly List<(int Kind, int Next, int Other)> _steps = [];
     private readonly List<PatternClass> _sets = [];
     private readonly Stack<int> _pending = new();
     private readonly int[] _seen;
-    private List<int> _current = [], _next = [];
+    private List<int> _current = [],
+        _next = [];
     private int _round;
 
     /// <summary>Compiles an expression.</summary>

@@ -46,9 +46,11 @@ internal static class PatternUse
             return;
         }
 
-        if (!group.Patterns.TryGetValue(member.Pattern, out var resolved)
+        if (
+            !group.Patterns.TryGetValue(member.Pattern, out var resolved)
             || turn.NowMs - resolved.TimestampMs >= turn.Coordinator.Config.Consumer.PatternRefreshIntervalMs
-            || turn.Coordinator.Patterns.IsStale(group.Id, turn.NowMs))
+            || turn.Coordinator.Patterns.IsStale(group.Id, turn.NowMs)
+        )
         {
             turn.Coordinator.Patterns.Match(group.Id, isAuthorized);
         }

@@ -13,5 +13,10 @@ internal sealed record ResolvedPattern(ImmutableArray<string> Topics, long Versi
         new(MemberRecords.SortNames(value.Topics), value.Version, value.Timestamp);
 
     public ConsumerGroupRegularExpressionValue ToValue() =>
-        new() { Topics = [.. Topics], Version = Version, Timestamp = TimestampMs };
+        new()
+        {
+            Topics = [.. Topics],
+            Version = Version,
+            Timestamp = TimestampMs,
+        };
 }

@@ -22,8 +22,11 @@ internal sealed class ActivePlacement(List<Worker> workers, List<PlacedTask> tas
     // then those of the subtopology of which it has the largest part.
     private IEnumerable<(PlacedTask Task, Worker Worker)> RankClaims()
     {
-        var owned = tasks.SelectMany(task => task.Claims).Where(claim => claim.Kind == ClaimKind.Active)
-            .CountBy(claim => claim.Worker).ToDictionary();
+        var owned = tasks
+            .SelectMany(task => task.Claims)
+            .Where(claim => claim.Kind == ClaimKind.Active)
+            .CountBy(claim => claim.Worker)
+            .ToDictionary();
         var counts = new Dictionary<(Worker, ClaimKind, int), int>();
         var ranked = new List<(PlacedTask Task, Worker Worker, (ClaimKind, int, bool, double, int) Key)>();
         foreach (var task in tasks)

@@ -9,8 +9,9 @@ internal sealed class StandbyPlacement
     // A move can enable another that the same pass has already ruled out. The limit bounds the time on the coordinator's loop.
     private const int MaxPasses = 8;
 
-    private static readonly Comparer<Worker> ByLoad =
-        Comparer<Worker>.Create((a, b) => a.Load != b.Load ? a.Load - b.Load : a.Position - b.Position);
+    private static readonly Comparer<Worker> ByLoad = Comparer<Worker>.Create(
+        (a, b) => a.Load != b.Load ? a.Load - b.Load : a.Position - b.Position
+    );
 
     private readonly List<PlacedTask> _tasks;
     private readonly int _replicas;
@@ -63,8 +64,12 @@ internal sealed class StandbyPlacement
         foreach (var held in standbys.GroupBy(each => each.worker, each => each.task))
         {
             // The second key interleaves the subtopologies, so that a receiver gets a part of each.
-            Enqueue(held.Key, new Stack<PlacedTask>(
-                held.OrderBy(task => (GetClaimRank(task, held.Key), (task.Id.Partition + 0.5) / task.Subtopology.Count))));
+            Enqueue(
+                held.Key,
+                new Stack<PlacedTask>(
+                    held.OrderBy(task => (GetClaimRank(task, held.Key), (task.Id.Partition + 0.5) / task.Subtopology.Count))
+                )
+            );
         }
 
         var hasMoved = false;

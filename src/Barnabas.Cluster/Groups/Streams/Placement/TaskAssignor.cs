@@ -16,14 +16,19 @@ internal static class TaskAssignor
 {
     /// <summary>Returns each member's sorted tasks, in member order. There must be at least one member.</summary>
     public static ImmutableArray<StreamsTask>[] Assign(
-        IReadOnlyList<TaskCandidate> members, IReadOnlyList<SubtopologyTasks> subtopologies, int standbyReplicas)
+        IReadOnlyList<TaskCandidate> members,
+        IReadOnlyList<SubtopologyTasks> subtopologies,
+        int standbyReplicas
+    )
     {
         var processes = members.Index().GroupBy(each => each.Item.ProcessId, each => each.Index).Select(each => each.ToList()).ToList();
 
         // Each process is spread evenly over the positions, so that ties favor no process.
         var workers = processes
             .SelectMany((indexes, process) => indexes.Select((member, i) => (member, process, fraction: (i + 0.5) / indexes.Count)))
-            .OrderBy(each => each.fraction).Select((each, position) => new Worker(each.member, each.process, position)).ToList();
+            .OrderBy(each => each.fraction)
+            .Select((each, position) => new Worker(each.member, each.process, position))
+            .ToList();
         var tasks = subtopologies
             .SelectMany((each, index) => Enumerable.Range(0, each.Count).Select(partition => new PlacedTask(each, index, partition)))
             .ToList();
@@ -49,8 +54,13 @@ internal static class TaskAssignor
         foreach (var worker in workers)
         {
             var member = members[worker.Member];
-            var evidence = member.Offsets.Select(each => (each.Id, Kind: ClaimKind.Offsets, each.Offset)).Concat(member.Previous.Select(
-                each => (each.Id, Kind: each.Role == TaskRole.Active ? ClaimKind.Active : ClaimKind.Standby, Offset: long.MinValue)));
+            var evidence = member
+                .Offsets.Select(each => (each.Id, Kind: ClaimKind.Offsets, each.Offset))
+                .Concat(
+                    member.Previous.Select(each =>
+                        (each.Id, Kind: each.Role == TaskRole.Active ? ClaimKind.Active : ClaimKind.Standby, Offset: long.MinValue)
+                    )
+                );
             foreach (var task in evidence.Where(each => byId.ContainsKey(each.Id)).GroupBy(each => each.Id))
             {
                 byId[task.Key].Claims.Add(new Claim(worker, task.Min(each => each.Kind), task.Max(each => each.Offset)));

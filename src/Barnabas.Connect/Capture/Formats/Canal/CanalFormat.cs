@@ -10,11 +10,12 @@ internal sealed class CanalFormat(Table table, CanalText text, ByteWriter json) 
     private readonly byte[] _database = Encoding.UTF8.GetBytes($",\"database\":{JsonText.Quote(table.Name.Schema)},\"es\":");
     private readonly byte[] _table = Encoding.UTF8.GetBytes($",\"table\":{JsonText.Quote(table.Name.Name)},\"ts\":");
     private readonly byte[][] _typeTexts =
-        [.. table.Columns.Select(column => Encoding.UTF8.GetBytes($"{JsonText.Quote(column.TypeText)},"))];
+    [
+        .. table.Columns.Select(column => Encoding.UTF8.GetBytes($"{JsonText.Quote(column.TypeText)},")),
+    ];
     private readonly byte[] _keyNames = Encoding.UTF8.GetBytes(
-        table.Key.Length == 0
-            ? "null"
-            : $"[{string.Join(',', table.Key.Order().Select(slot => JsonText.Quote(table.Columns[slot].Name)))}]");
+        table.Key.Length == 0 ? "null" : $"[{string.Join(',', table.Key.Order().Select(slot => JsonText.Quote(table.Columns[slot].Name)))}]"
+    );
 
     public void WriteRow(Change change, ChangeKind kind, Field[] fields, in RecordTarget target)
     {
@@ -49,7 +50,12 @@ internal sealed class CanalFormat(Table table, CanalText text, ByteWriter json) 
         }
 
         json.CloseObject();
-        Finish(kind == ChangeKind.Update ? "UPDATE"u8 : kind == ChangeKind.Delete ? "DELETE"u8 : "INSERT"u8, target);
+        Finish(
+            kind == ChangeKind.Update ? "UPDATE"u8
+                : kind == ChangeKind.Delete ? "DELETE"u8
+                : "INSERT"u8,
+            target
+        );
     }
 
     public void WriteStatement(Change change, in RecordTarget target)
@@ -61,16 +67,19 @@ internal sealed class CanalFormat(Table table, CanalText text, ByteWriter json) 
         // Consumers execute the text, and a truncation from PostgreSQL or before a snapshot has none.
         json.WriteJsonString(change.Sql ?? $"TRUNCATE TABLE {QuoteName(table.Name.Schema)}.{QuoteName(table.Name.Name)}");
         json.WriteSpan(",\"sqlType\":null"u8);
-        var type = change.Kind == ChangeKind.Truncate ? "TRUNCATE"u8 : change.Ddl switch
-        {
-            DdlKind.CreateTable => "CREATE"u8,
-            DdlKind.AlterTable => "ALTER"u8,
-            DdlKind.DropTable => "ERASE"u8,
-            DdlKind.RenameTable => "RENAME"u8,
-            DdlKind.CreateIndex => "CINDEX"u8,
-            DdlKind.DropIndex => "DINDEX"u8,
-            _ => "QUERY"u8,
-        };
+        var type =
+            change.Kind == ChangeKind.Truncate
+                ? "TRUNCATE"u8
+                : change.Ddl switch
+                {
+                    DdlKind.CreateTable => "CREATE"u8,
+                    DdlKind.AlterTable => "ALTER"u8,
+                    DdlKind.DropTable => "ERASE"u8,
+                    DdlKind.RenameTable => "RENAME"u8,
+                    DdlKind.CreateIndex => "CINDEX"u8,
+                    DdlKind.DropIndex => "DINDEX"u8,
+                    _ => "QUERY"u8,
+                };
         Finish(type, target);
     }
 
@@ -102,8 +111,11 @@ internal sealed class CanalFormat(Table table, CanalText text, ByteWriter json) 
         json.WriteSpan("[{"u8);
         foreach (var field in fields)
         {
-            if (change.Before is { } before && before.GetKind(field.Slot) != ValueKind.Absent
-                && !before.ValueEquals(field.Slot, change.After!, field.Slot))
+            if (
+                change.Before is { } before
+                && before.GetKind(field.Slot) != ValueKind.Absent
+                && !before.ValueEquals(field.Slot, change.After!, field.Slot)
+            )
             {
                 WriteValue(field, before);
             }

@@ -106,7 +106,10 @@ internal sealed class CanalText(TimeZoneInfo zone)
     private CivilTime ToZone(CivilTime utc)
     {
         // The calendar repeats every 400 years, so a year that DateTime lacks is converted as an equivalent year that it has.
-        var shift = utc.Year < 400 ? (799 - utc.Year) / 400 * 400 : utc.Year >= 9600 ? (9200 - utc.Year) / 400 * 400 : 0;
+        var shift =
+            utc.Year < 400 ? (799 - utc.Year) / 400 * 400
+            : utc.Year >= 9600 ? (9200 - utc.Year) / 400 * 400
+            : 0;
         var microseconds = (long)(utc with { Year = utc.Year + shift }).UnixMicroseconds;
         var offset = zone.GetUtcOffset(DateTime.UnixEpoch.AddTicks(microseconds * TimeSpan.TicksPerMicrosecond));
         var local = CivilTime.FromUnixMicroseconds(microseconds + offset.Ticks / TimeSpan.TicksPerMicrosecond);

@@ -39,14 +39,16 @@ internal sealed class DebeziumFormat(CaptureSettings settings, TableName table, 
         json.WriteSpan(",\"source\":"u8);
         _source.Write(json, change);
         json.WriteSpan(",\"transaction\":null,\"op\":\""u8);
-        json.WriteAscii(kind switch
-        {
-            ChangeKind.Read => 'r',
-            ChangeKind.Insert => 'c',
-            ChangeKind.Update => 'u',
-            ChangeKind.Delete => 'd',
-            _ => 't',
-        });
+        json.WriteAscii(
+            kind switch
+            {
+                ChangeKind.Read => 'r',
+                ChangeKind.Insert => 'c',
+                ChangeKind.Update => 'u',
+                ChangeKind.Delete => 'd',
+                _ => 't',
+            }
+        );
         json.WriteSpan("\",\"ts_ms\":"u8);
         json.WriteNumber(target.Output.NowUs / 1000);
         SourceBlock.WriteFineTimes(json, target.Output.NowUs);

@@ -96,13 +96,16 @@ internal sealed class DebeziumValues(DecimalHandling decimals, bool isPostgreSql
         }
     }
 
-    private static void WriteInfinity(ByteWriter json, ColumnType type, bool isPositive) => json.WriteSpan(type switch
-    {
-        ColumnType.Timestamp => isPositive ? "\"infinity\""u8 : "\"-infinity\""u8,
-        ColumnType.DateTime => isPositive ? "9223372036825200000"u8 : "-9223372036832400000"u8,
-        ColumnType.Date => isPositive ? "2147483647"u8 : "-2147483648"u8,
-        _ => isPositive ? "9223372036854775807"u8 : "-9223372036854775808"u8,
-    });
+    private static void WriteInfinity(ByteWriter json, ColumnType type, bool isPositive) =>
+        json.WriteSpan(
+            type switch
+            {
+                ColumnType.Timestamp => isPositive ? "\"infinity\""u8 : "\"-infinity\""u8,
+                ColumnType.DateTime => isPositive ? "9223372036825200000"u8 : "-9223372036832400000"u8,
+                ColumnType.Date => isPositive ? "2147483647"u8 : "-2147483648"u8,
+                _ => isPositive ? "9223372036854775807"u8 : "-9223372036854775808"u8,
+            }
+        );
 
     private static void WriteUnavailable(ByteWriter json, Column column)
     {
@@ -141,9 +144,10 @@ internal sealed class DebeziumValues(DecimalHandling decimals, bool isPostgreSql
         json.WriteNumberOrNull(BinaryPrimitives.TryReadUInt32LittleEndian(value, out var srid) && srid != 0 ? srid : null);
         json.WriteAscii('}');
 
-        static double ReadCoordinate(ReadOnlySpan<byte> point, int offset) => point[0] == 0
-            ? BinaryPrimitives.ReadDoubleBigEndian(point[offset..])
-            : BinaryPrimitives.ReadDoubleLittleEndian(point[offset..]);
+        static double ReadCoordinate(ReadOnlySpan<byte> point, int offset) =>
+            point[0] == 0
+                ? BinaryPrimitives.ReadDoubleBigEndian(point[offset..])
+                : BinaryPrimitives.ReadDoubleLittleEndian(point[offset..]);
     }
 
     private void WriteInteger(ByteWriter json, Column column, long value)

@@ -9,8 +9,10 @@ namespace Barnabas.Connect.Capture.Formats.Debezium;
 /// <summary>Writes the <c>source</c> block of one table's records, with the fields in Debezium's order. Immutable.</summary>
 internal sealed class SourceBlock
 {
-    private static readonly string Version =
-        typeof(SourceBlock).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0";
+    private static readonly string Version = typeof(SourceBlock)
+        .Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()
+        ?.InformationalVersion
+        ?? "0";
 
     private readonly bool _isPostgreSql;
     private readonly byte[] _start;
@@ -23,11 +25,12 @@ internal sealed class SourceBlock
         var connector = settings.Source.Kind.ToString().ToLowerInvariant();
         var name = table.Name.Length == 0 ? "null" : JsonText.Quote(table.Name);
         _start = Encoding.UTF8.GetBytes(
-            $"{{\"version\":\"{Version}\",\"connector\":\"{connector}\",\"name\":{JsonText.Quote(settings.Name)},\"ts_ms\":");
+            $"{{\"version\":\"{Version}\",\"connector\":\"{connector}\",\"name\":{JsonText.Quote(settings.Name)},\"ts_ms\":"
+        );
         _database = Encoding.UTF8.GetBytes($",\"db\":{JsonText.Quote(settings.Source.Database ?? table.Schema)},\"sequence\":");
-        _table = Encoding.UTF8.GetBytes(_isPostgreSql
-            ? $",\"schema\":{JsonText.Quote(table.Schema)},\"table\":{name},\"txId\":"
-            : $",\"table\":{name},\"server_id\":");
+        _table = Encoding.UTF8.GetBytes(
+            _isPostgreSql ? $",\"schema\":{JsonText.Quote(table.Schema)},\"table\":{name},\"txId\":" : $",\"table\":{name},\"server_id\":"
+        );
     }
 
     /// <summary>Writes the properties <c>ts_us</c> and <c>ts_ns</c>, each after a comma.</summary>

@@ -65,8 +65,17 @@ internal sealed class BinlogColumn
 
             // The length of a compressed column includes its header byte.
             FieldType.CompressedVarChar => (text, $"{(isBinary ? "varbinary" : "varchar")}({(Length - 1) / CharacterSet!.MaxBytes})", 0),
-            FieldType.Blob or FieldType.CompressedBlob =>
-                (text, Length switch { 1 => "tiny", 3 => "medium", 4 => "long", _ => "" } + (isBinary ? "blob" : "text"), 0),
+            FieldType.Blob or FieldType.CompressedBlob => (
+                text,
+                Length switch
+                {
+                    1 => "tiny",
+                    3 => "medium",
+                    4 => "long",
+                    _ => "",
+                } + (isBinary ? "blob" : "text"),
+                0
+            ),
             FieldType.Enum => (ColumnType.Enum, $"enum({JoinLabels()})", 0),
             FieldType.Set => (ColumnType.Set, $"set({JoinLabels()})", 0),
             FieldType.Json => (ColumnType.Json, "json", 0),
@@ -76,22 +85,27 @@ internal sealed class BinlogColumn
         var isUnsigned = IsUnsigned && Type != FieldType.Year;
         return new Column(Name, type)
         {
-            TypeText = isUnsigned ? $"{typeText} unsigned" : typeText, IsUnsigned = isUnsigned, IsNullable = IsNullable, Length = length,
-            Scale = Scale, Labels = Labels,
+            TypeText = isUnsigned ? $"{typeText} unsigned" : typeText,
+            IsUnsigned = isUnsigned,
+            IsNullable = IsNullable,
+            Length = length,
+            Scale = Scale,
+            Labels = Labels,
         };
     }
 
     private string JoinLabels() => string.Join(',', Labels.Select(label => $"'{label.Replace("'", "''", StringComparison.Ordinal)}'"));
 
-    private string GetGeometryName() => GeometryType switch
-    {
-        1 => "point",
-        2 => "linestring",
-        3 => "polygon",
-        4 => "multipoint",
-        5 => "multilinestring",
-        6 => "multipolygon",
-        7 => "geometrycollection",
-        _ => "geometry",
-    };
+    private string GetGeometryName() =>
+        GeometryType switch
+        {
+            1 => "point",
+            2 => "linestring",
+            3 => "polygon",
+            4 => "multipoint",
+            5 => "multilinestring",
+            6 => "multipolygon",
+            7 => "geometrycollection",
+            _ => "geometry",
+        };
 }

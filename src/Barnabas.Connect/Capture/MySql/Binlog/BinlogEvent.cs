@@ -23,7 +23,10 @@ internal enum BinlogEventKind : byte
 /// <summary>One event of the binlog. It borrows its bytes from the stream or the spool that returned it.</summary>
 internal readonly struct BinlogEvent
 {
-    public const int HeaderBytes = 19, SizeOffset = 9, EndOffset = 13, FlagsOffset = 17;
+    public const int HeaderBytes = 19,
+        SizeOffset = 9,
+        EndOffset = 13,
+        FlagsOffset = 17;
 
     /// <summary>Wraps the header and body of an event, without its checksum.</summary>
     /// <exception cref="BinlogException">The header is incomplete.</exception>
@@ -56,17 +59,19 @@ internal readonly struct BinlogEvent
 
     public ReadOnlySpan<byte> Body => Bytes.Span[HeaderBytes..];
 
-    public BinlogEventKind Kind => Type switch
-    {
-        (>= EventType.WriteRowsV1 and <= EventType.DeleteRowsV1) or (>= EventType.WriteRows and <= EventType.DeleteRows)
-            or EventType.PartialUpdateRows or (>= EventType.CompressedWriteRowsV1 and <= EventType.CompressedDeleteRows) =>
-            BinlogEventKind.Rows,
-        EventType.TableMap => BinlogEventKind.TableMap,
-        EventType.Gtid or EventType.AnonymousGtid or EventType.TaggedGtid or EventType.MariaDbGtid => BinlogEventKind.Gtid,
-        EventType.Query or EventType.CompressedQuery or EventType.ExecuteLoadQuery => BinlogEventKind.Query,
-        EventType.Xid => BinlogEventKind.Xid,
-        EventType.XaPrepare => BinlogEventKind.XaPrepare,
-        EventType.Heartbeat or EventType.HeartbeatV2 => BinlogEventKind.Heartbeat,
-        _ => BinlogEventKind.Other,
-    };
+    public BinlogEventKind Kind =>
+        Type switch
+        {
+            (>= EventType.WriteRowsV1 and <= EventType.DeleteRowsV1)
+            or (>= EventType.WriteRows and <= EventType.DeleteRows)
+            or EventType.PartialUpdateRows
+            or (>= EventType.CompressedWriteRowsV1 and <= EventType.CompressedDeleteRows) => BinlogEventKind.Rows,
+            EventType.TableMap => BinlogEventKind.TableMap,
+            EventType.Gtid or EventType.AnonymousGtid or EventType.TaggedGtid or EventType.MariaDbGtid => BinlogEventKind.Gtid,
+            EventType.Query or EventType.CompressedQuery or EventType.ExecuteLoadQuery => BinlogEventKind.Query,
+            EventType.Xid => BinlogEventKind.Xid,
+            EventType.XaPrepare => BinlogEventKind.XaPrepare,
+            EventType.Heartbeat or EventType.HeartbeatV2 => BinlogEventKind.Heartbeat,
+            _ => BinlogEventKind.Other,
+        };
 }

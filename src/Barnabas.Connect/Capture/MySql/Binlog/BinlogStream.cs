@@ -9,7 +9,11 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// </summary>
 internal sealed class BinlogStream : IDisposable
 {
-    private const byte DumpCommand = 0x12, DumpGtidCommand = 0x1E, FirstEventOffset = 4, NonBlockingFlag = 1, EndOfFile = 0xFE;
+    private const byte DumpCommand = 0x12,
+        DumpGtidCommand = 0x1E,
+        FirstEventOffset = 4,
+        NonBlockingFlag = 1,
+        EndOfFile = 0xFE;
     private const int MissedHeartbeats = 3;
 
     private readonly MySqlSession _session;
@@ -86,7 +90,8 @@ internal sealed class BinlogStream : IDisposable
         // The default write timeout of one minute would end the stream whenever the brokers are unavailable for that long.
         session.Execute(
             $"SET @master_binlog_checksum='{checksum}', @source_binlog_checksum='{checksum}', @master_heartbeat_period={nanoseconds}, "
-            + $"@source_heartbeat_period={nanoseconds}, SESSION net_write_timeout=3600");
+                + $"@source_heartbeat_period={nanoseconds}, SESSION net_write_timeout=3600"
+        );
         Span<byte> id = stackalloc byte[4];
         BinaryPrimitives.WriteUInt32LittleEndian(id, serverId);
         if (session.IsMariaDb)

@@ -11,14 +11,16 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// </summary>
 internal sealed class CharacterSet
 {
-    private const int Utf8CodePage = 65001, EucJpCodePage = 20932;
+    private const int Utf8CodePage = 65001,
+        EucJpCodePage = 20932;
 
     private static readonly ConcurrentDictionary<string, CharacterSet> Known = new(StringComparer.Ordinal);
 
     private readonly Encoding? _encoding;
     private readonly int _codePage;
     private readonly bool _extendsAscii;
-    private readonly string _from, _to;
+    private readonly string _from,
+        _to;
     private readonly SearchValues<char> _corrected;
 
     private CharacterSet(string name, string description)
@@ -76,42 +78,43 @@ internal sealed class CharacterSet
         ArrayPool<char>.Shared.Return(buffer);
     }
 
-    private static (int CodePage, int MaxBytes) GetCodePage(string name) => name switch
-    {
-        "utf8mb4" => (Utf8CodePage, 4),
-        "utf8mb3" or "utf8" => (Utf8CodePage, 3),
-        "binary" => (Utf8CodePage, 1),
-        "ucs2" => (1201, 2),
-        "utf16" => (1201, 4),
-        "utf16le" => (1200, 4),
-        "utf32" => (12001, 4),
-        "ascii" => (20127, 1),
-        "latin1" => (1252, 1),
-        "latin2" => (28592, 1),
-        "latin5" => (28599, 1),
-        "latin7" => (28603, 1),
-        "greek" => (28597, 1),
-        "hebrew" => (28598, 1),
-        "tis620" => (874, 1),
-        "koi8r" => (20866, 1),
-        "koi8u" => (21866, 1),
-        "macroman" => (10000, 1),
-        "macce" => (10029, 1),
-        "cp850" => (850, 1),
-        "cp852" => (852, 1),
-        "cp866" => (866, 1),
-        "cp1250" => (1250, 1),
-        "cp1251" => (1251, 1),
-        "cp1256" => (1256, 1),
-        "cp1257" => (1257, 1),
-        "gbk" or "gb2312" => (936, 2),
-        "gb18030" => (54936, 4),
-        "big5" => (950, 2),
-        "sjis" or "cp932" => (932, 2),
-        "euckr" => (949, 2),
-        "ujis" or "eucjpms" => (EucJpCodePage, 3),
-        _ => (0, 1),
-    };
+    private static (int CodePage, int MaxBytes) GetCodePage(string name) =>
+        name switch
+        {
+            "utf8mb4" => (Utf8CodePage, 4),
+            "utf8mb3" or "utf8" => (Utf8CodePage, 3),
+            "binary" => (Utf8CodePage, 1),
+            "ucs2" => (1201, 2),
+            "utf16" => (1201, 4),
+            "utf16le" => (1200, 4),
+            "utf32" => (12001, 4),
+            "ascii" => (20127, 1),
+            "latin1" => (1252, 1),
+            "latin2" => (28592, 1),
+            "latin5" => (28599, 1),
+            "latin7" => (28603, 1),
+            "greek" => (28597, 1),
+            "hebrew" => (28598, 1),
+            "tis620" => (874, 1),
+            "koi8r" => (20866, 1),
+            "koi8u" => (21866, 1),
+            "macroman" => (10000, 1),
+            "macce" => (10029, 1),
+            "cp850" => (850, 1),
+            "cp852" => (852, 1),
+            "cp866" => (866, 1),
+            "cp1250" => (1250, 1),
+            "cp1251" => (1251, 1),
+            "cp1256" => (1256, 1),
+            "cp1257" => (1257, 1),
+            "gbk" or "gb2312" => (936, 2),
+            "gb18030" => (54936, 4),
+            "big5" => (950, 2),
+            "sjis" or "cp932" => (932, 2),
+            "euckr" => (949, 2),
+            "ujis" or "eucjpms" => (EucJpCodePage, 3),
+            _ => (0, 1),
+        };
 
     private int Decode(ReadOnlySpan<byte> text, Span<char> output)
     {
@@ -130,7 +133,14 @@ internal sealed class CharacterSet
         var length = 0;
         while (!text.IsEmpty)
         {
-            var code = text[..Math.Min(text[0] < 0x80 ? 1 : text[0] == 0x8F ? 3 : 2, text.Length)];
+            var code = text[
+                ..Math.Min(
+                    text[0] < 0x80 ? 1
+                        : text[0] == 0x8F ? 3
+                        : 2,
+                    text.Length
+                )
+            ];
             text = text[code.Length..];
             if (CodePageCorrections.GetEucJpExtension(code) is { } extension)
             {

@@ -12,8 +12,11 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// <param name="hasChecksums">Whether the events before the first format description end with a CRC-32.</param>
 internal sealed class EventFramer(bool hasChecksums) : IDisposable
 {
-    private const int ChecksumBytes = 4, BinlogVersion = 4, MaxFileNameBytes = 512;
-    private const byte InUseFlag = 0x01, ArtificialFlag = 0x20;
+    private const int ChecksumBytes = 4,
+        BinlogVersion = 4,
+        MaxFileNameBytes = 512;
+    private const byte InUseFlag = 0x01,
+        ArtificialFlag = 0x20;
 
     private bool _hasChecksums = hasChecksums;
     private long _end;
@@ -38,9 +41,10 @@ internal sealed class EventFramer(bool hasChecksums) : IDisposable
                 case EventType.Rotate:
                     var fields = new FieldReader(next.Body);
                     _end = (long)(fields.ReadUInt64() & long.MaxValue);
-                    File = fields.Remaining.Length <= MaxFileNameBytes
-                        ? Encoding.UTF8.GetString(fields.Remaining)
-                        : throw new InvalidDataException($"the file name has {fields.Remaining.Length} bytes");
+                    File =
+                        fields.Remaining.Length <= MaxFileNameBytes
+                            ? Encoding.UTF8.GetString(fields.Remaining)
+                            : throw new InvalidDataException($"the file name has {fields.Remaining.Length} bytes");
                     return next;
                 case EventType.TransactionPayload:
                     (_payload ??= new TransactionPayload()).Open(next.Bytes[BinlogEvent.HeaderBytes..]);
@@ -122,18 +126,22 @@ internal sealed class EventFramer(bool hasChecksums) : IDisposable
             return next.Bytes;
         }
 
-        return bytes.Length >= BinlogEvent.HeaderBytes + ChecksumBytes
+        return
+            bytes.Length >= BinlogEvent.HeaderBytes + ChecksumBytes
             && Crc32.HashToUInt32(bytes[..^ChecksumBytes]) == BinaryPrimitives.ReadUInt32LittleEndian(bytes[^ChecksumBytes..])
-                ? next.Bytes[..^ChecksumBytes]
-                : throw new InvalidDataException("its CRC-32 does not match");
+            ? next.Bytes[..^ChecksumBytes]
+            : throw new InvalidDataException("its CRC-32 does not match");
     }
 
     private BinlogEvent Locate(ReadOnlyMemory<byte> bytes, int size)
     {
         var next = new BinlogEvent(bytes, _end, _end);
         var end = BinaryPrimitives.ReadUInt32LittleEndian(bytes.Span[BinlogEvent.EndOffset..]);
-        if (next.Kind == BinlogEventKind.Heartbeat || (bytes.Span[BinlogEvent.FlagsOffset] & ArtificialFlag) != 0
-            || (end == 0 && next.Type is EventType.FormatDescription or EventType.Rotate))
+        if (
+            next.Kind == BinlogEventKind.Heartbeat
+            || (bytes.Span[BinlogEvent.FlagsOffset] & ArtificialFlag) != 0
+            || (end == 0 && next.Type is EventType.FormatDescription or EventType.Rotate)
+        )
         {
             return next;
         }

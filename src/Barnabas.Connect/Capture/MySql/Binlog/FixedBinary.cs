@@ -7,7 +7,9 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// <summary>Restores the values that the binlog stores as BINARY(n) without trailing zeros. Stateless.</summary>
 internal static class FixedBinary
 {
-    private const int UuidBytes = 36, MaxAddressBytes = 45, Groups = 8;
+    private const int UuidBytes = 36,
+        MaxAddressBytes = 45,
+        Groups = 8;
 
     /// <summary>Sets a slot to the padded bytes, or to the text that MariaDB prints for a UUID, INET4 or INET6.</summary>
     public static void Set(Row row, int slot, StringForm form, ReadOnlySpan<byte> stored, int length)

@@ -19,10 +19,11 @@ internal readonly record struct Gtid
     /// <summary>The sequence number within the source and tag, or within the domain.</summary>
     public ulong Number { get; }
 
-    public override string ToString() => Tag switch
-    {
-        null => $"{Domain}-{ServerId}-{Number}",
-        "" => $"{Source}:{Number}",
-        _ => $"{Source}:{Tag}:{Number}",
-    };
+    public override string ToString() =>
+        Tag switch
+        {
+            null => $"{Domain}-{ServerId}-{Number}",
+            "" => $"{Source}:{Number}",
+            _ => $"{Source}:{Tag}:{Number}",
+        };
 }

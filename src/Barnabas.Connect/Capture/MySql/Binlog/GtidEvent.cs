@@ -52,13 +52,20 @@ internal readonly record struct GtidEvent
 
     private static GtidEvent ReadMariaDb(ref FieldReader fields, uint serverId)
     {
-        const int Standalone = 1, HasCommitId = 2, PreparedXa = 64, CompletedXa = 128, StartAlter = 2, RollbackAlter = 8;
+        const int Standalone = 1,
+            HasCommitId = 2,
+            PreparedXa = 64,
+            CompletedXa = 128,
+            StartAlter = 2,
+            RollbackAlter = 8;
         var (number, domain, flags) = (fields.ReadUInt64(), fields.ReadUInt32(), fields.ReadByte());
         fields.ReadBytes((flags & HasCommitId) != 0 ? 8 : 0);
         return new GtidEvent
         {
-            Gtid = new Gtid(domain, serverId, number), IsStandalone = (flags & Standalone) != 0,
-            IsXaPrepare = (flags & PreparedXa) != 0, IsXaCompletion = (flags & CompletedXa) != 0,
+            Gtid = new Gtid(domain, serverId, number),
+            IsStandalone = (flags & Standalone) != 0,
+            IsXaPrepare = (flags & PreparedXa) != 0,
+            IsXaCompletion = (flags & CompletedXa) != 0,
             Xa = (flags & (PreparedXa | CompletedXa)) != 0 ? XaId.Read(ref fields, lengthBytes: 1) : null,
             IsUncommittedAlter = !fields.IsEmpty && (fields.ReadByte() & (StartAlter | RollbackAlter)) != 0,
         };
@@ -66,7 +73,8 @@ internal readonly record struct GtidEvent
 
     private static GtidEvent ReadMySql(ref FieldReader fields, bool isAnonymous)
     {
-        const int LogicalClockBytes = 17, TimeBytes = 7;
+        const int LogicalClockBytes = 17,
+            TimeBytes = 7;
         const ulong HasOriginalTime = 1UL << 55;
         fields.ReadByte();
         var (source, number, time) = (new Guid(fields.ReadBytes(16), bigEndian: true), fields.ReadUInt64(), 0UL);
@@ -79,14 +87,20 @@ internal readonly record struct GtidEvent
 
         return new GtidEvent
         {
-            Gtid = new Gtid(source, "", isAnonymous ? 0 : Validate(number)), IsAnonymous = isAnonymous, CommitMicros = (long)time,
+            Gtid = new Gtid(source, "", isAnonymous ? 0 : Validate(number)),
+            IsAnonymous = isAnonymous,
+            CommitMicros = (long)time,
         };
     }
 
     /// <summary>Reads MySQL's serialization format: a version, a size, the last mandatory field, then numbered fields in order.</summary>
     private static GtidEvent ReadTagged(ref FieldReader fields)
     {
-        const ulong SourceField = 1, NumberField = 2, TagField = 3, ImmediateTimeField = 6, OriginalTimeField = 7;
+        const ulong SourceField = 1,
+            NumberField = 2,
+            TagField = 3,
+            ImmediateTimeField = 6,
+            OriginalTimeField = 7;
         for (var i = 0; i < 3; i++)
         {
             ReadVariable(ref fields);

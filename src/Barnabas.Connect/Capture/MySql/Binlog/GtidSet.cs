@@ -14,9 +14,11 @@ internal abstract class GtidSet
         {
             if (!set.TryAddEntry(entry))
             {
-                throw new FormatException(isMariaDb
-                    ? $"'{entry}' is not a MariaDB GTID; write one DOMAIN-SERVER-NUMBER for each domain, such as 0-1-29"
-                    : $"'{entry}' is not a MySQL GTID set; write UUID:FIRST-LAST, such as 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-29");
+                throw new FormatException(
+                    isMariaDb
+                        ? $"'{entry}' is not a MariaDB GTID; write one DOMAIN-SERVER-NUMBER for each domain, such as 0-1-29"
+                        : $"'{entry}' is not a MySQL GTID set; write UUID:FIRST-LAST, such as 3e11fa47-71ca-11e1-9e33-c80aa9429562:1-29"
+                );
             }
         }
 

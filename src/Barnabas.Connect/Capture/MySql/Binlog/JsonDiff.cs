@@ -38,7 +38,13 @@ internal static class JsonDiff
     }
 
     private static JsonValue Edit(
-        JsonValue target, ReadOnlySpan<byte> path, Operation operation, JsonValue value, int depth, ref int budget)
+        JsonValue target,
+        ReadOnlySpan<byte> path,
+        Operation operation,
+        JsonValue value,
+        int depth,
+        ref int budget
+    )
     {
         if (path.IsEmpty && operation == Operation.Replace)
         {
@@ -83,19 +89,32 @@ internal static class JsonDiff
             members[index] = members[index] with { Value = Edit(members[index].Value, path, operation, value, depth + 1, ref budget) };
         }
 
-        return target with { Edited = members };
+        return target with
+        {
+            Edited = members,
+        };
     }
 
-    private static List<JsonMember> Expand(JsonValue container, ref int budget) => container.Edited
-        ?? ((budget -= container.Count) >= 0
-            ? [.. Enumerable.Range(0, container.Count).Select(container.GetMember)]
-            : throw new InvalidDataException("a JSON document has more members than fit its size"));
+    private static List<JsonMember> Expand(JsonValue container, ref int budget) =>
+        container.Edited
+        ?? (
+            (budget -= container.Count) >= 0
+                ? [.. Enumerable.Range(0, container.Count).Select(container.GetMember)]
+                : throw new InvalidDataException("a JSON document has more members than fit its size")
+        );
 
     /// <summary>Returns the index at which a key is or belongs. The server sorts keys by length, then by bytes.</summary>
     private static int FindKey(List<JsonMember> members, byte[] key)
     {
-        var index = members.BinarySearch(new JsonMember(key, default), Comparer<JsonMember>.Create(static (left, right) =>
-            left.Key.Length != right.Key.Length ? left.Key.Length - right.Key.Length : left.Key.Span.SequenceCompareTo(right.Key.Span)));
+        var index = members.BinarySearch(
+            new JsonMember(key, default),
+            Comparer<JsonMember>.Create(
+                static (left, right) =>
+                    left.Key.Length != right.Key.Length
+                        ? left.Key.Length - right.Key.Length
+                        : left.Key.Span.SequenceCompareTo(right.Key.Span)
+            )
+        );
         return index < 0 ? ~index : index;
     }
 

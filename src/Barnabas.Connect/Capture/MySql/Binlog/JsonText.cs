@@ -14,10 +14,15 @@ internal static class JsonText
     /// <summary>The server allows 100 levels.</summary>
     public const int MaxDepth = 128;
 
-    private const int MaxExpansion = 8, MaxScalarBytes = 128, Base64LineBytes = 57;
+    private const int MaxExpansion = 8,
+        MaxScalarBytes = 128,
+        Base64LineBytes = 57;
 
-    private static readonly SearchValues<byte> Escaped =
-        SearchValues.Create([(byte)'"', (byte)'\\', .. Enumerable.Range(0, 0x20).Select(control => (byte)control)]);
+    private static readonly SearchValues<byte> Escaped = SearchValues.Create([
+        (byte)'"',
+        (byte)'\\',
+        .. Enumerable.Range(0, 0x20).Select(control => (byte)control),
+    ]);
 
     /// <summary>Appends the text of a document whose binary form has <paramref name="binaryBytes"/> bytes.</summary>
     /// <exception cref="InvalidDataException">The document is invalid, too deep, or expands more than any valid document.</exception>
@@ -62,21 +67,33 @@ internal static class JsonText
         switch (type)
         {
             case JsonType.Literal:
-                output.WriteSpan(fields.ReadByte() switch
-                {
-                    0 => "null"u8,
-                    1 => "true"u8,
-                    2 => "false"u8,
-                    var other => throw new InvalidDataException($"the JSON literal {other} is unknown"),
-                });
+                output.WriteSpan(
+                    fields.ReadByte() switch
+                    {
+                        0 => "null"u8,
+                        1 => "true"u8,
+                        2 => "false"u8,
+                        var other => throw new InvalidDataException($"the JSON literal {other} is unknown"),
+                    }
+                );
                 break;
             case JsonType.Int16 or JsonType.Int32 or JsonType.Int64:
                 WriteNumber(
                     type == JsonType.Int16 ? (short)fields.ReadUInt16()
-                    : type == JsonType.Int32 ? (int)fields.ReadUInt32() : (long)fields.ReadUInt64(), output);
+                        : type == JsonType.Int32 ? (int)fields.ReadUInt32()
+                        : (long)fields.ReadUInt64(),
+                    output
+                );
                 break;
             case JsonType.UInt16 or JsonType.UInt32 or JsonType.UInt64:
-                WriteNumber(fields.ReadUnsigned(type == JsonType.UInt16 ? 2 : type == JsonType.UInt32 ? 4 : 8), output);
+                WriteNumber(
+                    fields.ReadUnsigned(
+                        type == JsonType.UInt16 ? 2
+                        : type == JsonType.UInt32 ? 4
+                        : 8
+                    ),
+                    output
+                );
                 break;
             case JsonType.Double:
                 WriteDouble(BitConverter.UInt64BitsToDouble(fields.ReadUInt64()), output);
@@ -130,7 +147,8 @@ internal static class JsonText
         var exponent = text[..length].IndexOf((byte)'E');
         var mantissa = text[..(exponent < 0 ? length : exponent)];
         var point = mantissa.IndexOf((byte)'.');
-        var places = (point < 0 ? mantissa.Length : point)
+        var places =
+            (point < 0 ? mantissa.Length : point)
             + (exponent < 0 ? 0 : int.Parse(text[(exponent + 1)..length], CultureInfo.InvariantCulture));
         if (point >= 0)
         {
@@ -190,9 +208,11 @@ internal static class JsonText
         if (type == FieldType.Decimal)
         {
             var (precision, scale) = (fields.ReadByte(), fields.ReadByte());
-            output.Advance(precision is > 0 and <= PackedDecimal.MaxPrecision && scale <= precision
-                ? PackedDecimal.Read(ref fields, precision, scale, output.GetSpan(PackedDecimal.MaxTextBytes))
-                : throw new InvalidDataException($"a JSON decimal has precision {precision} and scale {scale}"));
+            output.Advance(
+                precision is > 0 and <= PackedDecimal.MaxPrecision && scale <= precision
+                    ? PackedDecimal.Read(ref fields, precision, scale, output.GetSpan(PackedDecimal.MaxTextBytes))
+                    : throw new InvalidDataException($"a JSON decimal has precision {precision} and scale {scale}")
+            );
             return;
         }
 
@@ -225,8 +245,10 @@ internal static class JsonText
         var (seconds, fraction) = Math.DivRem(Math.Abs(microseconds), 1_000_000);
         output.WriteSpan(microseconds < 0 ? "-"u8 : []);
         Utf8.TryWrite(
-            output.GetSpan(MaxScalarBytes), $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}.{fraction:000000}",
-            out var length);
+            output.GetSpan(MaxScalarBytes),
+            $"{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}.{fraction:000000}",
+            out var length
+        );
         output.Advance(length);
     }
 

@@ -40,9 +40,13 @@ internal readonly record struct JsonValue(JsonType Type, ReadOnlyMemory<byte> Da
     public bool IsArray => Type is JsonType.SmallArray or JsonType.LargeArray;
 
     /// <summary>The number of members of a container.</summary>
-    public int Count => Edited?.Count ?? (ReadNumber(0, OffsetBytes) is var count && count <= Data.Length / 3
-        ? (int)count
-        : throw new InvalidDataException($"a JSON container of {Data.Length} bytes declares {count} members"));
+    public int Count =>
+        Edited?.Count
+        ?? (
+            ReadNumber(0, OffsetBytes) is var count && count <= Data.Length / 3
+                ? (int)count
+                : throw new InvalidDataException($"a JSON container of {Data.Length} bytes declares {count} members")
+        );
 
     private int OffsetBytes => Type is JsonType.LargeObject or JsonType.LargeArray ? 4 : 2;
 
@@ -57,19 +61,21 @@ internal readonly record struct JsonValue(JsonType Type, ReadOnlyMemory<byte> Da
             return Edited[index];
         }
 
-        long width = OffsetBytes, keyEntry = (2 * width) + (index * (width + 2));
+        long width = OffsetBytes,
+            keyEntry = (2 * width) + (index * (width + 2));
         var key = IsObject ? Slice(ReadNumber(keyEntry, OffsetBytes), ReadNumber(keyEntry + width, 2)) : default;
         var entry = (2 * width) + (IsObject ? Count * (width + 2) : 0) + (index * (width + 1));
         var type = (JsonType)ReadNumber(entry, 1);
-        var isInline = type is JsonType.Literal or JsonType.Int16 or JsonType.UInt16
-            || (width == 4 && type is JsonType.Int32 or JsonType.UInt32);
+        var isInline =
+            type is JsonType.Literal or JsonType.Int16 or JsonType.UInt16 || (width == 4 && type is JsonType.Int32 or JsonType.UInt32);
         var start = isInline ? entry + 1 : ReadNumber(entry + 1, OffsetBytes);
         return new JsonMember(key, new JsonValue(type, Slice(start, Data.Length - start)));
     }
 
     private long ReadNumber(long offset, int bytes) => (long)new FieldReader(Slice(offset, bytes).Span).ReadUnsigned(bytes);
 
-    private ReadOnlyMemory<byte> Slice(long offset, long length) => length >= 0 && offset + length <= Data.Length
-        ? Data.Slice((int)offset, (int)length)
-        : throw new InvalidDataException($"a JSON container of {Data.Length} bytes refers to offset {offset}");
+    private ReadOnlyMemory<byte> Slice(long offset, long length) =>
+        length >= 0 && offset + length <= Data.Length
+            ? Data.Slice((int)offset, (int)length)
+            : throw new InvalidDataException($"a JSON container of {Data.Length} bytes refers to offset {offset}");
 }

@@ -19,7 +19,9 @@ internal sealed class MySqlGtidSet : GtidSet
     private IEnumerable<KeyValuePair<(Guid Source, string Tag), List<(ulong First, ulong Last)>>> Sorted =>
         _intervals.OrderBy(entry => entry.Key.Source).ThenBy(entry => entry.Key.Tag, StringComparer.Ordinal);
 
-    public static bool IsTag(string text) => text.Length is > 0 and <= MaxTagLength && !char.IsAsciiDigit(text[0])
+    public static bool IsTag(string text) =>
+        text.Length is > 0 and <= MaxTagLength
+        && !char.IsAsciiDigit(text[0])
         && text.All(next => next == '_' || char.IsAsciiLetterOrDigit(next));
 
     public override void Add(Gtid gtid) => Add((gtid.Source, gtid.Tag!), gtid.Number, gtid.Number);
@@ -67,7 +69,12 @@ internal sealed class MySqlGtidSet : GtidSet
         Guid? previous = null;
         foreach (var ((source, tag), intervals) in Sorted)
         {
-            text.Append(source == previous ? "" : previous is null ? $"{source}" : $",{source}").Append(tag == "" ? "" : $":{tag}");
+            text.Append(
+                    source == previous ? ""
+                    : previous is null ? $"{source}"
+                    : $",{source}"
+                )
+                .Append(tag == "" ? "" : $":{tag}");
             text.AppendJoin("", intervals.Select(range => range.First == range.Last ? $":{range.First}" : $":{range.First}-{range.Last}"));
             previous = source;
         }
@@ -119,8 +126,12 @@ internal sealed class MySqlGtidSet : GtidSet
             {
                 tag = part.ToLowerInvariant();
             }
-            else if (part.Split('-', 2) is var ends && TryParseNumber(ends[0], out var first) && TryParseNumber(ends[^1], out var last)
-                && first <= last)
+            else if (
+                part.Split('-', 2) is var ends
+                && TryParseNumber(ends[0], out var first)
+                && TryParseNumber(ends[^1], out var last)
+                && first <= last
+            )
             {
                 Add((source, tag), first, last);
             }
@@ -149,8 +160,11 @@ internal sealed class MySqlGtidSet : GtidSet
         return low;
     }
 
-    private bool Contains((Guid, string) key, ulong first, ulong last) => _intervals.TryGetValue(key, out var intervals)
-        && Find(intervals, last) is var index && index < intervals.Count && intervals[index].First <= first;
+    private bool Contains((Guid, string) key, ulong first, ulong last) =>
+        _intervals.TryGetValue(key, out var intervals)
+        && Find(intervals, last) is var index
+        && index < intervals.Count
+        && intervals[index].First <= first;
 
     private void Add((Guid, string) key, ulong first, ulong last)
     {
@@ -159,7 +173,8 @@ internal sealed class MySqlGtidSet : GtidSet
             _intervals[key] = intervals = [];
         }
 
-        int start = Find(intervals, first - 1), end = start;
+        int start = Find(intervals, first - 1),
+            end = start;
         for (; end < intervals.Count && intervals[end].First <= last + 1; end++)
         {
             (first, last) = (Math.Min(first, intervals[end].First), Math.Max(last, intervals[end].Last));

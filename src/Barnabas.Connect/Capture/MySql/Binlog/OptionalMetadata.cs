@@ -51,15 +51,37 @@ internal static class OptionalMetadata
         BinlogColumn[] Select(params FieldType[] types) => Array.FindAll(columns, column => types.Contains(column.Type));
         ReadSignedness(
             values.GetValueOrDefault(Field.Signedness, []),
-            Select(FieldType.TinyInt, FieldType.SmallInt, FieldType.MediumInt, FieldType.Int, FieldType.BigInt, FieldType.Float,
-                FieldType.Double, FieldType.Decimal, FieldType.Year));
+            Select(
+                FieldType.TinyInt,
+                FieldType.SmallInt,
+                FieldType.MediumInt,
+                FieldType.Int,
+                FieldType.BigInt,
+                FieldType.Float,
+                FieldType.Double,
+                FieldType.Decimal,
+                FieldType.Year
+            )
+        );
         ReadCollations(
-            values.GetValueOrDefault(Field.DefaultCollation), values.GetValueOrDefault(Field.Collations), collations,
-            Select(FieldType.Char, FieldType.VarChar, FieldType.Blob, FieldType.CompressedVarChar, FieldType.CompressedBlob,
-                isMariaDb ? FieldType.Geometry : FieldType.Vector));
+            values.GetValueOrDefault(Field.DefaultCollation),
+            values.GetValueOrDefault(Field.Collations),
+            collations,
+            Select(
+                FieldType.Char,
+                FieldType.VarChar,
+                FieldType.Blob,
+                FieldType.CompressedVarChar,
+                FieldType.CompressedBlob,
+                isMariaDb ? FieldType.Geometry : FieldType.Vector
+            )
+        );
         ReadCollations(
-            values.GetValueOrDefault(Field.DefaultLabelCollation), values.GetValueOrDefault(Field.LabelCollations), collations,
-            Select(FieldType.Enum, FieldType.Set));
+            values.GetValueOrDefault(Field.DefaultLabelCollation),
+            values.GetValueOrDefault(Field.LabelCollations),
+            collations,
+            Select(FieldType.Enum, FieldType.Set)
+        );
         ReadLabels(new FieldReader(values.GetValueOrDefault(Field.EnumLabels)), Select(FieldType.Enum));
         ReadLabels(new FieldReader(values.GetValueOrDefault(Field.SetLabels)), Select(FieldType.Set));
         var geometries = new FieldReader(values.GetValueOrDefault(Field.GeometryTypes));

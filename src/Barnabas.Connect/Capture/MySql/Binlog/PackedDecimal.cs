@@ -27,7 +27,7 @@ internal static class PackedDecimal
         var isNegative = source[0] < 0x80;
         Span<byte> digits = stackalloc byte[MaxPrecision];
         var (offset, isZero) = (0, true);
-        for (var done = 0; done < precision;)
+        for (var done = 0; done < precision; )
         {
             var count = done == 0 && whole % GroupDigits != 0 ? whole % GroupDigits : Math.Min(GroupDigits, precision - done);
             uint group = 0;

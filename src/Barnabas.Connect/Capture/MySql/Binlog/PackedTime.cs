@@ -9,7 +9,8 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// </summary>
 internal static class PackedTime
 {
-    private const long Second = 1_000_000, TimeLimitSeconds = 839 * 3600;
+    private const long Second = 1_000_000,
+        TimeLimitSeconds = 839 * 3600;
 
     /// <summary>The microseconds of the last digit, by the number of fractional digits.</summary>
     private static ReadOnlySpan<int> Unit => [1_000_000, 100_000, 10_000, 1000, 100, 10, 1];
@@ -32,9 +33,10 @@ internal static class PackedTime
     }
 
     /// <summary>Reads the format before MySQL 5.6, or with a scale above 0, the format of MariaDB 5.3.</summary>
-    public static CivilTime ReadOldTimestamp(ref FieldReader fields, int scale) => scale == 0
-        ? FromUnixTime(fields.ReadUInt32(), 0)
-        : FromUnixTime((long)fields.ReadBigEndian(4), (long)fields.ReadBigEndian((scale + 1) / 2) * Unit[scale]);
+    public static CivilTime ReadOldTimestamp(ref FieldReader fields, int scale) =>
+        scale == 0
+            ? FromUnixTime(fields.ReadUInt32(), 0)
+            : FromUnixTime((long)fields.ReadBigEndian(4), (long)fields.ReadBigEndian((scale + 1) / 2) * Unit[scale]);
 
     /// <inheritdoc cref="ReadOldTimestamp"/>
     public static CivilTime ReadOldDateTime(ref FieldReader fields, int scale)
@@ -45,7 +47,13 @@ internal static class PackedTime
             return Create(date / 10_000, date / 100 % 100, date % 100, FromDigits(time));
         }
 
-        var units = (long)(fields.ReadBigEndian(scale <= 2 ? 6 : scale <= 5 ? 7 : 8) & long.MaxValue);
+        var units = (long)(
+            fields.ReadBigEndian(
+                scale <= 2 ? 6
+                : scale <= 5 ? 7
+                : 8
+            ) & long.MaxValue
+        );
         var (days, microseconds) = Math.DivRem(units * Unit[scale], CivilTime.MicrosecondsPerDay);
         return Create(days / 32 / 13, days / 32 % 13, days % 32, microseconds);
     }
@@ -56,7 +64,15 @@ internal static class PackedTime
         if (scale > 0)
         {
             return ValidateTime(
-                ((long)fields.ReadBigEndian(scale <= 2 ? 4 : scale <= 5 ? 5 : 6) * Unit[scale]) - (TimeLimitSeconds * Second));
+                (
+                    (long)
+                        fields.ReadBigEndian(
+                            scale <= 2 ? 4
+                            : scale <= 5 ? 5
+                            : 6
+                        ) * Unit[scale]
+                ) - (TimeLimitSeconds * Second)
+            );
         }
 
         var digits = (int)fields.ReadUnsigned(3) << 8 >> 8;
@@ -99,13 +115,14 @@ internal static class PackedTime
             ? (((hours * 3600) + (minutes * 60) + seconds) * Second) + microseconds
             : throw new InvalidDataException($"a time has {minutes} minutes, {seconds} seconds and {microseconds} microseconds");
 
-    private static long ValidateTime(long microseconds) => Math.Abs(microseconds) < TimeLimitSeconds * Second
-        ? microseconds
-        : throw new InvalidDataException("a TIME exceeds 838 hours");
+    private static long ValidateTime(long microseconds) =>
+        Math.Abs(microseconds) < TimeLimitSeconds * Second ? microseconds : throw new InvalidDataException("a TIME exceeds 838 hours");
 
     private static CivilTime Create(long year, long month, long day, long microseconds) =>
-        year is >= 0 and <= 9999 && month is >= 0 and <= 12 && day is >= 0 and <= 31
-            && microseconds is >= 0 and < CivilTime.MicrosecondsPerDay
+        year is >= 0 and <= 9999
+        && month is >= 0 and <= 12
+        && day is >= 0 and <= 31
+        && microseconds is >= 0 and < CivilTime.MicrosecondsPerDay
             ? new CivilTime((int)year, (int)month, (int)day, microseconds)
             : throw new InvalidDataException($"a date has year {year}, month {month}, day {day} and {microseconds} microseconds");
 }

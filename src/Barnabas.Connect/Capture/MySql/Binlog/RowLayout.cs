@@ -24,10 +24,12 @@ internal sealed class RowLayout
             {
                 throw new BinlogException(
                     $"column {source.Name} of {table.Name} has the unsupported {unsupported.Description}; convert the column to utf8mb4, "
-                    + "or add it to columns.exclude");
+                        + "or add it to columns.exclude"
+                );
             }
 
-            var form = isSkipped ? StringForm.Skipped
+            var form =
+                isSkipped ? StringForm.Skipped
                 : source.CharacterSet is { IsBinary: false } ? StringForm.Text
                 : source.Type != FieldType.Char ? StringForm.Bytes
                 : (column!.Type, source.Length) switch

@@ -14,10 +14,13 @@ internal sealed class RowsDecoder
     private const int MaxRetainedBytes = 4 << 20;
     private const ulong PartialJsonOption = 1;
 
-    private readonly ByteWriter _inflatedRows = new(), _value = new();
+    private readonly ByteWriter _inflatedRows = new(),
+        _value = new();
     private BinlogEvent _event;
     private RowLayout _layout = null!;
-    private ReadOnlyMemory<byte> _rows, _firstColumns, _secondColumns;
+    private ReadOnlyMemory<byte> _rows,
+        _firstColumns,
+        _secondColumns;
 
     /// <summary>The binary JSON values of the last old row, to which a partial update applies.</summary>
     private ReadOnlyMemory<byte>?[] _oldJson = [];
@@ -57,9 +60,10 @@ internal sealed class RowsDecoder
             _firstColumns = Take(source.Bytes, ref fields, (count + 7) / 8);
             _secondColumns = Operation == ChangeKind.Update ? Take(source.Bytes, ref fields, (count + 7) / 8) : _firstColumns;
             HasAllColumns = CountBits(_firstColumns.Span, count) == count && CountBits(_secondColumns.Span, count) == count;
-            _rows = source.Type >= EventType.CompressedWriteRowsV1
-                ? Zlib.Inflate(fields.Remaining, _inflatedRows)
-                : source.Bytes[^fields.Remaining.Length..];
+            _rows =
+                source.Type >= EventType.CompressedWriteRowsV1
+                    ? Zlib.Inflate(fields.Remaining, _inflatedRows)
+                    : source.Bytes[^fields.Remaining.Length..];
             if (source.Type == EventType.PartialUpdateRows)
             {
                 _oldJson = new ReadOnlyMemory<byte>?[count];
@@ -97,16 +101,19 @@ internal sealed class RowsDecoder
                 ReadImage(ref fields, _secondColumns.Span, hasDiffs ? fields.ReadBytes((_layout.JsonColumns + 7) / 8) : [], after);
             }
 
-            _rows = fields.Remaining.Length < _rows.Length
-                ? _rows[^fields.Remaining.Length..]
-                : throw new InvalidDataException("a row has no columns");
+            _rows =
+                fields.Remaining.Length < _rows.Length
+                    ? _rows[^fields.Remaining.Length..]
+                    : throw new InvalidDataException("a row has no columns");
             return true;
         }
         catch (InvalidDataException error)
         {
             throw new BinlogException(
                 $"column {_layout.Columns[_ordinal].Stored.Name} of {_layout.Table.Name} is invalid in the binlog event at offset "
-                + $"{_event.Position}: {error.Message}", error);
+                    + $"{_event.Position}: {error.Message}",
+                error
+            );
         }
     }
 

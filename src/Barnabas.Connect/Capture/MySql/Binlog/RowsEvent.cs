@@ -7,7 +7,8 @@ internal static class RowsEvent
 {
     /// <summary>Returns the table ID of a rows event or of a table map.</summary>
     /// <exception cref="BinlogException">The event is truncated.</exception>
-    public static ulong GetTableId(in BinlogEvent source) => source.Body.Length >= TableMap.TableIdBytes
-        ? new FieldReader(source.Body).ReadUnsigned(TableMap.TableIdBytes)
-        : throw BinlogException.Create(source, new InvalidDataException("it has no table ID"));
+    public static ulong GetTableId(in BinlogEvent source) =>
+        source.Body.Length >= TableMap.TableIdBytes
+            ? new FieldReader(source.Body).ReadUnsigned(TableMap.TableIdBytes)
+            : throw BinlogException.Create(source, new InvalidDataException("it has no table ID"));
 }

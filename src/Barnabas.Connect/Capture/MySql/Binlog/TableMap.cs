@@ -8,7 +8,8 @@ internal sealed class TableMap
 {
     public const int TableIdBytes = 6;
 
-    private const int FixedBytes = TableIdBytes + 2, MaxColumns = 8192;
+    private const int FixedBytes = TableIdBytes + 2,
+        MaxColumns = 8192;
 
     private readonly BinlogEvent _event;
     private readonly int _columnsOffset;
@@ -70,9 +71,12 @@ internal sealed class TableMap
                 throw new InvalidDataException("the column types do not match their metadata");
             }
 
-            return OptionalMetadata.TryApply(fields, columns, collations, isMariaDb) ? columns : throw new BinlogException(
-                $"the table map of {Database}.{Name} at offset {_event.Position} has no column names, because it was logged without "
-                + "binlog_row_metadata=FULL");
+            return OptionalMetadata.TryApply(fields, columns, collations, isMariaDb)
+                ? columns
+                : throw new BinlogException(
+                    $"the table map of {Database}.{Name} at offset {_event.Position} has no column names, because it was logged without "
+                        + "binlog_row_metadata=FULL"
+                );
         }
         catch (InvalidDataException error)
         {
@@ -88,31 +92,51 @@ internal sealed class TableMap
     {
         var (type, length, scale) = code switch
         {
-            FieldType.TinyInt or FieldType.SmallInt or FieldType.MediumInt or FieldType.Int or FieldType.BigInt or FieldType.Year
-                or FieldType.Date or FieldType.OldTime or FieldType.OldDateTime or FieldType.OldTimestamp => (code, 0, 0),
-            FieldType.Float or FieldType.Double or FieldType.Blob or FieldType.CompressedBlob or FieldType.Json or FieldType.Geometry
-                or FieldType.Vector => (code, metadata.ReadByte(), 0),
+            FieldType.TinyInt
+            or FieldType.SmallInt
+            or FieldType.MediumInt
+            or FieldType.Int
+            or FieldType.BigInt
+            or FieldType.Year
+            or FieldType.Date
+            or FieldType.OldTime
+            or FieldType.OldDateTime
+            or FieldType.OldTimestamp => (code, 0, 0),
+            FieldType.Float
+            or FieldType.Double
+            or FieldType.Blob
+            or FieldType.CompressedBlob
+            or FieldType.Json
+            or FieldType.Geometry
+            or FieldType.Vector => (code, metadata.ReadByte(), 0),
             FieldType.Time or FieldType.DateTime or FieldType.Timestamp => (code, 0, metadata.ReadByte()),
             FieldType.VarChar or FieldType.CompressedVarChar => (code, metadata.ReadUInt16(), 0),
             FieldType.Decimal => (code, metadata.ReadByte(), metadata.ReadByte()),
             FieldType.Bit => (code, metadata.ReadByte() + (8 * metadata.ReadByte()), 0),
             FieldType.Char => ReadFixedString(metadata.ReadByte(), metadata.ReadByte()),
             _ => throw new BinlogException(
-                $"column {ordinal + 1} of {Database}.{Name} has the unknown type {(int)code} at offset {_event.Position}"),
+                $"column {ordinal + 1} of {Database}.{Name} has the unknown type {(int)code} at offset {_event.Position}"
+            ),
         };
         var isValid = type switch
         {
             FieldType.Enum => length is 1 or 2,
             FieldType.Set => length is >= 1 and <= 8,
             _ when type != code => false,
-            FieldType.Blob or FieldType.CompressedBlob or FieldType.Json or FieldType.Geometry or FieldType.Vector =>
-                length is >= 1 and <= 4,
+            FieldType.Blob or FieldType.CompressedBlob or FieldType.Json or FieldType.Geometry or FieldType.Vector => length
+                is >= 1
+                    and <= 4,
             FieldType.Decimal => length is >= 1 and <= PackedDecimal.MaxPrecision && scale <= length,
             FieldType.Bit => length <= 64,
             _ => scale <= 6,
         };
         return isValid
-            ? new BinlogColumn { Type = type, Length = length, Scale = scale }
+            ? new BinlogColumn
+            {
+                Type = type,
+                Length = length,
+                Scale = scale,
+            }
             : throw new InvalidDataException($"column {ordinal + 1} has type {(int)type}, length {length} and scale {scale}");
     }
 }

@@ -10,12 +10,13 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 internal static class TextValueDecoder
 {
     /// <summary>Returns the SQL that selects a column without loss. The server prints only six digits of a plain FLOAT.</summary>
-    public static string GetExpression(string quotedName, ColumnType type) => type switch
-    {
-        ColumnType.Float32 or ColumnType.Float64 => $"{quotedName}*1e0",
-        ColumnType.Enum or ColumnType.Set or ColumnType.Bit => $"CAST({quotedName} AS UNSIGNED)",
-        _ => quotedName,
-    };
+    public static string GetExpression(string quotedName, ColumnType type) =>
+        type switch
+        {
+            ColumnType.Float32 or ColumnType.Float64 => $"{quotedName}*1e0",
+            ColumnType.Enum or ColumnType.Set or ColumnType.Bit => $"CAST({quotedName} AS UNSIGNED)",
+            _ => quotedName,
+        };
 
     /// <summary>Sets a slot of a row to a value that is not NULL.</summary>
     /// <param name="row">The row.</param>
@@ -79,11 +80,15 @@ internal static class TextValueDecoder
         return text;
     }
 
-    private static CivilTime ParseDateTime(ReadOnlySpan<byte> text) => text.Length >= 10
-        ? new CivilTime(
-            (int)ParseDigits(text[..4]), (int)ParseDigits(text[5..7]), (int)ParseDigits(text[8..10]),
-            text.Length > 10 ? ParseTime(text[11..]) : 0)
-        : throw new FormatException("a date from the server is truncated");
+    private static CivilTime ParseDateTime(ReadOnlySpan<byte> text) =>
+        text.Length >= 10
+            ? new CivilTime(
+                (int)ParseDigits(text[..4]),
+                (int)ParseDigits(text[5..7]),
+                (int)ParseDigits(text[8..10]),
+                text.Length > 10 ? ParseTime(text[11..]) : 0
+            )
+            : throw new FormatException("a date from the server is truncated");
 
     private static long ParseTime(ReadOnlySpan<byte> text)
     {
@@ -93,8 +98,8 @@ internal static class TextValueDecoder
             throw new FormatException("a time from the server is truncated");
         }
 
-        var value = (ParseDigits(text[..colon]) * 3600) + (ParseDigits(text.Slice(colon + 1, 2)) * 60)
-            + ParseDigits(text.Slice(colon + 4, 2));
+        var value =
+            (ParseDigits(text[..colon]) * 3600) + (ParseDigits(text.Slice(colon + 1, 2)) * 60) + ParseDigits(text.Slice(colon + 4, 2));
         for (var i = colon + 7; i < colon + 13; i++)
         {
             value = (value * 10) + (i < text.Length ? text[i] - '0' : 0);

@@ -12,8 +12,14 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// </summary>
 internal sealed class TransactionPayload : IDisposable
 {
-    private const int ChunkBytes = 64 * 1024, MaxRetainedBytes = 4 << 20;
-    private const ulong EndField = 0, SizeField = 1, CompressionField = 2, UncompressedSizeField = 3, Zstd = 0, NoCompression = 255;
+    private const int ChunkBytes = 64 * 1024,
+        MaxRetainedBytes = 4 << 20;
+    private const ulong EndField = 0,
+        SizeField = 1,
+        CompressionField = 2,
+        UncompressedSizeField = 3,
+        Zstd = 0,
+        NoCompression = 255;
 
     // The library rejects frames whose window exceeds 128 MiB, which is the window of the highest level.
     private readonly Decompressor _zstd = new();
@@ -28,7 +34,9 @@ internal sealed class TransactionPayload : IDisposable
     public void Open(ReadOnlyMemory<byte> body)
     {
         var fields = new FieldReader(body.Span);
-        ulong size = 0, compression = NoCompression, uncompressedSize = 0;
+        ulong size = 0,
+            compression = NoCompression,
+            uncompressedSize = 0;
         while (fields.ReadPacked() is not EndField and var field)
         {
             var value = new FieldReader(fields.ReadPackedBytes());
@@ -87,7 +95,8 @@ internal sealed class TransactionPayload : IDisposable
     /// <summary>Returns the number of bytes written, which is 0 only at the end of the input.</summary>
     private int Expand(Span<byte> output)
     {
-        int consumed, written;
+        int consumed,
+            written;
         do
         {
             if (!_isCompressed)
@@ -101,8 +110,7 @@ internal sealed class TransactionPayload : IDisposable
             }
 
             _input = _input[consumed..];
-        }
-        while (written == 0 && consumed > 0);
+        } while (written == 0 && consumed > 0);
         return written;
     }
 }

@@ -14,7 +14,10 @@ internal readonly record struct XaId(string GlobalId, string Branch, int Format)
         return global > MaxPartBytes || branch > MaxPartBytes
             ? throw new InvalidDataException($"the parts of an XA ID have {global} and {branch} bytes")
             : new XaId(
-                Convert.ToHexStringLower(fields.ReadBytes((int)global)), Convert.ToHexStringLower(fields.ReadBytes((int)branch)), format);
+                Convert.ToHexStringLower(fields.ReadBytes((int)global)),
+                Convert.ToHexStringLower(fields.ReadBytes((int)branch)),
+                format
+            );
     }
 
     /// <summary>Returns the text that both servers log after XA COMMIT and XA ROLLBACK.</summary>

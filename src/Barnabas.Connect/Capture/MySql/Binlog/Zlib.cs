@@ -7,8 +7,12 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// <summary>Decompresses MariaDB's compressed statements, rows and column values. Stateless.</summary>
 internal static class Zlib
 {
-    private const int ChunkBytes = 64 * 1024, MaxRetainedBytes = 4 << 20;
-    private const byte MethodMask = 0xF0, ZlibMethod = 0x80, NoWrapperFlag = 0x08, LengthBytesMask = 0x07;
+    private const int ChunkBytes = 64 * 1024,
+        MaxRetainedBytes = 4 << 20;
+    private const byte MethodMask = 0xF0,
+        ZlibMethod = 0x80,
+        NoWrapperFlag = 0x08,
+        LengthBytesMask = 0x07;
 
     /// <summary>Replaces the content of <paramref name="output"/> with the original bytes, and returns them.</summary>
     /// <param name="input">A header byte, the big-endian original length, and the compressed data.</param>
@@ -28,14 +32,17 @@ internal static class Zlib
         fixed (byte* start = fields.Remaining)
         {
             using var source = new UnmanagedMemoryStream(start, fields.Remaining.Length);
-            using Stream stream = (header & NoWrapperFlag) != 0
-                ? new DeflateStream(source, CompressionMode.Decompress)
-                : new ZLibStream(source, CompressionMode.Decompress);
+            using Stream stream =
+                (header & NoWrapperFlag) != 0
+                    ? new DeflateStream(source, CompressionMode.Decompress)
+                    : new ZLibStream(source, CompressionMode.Decompress);
             try
             {
                 // One more byte than declared reveals data that is too long.
-                while (Math.Min((int)length + 1 - output.Length, ChunkBytes) is > 0 and var wanted
-                    && stream.Read(output.GetSpan(wanted)[..wanted]) is > 0 and var read)
+                while (
+                    Math.Min((int)length + 1 - output.Length, ChunkBytes) is > 0 and var wanted
+                    && stream.Read(output.GetSpan(wanted)[..wanted]) is > 0 and var read
+                )
                 {
                     output.Advance(read);
                 }

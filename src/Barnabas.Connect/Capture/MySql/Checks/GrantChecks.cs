@@ -28,7 +28,8 @@ internal sealed class GrantChecks
         try
         {
             return _session.Query(
-                !_session.IsMariaDb && _session.Version >= new Version(8, 2) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS");
+                !_session.IsMariaDb && _session.Version >= new Version(8, 2) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS"
+            );
         }
         catch (MySqlServerException error) when (error.Code == ErrorCodes.PrivilegeRequired)
         {
@@ -39,10 +40,14 @@ internal sealed class GrantChecks
     public IEnumerable<Finding> CheckReplication()
     {
         // Requesting the binlog would disconnect a running capture, so this privilege is looked up.
-        var hasReplica = _session.Query("SHOW GRANTS").Exists(row =>
-            row[0]!.Split(" ON ", 2) is [var privileges, ['*', '.', '*', ..]]
-            && privileges["GRANT ".Length..].Split(',', StringSplitOptions.TrimEntries)
-                .Any(name => name is "ALL PRIVILEGES" or "REPLICATION SLAVE" or "REPLICATION REPLICA"));
+        var hasReplica = _session
+            .Query("SHOW GRANTS")
+            .Exists(row =>
+                row[0]!.Split(" ON ", 2) is [var privileges, ['*', '.', '*', ..]]
+                && privileges["GRANT ".Length..]
+                    .Split(',', StringSplitOptions.TrimEntries)
+                    .Any(name => name is "ALL PRIVILEGES" or "REPLICATION SLAVE" or "REPLICATION REPLICA")
+            );
         if (!hasReplica)
         {
             yield return CreateFinding(true, "REPLICATION SLAVE", "*.*");

@@ -16,8 +16,7 @@ internal static class SettingChecks
         // MariaDB 10.5 introduced binlog_row_metadata. MySQL 8.0.20 omits YEAR from the signedness bits of a table map, so the numbers
         // after such a column would be decoded with the sign of another column.
         var (product, minimum) = isMariaDb ? ("MariaDB", new Version(10, 5)) : ("MySQL", new Version(8, 0, 22));
-        return version >= minimum ? null
-            : new Finding(true, $"the server's version is {version}; upgrade to {product} {minimum} or later");
+        return version >= minimum ? null : new Finding(true, $"the server's version is {version}; upgrade to {product} {minimum} or later");
     }
 
     public static IEnumerable<Finding> Check(MySqlSession session, uint replicaId)
@@ -32,11 +31,11 @@ internal static class SettingChecks
 
         (string Name, string Value)[] expected =
         [
-            ("binlog_format", "ROW"), ("binlog_row_image", "FULL"), ("binlog_row_metadata", "FULL"),
-
+            ("binlog_format", "ROW"),
+            ("binlog_row_image", "FULL"),
+            ("binlog_row_metadata", "FULL"),
             // Without it, MySQL's executed set is not a prefix of the binlog, so a snapshot has no exact position.
             ("binlog_order_commits", "ON"),
-
             // Without it, the binlog has a key column that a snapshot cannot see.
             ("show_gipk_in_create_table_and_information_schema", "ON"),
         ];
@@ -58,8 +57,10 @@ internal static class SettingChecks
             string[] modes = ["OFF", "OFF_PERMISSIVE", "ON_PERMISSIVE", "ON"];
             var steps = modes.Skip(Array.IndexOf(modes, mode) + 1).Select(step => $"; SET PERSIST gtid_mode={step}");
             yield return new Finding(
-                true, $"gtid_mode is {mode} (reset a capture that already has a position, because it cannot read changes without GTIDs)",
-                "SET PERSIST enforce_gtid_consistency=ON" + string.Concat(steps));
+                true,
+                $"gtid_mode is {mode} (reset a capture that already has a position, because it cannot read changes without GTIDs)",
+                "SET PERSIST enforce_gtid_consistency=ON" + string.Concat(steps)
+            );
         }
 
         if (values["server_id"] == replicaId.ToString(CultureInfo.InvariantCulture))
@@ -69,21 +70,30 @@ internal static class SettingChecks
 
         // MariaDB 10.5 has only the variable in days.
         var hasSeconds = values.TryGetValue("binlog_expire_logs_seconds", out var seconds);
-        if (hasSeconds && long.Parse(seconds!, CultureInfo.InvariantCulture) is > 0 and < ShortRetentionSeconds
-            && values.GetValueOrDefault("binlog_expire_logs_auto_purge") != "OFF")
+        if (
+            hasSeconds
+            && long.Parse(seconds!, CultureInfo.InvariantCulture) is > 0 and < ShortRetentionSeconds
+            && values.GetValueOrDefault("binlog_expire_logs_auto_purge") != "OFF"
+        )
         {
             yield return new Finding(
-                false, $"binlog_expire_logs_seconds is {seconds}, so a longer outage requires a new snapshot{persistence}",
-                $"{set} binlog_expire_logs_seconds={AdvisedRetentionSeconds}");
+                false,
+                $"binlog_expire_logs_seconds is {seconds}, so a longer outage requires a new snapshot{persistence}",
+                $"{set} binlog_expire_logs_seconds={AdvisedRetentionSeconds}"
+            );
         }
 
         var updates = values.ContainsKey("log_replica_updates") ? "log_replica_updates" : "log_slave_updates";
-        if (values.GetValueOrDefault(updates) == "OFF"
-            && (values["read_only"] != "OFF" || values.GetValueOrDefault("gtid_slave_pos") is [_, ..]))
+        if (
+            values.GetValueOrDefault(updates) == "OFF"
+            && (values["read_only"] != "OFF" || values.GetValueOrDefault("gtid_slave_pos") is [_, ..])
+        )
         {
             yield return new Finding(
-                false, $"{updates} is OFF, so the binlog omits the changes that this server replicates; add {updates}=ON to the "
-                + "server's option file, and restart the server");
+                false,
+                $"{updates} is OFF, so the binlog omits the changes that this server replicates; add {updates}=ON to the "
+                    + "server's option file, and restart the server"
+            );
         }
     }
 }

@@ -12,7 +12,9 @@ internal static class SnapshotChecks
     public static Dictionary<TableName, Finding> FindUnreadable(MySqlSession session, TableFilter filter, IReadOnlyList<TableName> tables)
     {
         var grants = new GrantChecks(session);
-        var locks = tables.Select(table => table.Schema).Distinct()
+        var locks = tables
+            .Select(table => table.Schema)
+            .Distinct()
             .ToDictionary(database => database, database => session.IsMariaDb ? null : grants.CheckLocks([database]).FirstOrDefault());
         Dictionary<TableName, Finding> problems = [];
         foreach (var table in tables)

@@ -15,15 +15,15 @@ internal static class TableChecks
 
     /// <summary>Returns the reasons why the rows of a table cannot be captured.</summary>
     public static IEnumerable<string> FindObstacles(TableDefinition table, TableFilter filter) =>
-    [
-        .. table.IsSystemVersioned ? [DescribeSystemVersioning(table.Name)] : (string[])[],
-        .. from entry in table.Columns.Index()
-           let column = entry.Item
-           where column.CharacterSet is { } name && !CharacterSet.Get(name).IsSupported
-           where !filter.ExcludesColumn(table.Name, column.Name) || table.Key.Any(part => part.Ordinal == entry.Index)
-           select $"column {column.Name} of {table.Name} has the unsupported character set {column.CharacterSet}; convert the column to "
-               + "utf8mb4, or add it to columns.exclude",
-    ];
+        [
+            .. table.IsSystemVersioned ? [DescribeSystemVersioning(table.Name)] : (string[])[],
+            .. from entry in table.Columns.Index()
+            let column = entry.Item
+            where column.CharacterSet is { } name && !CharacterSet.Get(name).IsSupported
+            where !filter.ExcludesColumn(table.Name, column.Name) || table.Key.Any(part => part.Ordinal == entry.Index)
+            select $"column {column.Name} of {table.Name} has the unsupported character set {column.CharacterSet}; convert the column to "
+                + "utf8mb4, or add it to columns.exclude",
+        ];
 
     public static IEnumerable<Finding> Check(MySqlSession session, CaptureSettings settings, GrantChecks grants)
     {
@@ -37,19 +37,28 @@ internal static class TableChecks
     }
 
     public static IEnumerable<Finding> Check(
-        MySqlSession session, CaptureSettings settings, GrantChecks grants, List<TableName> tables, string[] databases)
+        MySqlSession session,
+        CaptureSettings settings,
+        GrantChecks grants,
+        List<TableName> tables,
+        string[] databases
+    )
     {
         Finding[] findings =
         [
             .. session.IsMariaDb || !settings.TakesSnapshots ? [] : grants.CheckLocks(databases),
-            .. tables.SelectMany(table => (Catalog.Describe(session, table) switch
-            {
-                { IsReadable: true } definition => Check(session, definition, settings.Tables),
+            .. tables.SelectMany(table =>
+                (
+                    Catalog.Describe(session, table) switch
+                    {
+                        { IsReadable: true } definition => Check(session, definition, settings.Tables),
 
-                // The table may have been dropped since it was listed.
-                null when !Catalog.ListTables(session, settings.Tables).Contains(table) => [],
-                _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
-            }).Select(finding => finding with { Table = table })),
+                        // The table may have been dropped since it was listed.
+                        null when !Catalog.ListTables(session, settings.Tables).Contains(table) => [],
+                        _ => [grants.CreateFinding(settings.TakesSnapshots, "SELECT", Catalog.Quote(table))],
+                    }
+                ).Select(finding => finding with { Table = table })
+            ),
         ];
 
         // A filter hides changes without any sign, so not even a capture that has run before may continue.
@@ -60,10 +69,13 @@ internal static class TableChecks
         from status in grants.TryReadBinlogStatus() ?? []
         from database in databases
         let option = status[2] is [_, ..] included ? (included.Split(',').Contains(database) ? null : "binlog_do_db")
-            : status[3]?.Split(',').Contains(database) == true ? "binlog_ignore_db" : null
+        : status[3]?.Split(',').Contains(database) == true ? "binlog_ignore_db"
+        : null
         where option is not null
         select new Finding(
-            true, $"{option} keeps database {database} out of the binlog; remove it from the server's option file, and restart the server");
+            true,
+            $"{option} keeps database {database} out of the binlog; remove it from the server's option file, and restart the server"
+        );
 
     private static IEnumerable<Finding> Check(MySqlSession session, TableDefinition table, TableFilter filter)
     {
@@ -76,24 +88,30 @@ internal static class TableChecks
         if (table.Key.Length == 0)
         {
             yield return new Finding(
-                false, $"table {table.Name} has no primary key, so its records have no key and an interrupted snapshot starts again",
-                $"ALTER TABLE {quoted} ADD COLUMN `row_id` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY");
+                false,
+                $"table {table.Name} has no primary key, so its records have no key and an interrupted snapshot starts again",
+                $"ALTER TABLE {quoted} ADD COLUMN `row_id` BIGINT UNSIGNED NOT NULL AUTO_INCREMENT PRIMARY KEY"
+            );
         }
 
         if (table.Engine.ToUpperInvariant() is not ("INNODB" or "ROCKSDB"))
         {
             yield return new Finding(
-                false, $"table {table.Name} uses the non-transactional engine {table.Engine}, so its snapshot can show a row ahead of "
-                + "the stream",
-                $"ALTER TABLE {quoted} ENGINE=InnoDB");
+                false,
+                $"table {table.Name} uses the non-transactional engine {table.Engine}, so its snapshot can show a row ahead of "
+                    + "the stream",
+                $"ALTER TABLE {quoted} ENGINE=InnoDB"
+            );
         }
 
         // MySQL logs the effects of foreign keys from version 9.6.
         if (table.Cascades.Count > 0 && (session.IsMariaDb || session.Version < new Version(9, 6)))
         {
             yield return new Finding(
-                false, $"table {table.Name} has a foreign key with {string.Join(" and ", table.Cascades)}, whose changes are missing from "
-                + "the binlog; change these rows in the application, or let consumers follow the parent table");
+                false,
+                $"table {table.Name} has a foreign key with {string.Join(" and ", table.Cascades)}, whose changes are missing from "
+                    + "the binlog; change these rows in the application, or let consumers follow the parent table"
+            );
         }
     }
 }

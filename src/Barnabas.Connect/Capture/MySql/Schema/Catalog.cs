@@ -22,16 +22,21 @@ internal static class Catalog
 
     /// <summary>Returns the captured tables that the user can see, ordered by name.</summary>
     public static List<TableName> ListTables(MySqlSession session, TableFilter filter) =>
-    [
-        .. ListObjects(session).Where(item => item.Kind == ObjectKind.Table && filter.Includes(item.Name)).Select(item => item.Name)
-            .OrderBy(table => table.ToString(), StringComparer.Ordinal),
-    ];
+        [
+            .. ListObjects(session)
+                .Where(item => item.Kind == ObjectKind.Table && filter.Includes(item.Name))
+                .Select(item => item.Name)
+                .OrderBy(table => table.ToString(), StringComparer.Ordinal),
+        ];
 
     /// <summary>Returns the tables, views and sequences that the user can see, outside the server's own databases.</summary>
-    public static List<CatalogObject> ListObjects(MySqlSession session) => session.Query(
-        "SELECT table_schema, table_name, table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') FROM information_schema.tables "
-        + "WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')")
-        .ConvertAll(row => new CatalogObject(new TableName(row[0]!, row[1]!), row[2] == "1" ? ObjectKind.Table : ObjectKind.Other));
+    public static List<CatalogObject> ListObjects(MySqlSession session) =>
+        session
+            .Query(
+                "SELECT table_schema, table_name, table_type IN ('BASE TABLE', 'SYSTEM VERSIONED') FROM information_schema.tables "
+                    + "WHERE table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+            )
+            .ConvertAll(row => new CatalogObject(new TableName(row[0]!, row[1]!), row[2] == "1" ? ObjectKind.Table : ObjectKind.Other));
 
     /// <summary>Returns the same objects, with the columns that the filter could exclude.</summary>
     public static List<CatalogObject> ListObjectsWithColumns(MySqlSession session, TableFilter filter)
@@ -43,25 +48,35 @@ internal static class Catalog
             return objects;
         }
 
-        var columns = session.Query(
-            "SELECT table_schema, table_name, column_name FROM information_schema.columns "
-            + $"WHERE table_schema IN ({string.Join(", ", databases)}) ORDER BY ordinal_position")
+        var columns = session
+            .Query(
+                "SELECT table_schema, table_name, column_name FROM information_schema.columns "
+                    + $"WHERE table_schema IN ({string.Join(", ", databases)}) ORDER BY ordinal_position"
+            )
             .ToLookup(row => new TableName(row[0]!, row[1]!), row => row[2]!);
         return objects.ConvertAll(item => item.WithColumns([.. columns[item.Name]], filter));
     }
 
     /// <summary>Returns the server's estimate of a table's rows, or null.</summary>
-    public static long? EstimateRows(MySqlSession session, TableName table) => long.TryParse(
-        session.QueryValue(
-            $"SELECT table_rows FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(table.Schema)} "
-            + $"AND table_name={SqlText.QuoteString(table.Name)}"),
-        out var rows) ? rows : null;
+    public static long? EstimateRows(MySqlSession session, TableName table) =>
+        long.TryParse(
+            session.QueryValue(
+                $"SELECT table_rows FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(table.Schema)} "
+                    + $"AND table_name={SqlText.QuoteString(table.Name)}"
+            ),
+            out var rows
+        )
+            ? rows
+            : null;
 
     /// <summary>Returns true if a name belongs to a view or a sequence.</summary>
-    public static bool IsOtherObject(MySqlSession session, TableName name) => session.Query(
-        $"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(name.Schema)} "
-        + $"AND table_name={SqlText.QuoteString(name.Name)} AND table_type IN ('VIEW', 'SEQUENCE')")
-        .Exists(row => row[0] == name.Schema && row[1] == name.Name);
+    public static bool IsOtherObject(MySqlSession session, TableName name) =>
+        session
+            .Query(
+                $"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema={SqlText.QuoteString(name.Schema)} "
+                    + $"AND table_name={SqlText.QuoteString(name.Name)} AND table_type IN ('VIEW', 'SEQUENCE')"
+            )
+            .Exists(row => row[0] == name.Schema && row[1] == name.Name);
 
     /// <summary>Returns true if the error reports a missing privilege for a table.</summary>
     public static bool IsDenied(MySqlServerException error) =>
@@ -97,9 +112,12 @@ internal static class Catalog
     private static KeyPart[] ReadKey(MySqlSession session, TableName table, ColumnDefinition[] columns)
     {
         var rows = session.Query($"SHOW INDEX FROM {Quote(table)}");
-        return [.. rows.Where(row => row[2] == rows[0][2])
-            .Select(row => new KeyPart(Array.FindIndex(columns, column => column.Name == row[4]), row[5] == "D"))
-            .Where(part => part.Ordinal >= 0)];
+        return
+        [
+            .. rows.Where(row => row[2] == rows[0][2])
+                .Select(row => new KeyPart(Array.FindIndex(columns, column => column.Name == row[4]), row[5] == "D"))
+                .Where(part => part.Ordinal >= 0),
+        ];
     }
 
     private static TableDefinition AddOptions(TableDefinition table, SqlTokenizer tokens, bool isMariaDb)

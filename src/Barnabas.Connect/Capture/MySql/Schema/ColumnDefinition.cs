@@ -26,7 +26,9 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
         if (BaseType is "enum" or "set")
         {
             return WithLabels(
-                new Column(Name, BaseType == "enum" ? ColumnType.Enum : ColumnType.Set) { IsNullable = IsNullable }, ParseLabels());
+                new Column(Name, BaseType == "enum" ? ColumnType.Enum : ColumnType.Set) { IsNullable = IsNullable },
+                ParseLabels()
+            );
         }
 
         var text = TypeText.Split(" /*")[0];
@@ -49,14 +51,24 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
             "timestamp" => (ColumnType.Timestamp, 0, sizes[0]),
             "uuid" => (ColumnType.Uuid, 0, 0),
             "inet4" or "inet6" => (ColumnType.Text, 0, 0),
-            "geometry" or "point" or "linestring" or "polygon" or "multipoint" or "multilinestring" or "multipolygon" or "geomcollection"
-                or "geometrycollection" => (ColumnType.Geometry, 0, 0),
+            "geometry"
+            or "point"
+            or "linestring"
+            or "polygon"
+            or "multipoint"
+            or "multilinestring"
+            or "multipolygon"
+            or "geomcollection"
+            or "geometrycollection" => (ColumnType.Geometry, 0, 0),
             _ when BaseType == "json" || (HasJsonCheck && CharacterSet is "utf8mb4" or "utf8mb3" or "utf8") => (ColumnType.Json, 0, 0),
             _ => (CharacterSet is null ? ColumnType.Binary : ColumnType.Text, 0, 0),
         };
         return new Column(Name, type)
         {
-            TypeText = text, IsUnsigned = text.Contains(" unsigned", StringComparison.Ordinal), IsNullable = IsNullable, Length = length,
+            TypeText = text,
+            IsUnsigned = text.Contains(" unsigned", StringComparison.Ordinal),
+            IsNullable = IsNullable,
+            Length = length,
             Scale = scale,
         };
     }
@@ -75,16 +87,18 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
     public Column? TryRefine(BinlogColumn stored)
     {
         var (logged, own) = (stored.ToColumn(), ToColumn());
-        var agrees = Name == logged.Name && BaseType switch
-        {
-            "enum" or "set" => false,
-            "uuid" or "inet6" => logged.TypeText == "binary(16)",
-            "inet4" => logged.TypeText == "binary(4)",
-            "vector" => logged.Type == ColumnType.Binary,
-            _ when own.Type is ColumnType.Text or ColumnType.Binary or ColumnType.Json => own.TypeText == logged.TypeText,
-            _ => (own.Type, own.Length, own.IsUnsigned) == (logged.Type, logged.Length, logged.IsUnsigned)
-                && (own.Scale == logged.Scale || HasOldTimeFormat(stored)),
-        };
+        var agrees =
+            Name == logged.Name
+            && BaseType switch
+            {
+                "enum" or "set" => false,
+                "uuid" or "inet6" => logged.TypeText == "binary(16)",
+                "inet4" => logged.TypeText == "binary(4)",
+                "vector" => logged.Type == ColumnType.Binary,
+                _ when own.Type is ColumnType.Text or ColumnType.Binary or ColumnType.Json => own.TypeText == logged.TypeText,
+                _ => (own.Type, own.Length, own.IsUnsigned) == (logged.Type, logged.Length, logged.IsUnsigned)
+                    && (own.Scale == logged.Scale || HasOldTimeFormat(stored)),
+            };
         return agrees ? logged with { Type = own.Type, TypeText = own.TypeText, Scale = own.Scale } : null;
     }
 
@@ -100,7 +114,15 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
         {
             if (TypeText[i] == '\\')
             {
-                label.Append(TypeText[++i] switch { '0' => '\0', 'n' => '\n', 'r' => '\r', var other => other });
+                label.Append(
+                    TypeText[++i] switch
+                    {
+                        '0' => '\0',
+                        'n' => '\n',
+                        'r' => '\r',
+                        var other => other,
+                    }
+                );
             }
             else if (TypeText[i] != '\'' || TypeText[++i] == '\'')
             {

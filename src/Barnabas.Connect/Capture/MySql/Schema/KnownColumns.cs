@@ -45,7 +45,8 @@ internal sealed class KnownColumns
                 from table in _tables
                 from column in table.Value
                 where column.Mark == Excluded && tables.GetValueOrDefault(table.Key)?.Contains(column.Name) != true
-                select (table.Key, column.Name));
+                select (table.Key, column.Name)
+            );
             foreach (var (table, columns) in tables.Where(table => !_tables.ContainsKey(table.Key)))
             {
                 Set(table, columns);
@@ -133,8 +134,10 @@ internal sealed class KnownColumns
 
     private byte[] Serialize(TableName table) => NamePairs.Serialize([table], _tables[table]);
 
-    private Dictionary<TableName, IReadOnlyList<string>> SelectCaptured(List<CatalogObject> objects) => objects
-        .Where(item => item.Kind == ObjectKind.Table && Filter.Includes(item.Name)).ToDictionary(item => item.Name, item => item.Columns);
+    private Dictionary<TableName, IReadOnlyList<string>> SelectCaptured(List<CatalogObject> objects) =>
+        objects
+            .Where(item => item.Kind == ObjectKind.Table && Filter.Includes(item.Name))
+            .ToDictionary(item => item.Name, item => item.Columns);
 
     private List<string> GetColumns(TableName table) => [.. _tables.GetValueOrDefault(table)?.Select(column => column.Name) ?? []];
 
@@ -154,8 +157,12 @@ internal sealed class KnownColumns
         foreach (var (before, now) in known.Zip(columns))
         {
             var isRenamed = !known.Contains(now) || columns.ElementAtOrDefault(known.IndexOf(now)) == before;
-            if (isRenamed && columns.Contains(before) && Filter.FindEntry(table, now) is null
-                && Filter.FindEntry(table, before) is { } entry)
+            if (
+                isRenamed
+                && columns.Contains(before)
+                && Filter.FindEntry(table, now) is null
+                && Filter.FindEntry(table, before) is { } entry
+            )
             {
                 throw UncertainExclusion.CreateError(entry, table, [now]);
             }

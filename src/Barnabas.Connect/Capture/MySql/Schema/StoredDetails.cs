@@ -50,8 +50,8 @@ internal sealed record StoredDetails(TableName Table, IReadOnlyList<ColumnDefini
         while (reader.BaseStream.Position < reader.BaseStream.Length)
         {
             columns.Add(
-                new ColumnDefinition(
-                    reader.ReadString(), reader.ReadString(), reader.ReadString()) { HasJsonCheck = reader.ReadBoolean() });
+                new ColumnDefinition(reader.ReadString(), reader.ReadString(), reader.ReadString()) { HasJsonCheck = reader.ReadBoolean() }
+            );
         }
 
         return details;

@@ -24,9 +24,12 @@ internal sealed record TableDefinition(TableName Name, ColumnDefinition[] Column
     public IReadOnlyList<string> Cascades { get; init; } = [];
 
     /// <summary>Describes the table for the formats.</summary>
-    public Table ToTable(TableFilter filter) => new(
-        Name, [.. Columns.Select(column => column.ToColumn() with { IsExcluded = filter.ExcludesColumn(Name, column.Name) })],
-        [.. Key.Select(part => part.Ordinal)]);
+    public Table ToTable(TableFilter filter) =>
+        new(
+            Name,
+            [.. Columns.Select(column => column.ToColumn() with { IsExcluded = filter.ExcludesColumn(Name, column.Name) })],
+            [.. Key.Select(part => part.Ordinal)]
+        );
 }
 
 /// <summary>A column of a key.</summary>

@@ -15,9 +15,20 @@ internal sealed class KeyRange(TableDefinition table)
 {
     private static readonly SearchValues<byte> NumberCharacters = SearchValues.Create("0123456789.e+-"u8);
 
-    private readonly string _fingerprint = XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(string.Join('\0', table.Key.Select(part =>
-        $"{table.Columns[part.Ordinal].Name} {table.Columns[part.Ordinal].TypeText} {table.Columns[part.Ordinal].Collation} "
-        + part.IsDescending)))).ToString("x16");
+    private readonly string _fingerprint = XxHash64
+        .HashToUInt64(
+            Encoding.UTF8.GetBytes(
+                string.Join(
+                    '\0',
+                    table.Key.Select(part =>
+                        $"{table.Columns[part.Ordinal].Name} {table.Columns[part.Ordinal].TypeText} "
+                        + $"{table.Columns[part.Ordinal].Collation} "
+                        + part.IsDescending
+                    )
+                )
+            )
+        )
+        .ToString("x16");
 
     /// <summary>Returns the stored form of the key of the result's current row.</summary>
     public string Format(ResultReader row) =>
@@ -32,8 +43,11 @@ internal sealed class KeyRange(TableDefinition table)
         }
 
         var order = $" ORDER BY {string.Join(", ", table.Key.Select(part => GetName(part) + (part.IsDescending ? " DESC" : "")))}";
-        if (afterKey?.Split(':') is not [var fingerprint, .. var values] || fingerprint != _fingerprint
-            || values.Length != table.Key.Length)
+        if (
+            afterKey?.Split(':') is not [var fingerprint, .. var values]
+            || fingerprint != _fingerprint
+            || values.Length != table.Key.Length
+        )
         {
             return order;
         }
@@ -57,8 +71,18 @@ internal sealed class KeyRange(TableDefinition table)
     private static string CreateLiteral(ColumnDefinition column, byte[] value)
     {
         var type = column.ToColumn().Type;
-        if (type is ColumnType.Integer or ColumnType.Decimal or ColumnType.Year or ColumnType.Enum or ColumnType.Set or ColumnType.Bit
-            or ColumnType.Float32 or ColumnType.Float64 && !value.AsSpan().ContainsAnyExcept(NumberCharacters))
+        if (
+            type
+                is ColumnType.Integer
+                    or ColumnType.Decimal
+                    or ColumnType.Year
+                    or ColumnType.Enum
+                    or ColumnType.Set
+                    or ColumnType.Bit
+                    or ColumnType.Float32
+                    or ColumnType.Float64
+            && !value.AsSpan().ContainsAnyExcept(NumberCharacters)
+        )
         {
             var number = Encoding.ASCII.GetString(value);
             return type is ColumnType.Float32 or ColumnType.Float64 && !number.Contains('e') ? number + "e0" : number;

@@ -25,7 +25,13 @@ internal sealed class SnapshotReader : ISnapshotReader
 
     /// <summary>Starts the query. Blocks. The change has the source fields of the view.</summary>
     public SnapshotReader(
-        ServerConnector connector, MySqlSession session, TableDefinition definition, TableFilter filter, string? afterKey, Change change)
+        ServerConnector connector,
+        MySqlSession session,
+        TableDefinition definition,
+        TableFilter filter,
+        string? afterKey,
+        Change change
+    )
     {
         if (TableChecks.FindObstacles(definition, filter).FirstOrDefault() is { } obstacle)
         {
@@ -38,9 +44,13 @@ internal sealed class SnapshotReader : ISnapshotReader
         _isRead = [.. table.Columns.Select((column, i) => !column.IsExcluded || table.Key.Contains(i))];
         _characterSets = [.. definition.Columns.Select(column => column.CharacterSet is { } name ? CharacterSet.Get(name) : null)];
         _unclearLabels =
-            [.. Enumerable.Range(0, _isRead.Length).Where(i => _isRead[i] && table.Columns[i].Labels.Any(label => label.Contains('?')))];
-        var expressions = table.Columns
-            .Select((column, i) => _isRead[i] ? TextValueDecoder.GetExpression(SqlText.QuoteName(column.Name), column.Type) : "NULL")
+        [
+            .. Enumerable.Range(0, _isRead.Length).Where(i => _isRead[i] && table.Columns[i].Labels.Any(label => label.Contains('?'))),
+        ];
+        var expressions = table
+            .Columns.Select(
+                (column, i) => _isRead[i] ? TextValueDecoder.GetExpression(SqlText.QuoteName(column.Name), column.Type) : "NULL"
+            )
             .Concat(_unclearLabels.Select(i => SqlText.QuoteName(table.Columns[i].Name)));
         EstimatedRows = Catalog.EstimateRows(session, table.Name);
         _result = session.Read($"SELECT {string.Join(", ", expressions)} FROM {Catalog.Quote(table.Name)}{_range.CreateClauses(afterKey)}");
@@ -119,8 +129,10 @@ internal sealed class SnapshotReader : ISnapshotReader
 
         for (var i = 0; i < _unclearLabels.Length; i++)
         {
-            if (_row.GetKind(_unclearLabels[i]) == ValueKind.Integer
-                && _result[columns.Length + i].ContainsAnyExceptInRange((byte)1, (byte)127))
+            if (
+                _row.GetKind(_unclearLabels[i]) == ValueKind.Integer
+                && _result[columns.Length + i].ContainsAnyExceptInRange((byte)1, (byte)127)
+            )
             {
                 CorrectLabels(_unclearLabels[i], _result[columns.Length + i]);
             }

@@ -24,8 +24,12 @@ internal sealed class SnapshotView : ISnapshotView
     private readonly long _filePosition;
 
     private SnapshotView(
-        ServerConnector connector, MySqlSession session, KnownColumns columns, IReadOnlyList<TableName> tables,
-        CancellationToken cancellationToken)
+        ServerConnector connector,
+        MySqlSession session,
+        KnownColumns columns,
+        IReadOnlyList<TableName> tables,
+        CancellationToken cancellationToken
+    )
     {
         (_connector, _session, _columns) = (connector, session, columns);
         session.Execute(ShortLockWait);
@@ -60,22 +64,30 @@ internal sealed class SnapshotView : ISnapshotView
         session.ReadTimeout = TimeSpan.FromSeconds(ServerConnector.IdleTimeoutSeconds);
         if (session.IsMariaDb)
         {
-            var status = session.Query("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")
+            var status = session
+                .Query("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")
                 .ToDictionary(row => row[0]!, row => row[1]!, StringComparer.OrdinalIgnoreCase);
             (_file, _filePosition) = (status["binlog_snapshot_file"], long.Parse(status["binlog_snapshot_position"]));
             position = session.QueryValue($"SELECT BINLOG_GTID_POS({SqlText.QuoteString(_file)}, {_filePosition})");
         }
 
-        Position = new GtidPosition(GtidSet.Parse(
-            position ?? throw new IOException($"{connector.Host} has no GTID position for offset {_filePosition} of {_file}"),
-            session.IsMariaDb));
+        Position = new GtidPosition(
+            GtidSet.Parse(
+                position ?? throw new IOException($"{connector.Host} has no GTID position for offset {_filePosition} of {_file}"),
+                session.IsMariaDb
+            )
+        );
     }
 
     public SourcePosition Position { get; }
 
     /// <summary>Opens a view, or returns null if a table is busy or has just become unreadable. Blocks.</summary>
     public static SnapshotView? TryOpen(
-        ServerConnector connector, KnownColumns columns, IReadOnlyList<TableName> tables, CancellationToken cancellationToken)
+        ServerConnector connector,
+        KnownColumns columns,
+        IReadOnlyList<TableName> tables,
+        CancellationToken cancellationToken
+    )
     {
         var session = connector.Open(cancellationToken);
         try
@@ -85,9 +97,19 @@ internal sealed class SnapshotView : ISnapshotView
         catch (Exception error)
         {
             session.Dispose();
-            if (error is MySqlServerException server && (Catalog.IsMissing(server) || Catalog.IsDenied(server)
-                || server.Code is ErrorCodes.LockWaitTimeout or ErrorCodes.Deadlock or ErrorCodes.TableDefinitionChanged
-                    or ErrorCodes.WrongObjectKind or ErrorCodes.PrivilegeRequired))
+            if (
+                error is MySqlServerException server
+                && (
+                    Catalog.IsMissing(server)
+                    || Catalog.IsDenied(server)
+                    || server.Code
+                        is ErrorCodes.LockWaitTimeout
+                            or ErrorCodes.Deadlock
+                            or ErrorCodes.TableDefinitionChanged
+                            or ErrorCodes.WrongObjectKind
+                            or ErrorCodes.PrivilegeRequired
+                )
+            )
             {
                 return null;
             }
@@ -97,19 +119,29 @@ internal sealed class SnapshotView : ISnapshotView
     }
 
     public Task<ISnapshotReader?> ReadAsync(TableName table, string? afterKey, CancellationToken cancellationToken) =>
-        _connector.RunAsync<ISnapshotReader?>(_session, () =>
-        {
-            if (!_tables.Contains(table))
+        _connector.RunAsync<ISnapshotReader?>(
+            _session,
+            () =>
             {
-                return null;
-            }
+                if (!_tables.Contains(table))
+                {
+                    return null;
+                }
 
-            // The lock keeps the table from being dropped. The next session reports the missing privilege.
-            var definition = Catalog.Describe(_session, table) ?? throw new IOException($"the user has lost its privileges on {table}");
-            _columns.Observe(table, [.. definition.Columns.Select(column => column.Name)]);
-            var change = new Change { Kind = ChangeKind.Read, TimestampUs = _timestampUs, File = _file, FilePosition = _filePosition };
-            return new SnapshotReader(_connector, _session, definition, _columns.Filter, afterKey, change);
-        }, cancellationToken);
+                // The lock keeps the table from being dropped. The next session reports the missing privilege.
+                var definition = Catalog.Describe(_session, table) ?? throw new IOException($"the user has lost its privileges on {table}");
+                _columns.Observe(table, [.. definition.Columns.Select(column => column.Name)]);
+                var change = new Change
+                {
+                    Kind = ChangeKind.Read,
+                    TimestampUs = _timestampUs,
+                    File = _file,
+                    FilePosition = _filePosition,
+                };
+                return new SnapshotReader(_connector, _session, definition, _columns.Filter, afterKey, change);
+            },
+            cancellationToken
+        );
 
     public ValueTask DisposeAsync()
     {

@@ -87,9 +87,7 @@ internal sealed class SqlTokenizer
     /// <summary>Moves past any sequence of the keywords.</summary>
     public void Skip(params ReadOnlySpan<string> keywords)
     {
-        while (TryTake(keywords))
-        {
-        }
+        while (TryTake(keywords)) { }
     }
 
     /// <summary>Moves past the next occurrence of one of the keywords. Returns false at the end of the statement.</summary>

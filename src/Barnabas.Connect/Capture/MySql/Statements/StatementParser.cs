@@ -95,7 +95,10 @@ internal sealed class StatementParser
         };
 
         // The server writes these statements itself, and always spells the XID as X'67',X'62',1.
-        return Create(kind) with { Name = _sql.Split(' ') is [_, _, var xid, ..] ? xid : "" };
+        return Create(kind) with
+        {
+            Name = _sql.Split(' ') is [_, _, var xid, ..] ? xid : "",
+        };
     }
 
     private Statement ParseInsert()
@@ -128,9 +131,17 @@ internal sealed class StatementParser
             }
 
             var token = _tokens.Take();
-            depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0;
-            expectsTable = (expectsTable && token.Is("(")) || token.Is(",") || token.Is("FROM") || token.Is("JOIN")
-                || token.Is("STRAIGHT_JOIN") || (token.Is("USING") && !_tokens.Current.Is("("));
+            depth +=
+                token.Is("(") ? 1
+                : token.Is(")") ? -1
+                : 0;
+            expectsTable =
+                (expectsTable && token.Is("("))
+                || token.Is(",")
+                || token.Is("FROM")
+                || token.Is("JOIN")
+                || token.Is("STRAIGHT_JOIN")
+                || (token.Is("USING") && !_tokens.Current.Is("("));
         }
 
         return Create(StatementKind.RowChange);
@@ -160,8 +171,13 @@ internal sealed class StatementParser
             TableName? template = _tokens.TryTake("LIKE") ? ReadName() : null;
 
             // With row logging, the server removes the SELECT from the statement and logs the rows.
-            return _tokens.SkipPast("SELECT") ? Create(StatementKind.RowChange)
-                : Create(StatementKind.CreateTable, replaces) with { MayHaveExisted = isConditional, Template = template };
+            return _tokens.SkipPast("SELECT")
+                ? Create(StatementKind.RowChange)
+                : Create(StatementKind.CreateTable, replaces) with
+                {
+                    MayHaveExisted = isConditional,
+                    Template = template,
+                };
         }
 
         // The server writes the options of a view itself, and always ends them with SQL SECURITY.
@@ -254,7 +270,8 @@ internal sealed class StatementParser
 
         return Create(isRename ? StatementKind.RenameTable : StatementKind.AlterTable, replacesRows) with
         {
-            RenamedColumns = columns, DroppedColumns = dropped,
+            RenamedColumns = columns,
+            DroppedColumns = dropped,
         };
     }
 
@@ -280,8 +297,7 @@ internal sealed class StatementParser
         do
         {
             TakeTable();
-        }
-        while (_tokens.TryTake(","));
+        } while (_tokens.TryTake(","));
         return Create(StatementKind.DropTable);
     }
 
@@ -301,7 +317,10 @@ internal sealed class StatementParser
             names.Add(ReadName());
         }
 
-        return Create(StatementKind.Ignored) with { Objects = new ObjectChange(isTemporary, exists, names) };
+        return Create(StatementKind.Ignored) with
+        {
+            Objects = new ObjectChange(isTemporary, exists, names),
+        };
     }
 
     private Statement ParseRename()
@@ -317,8 +336,7 @@ internal sealed class StatementParser
             TakeTable();
             _tokens.SkipPast("TO");
             TakeTable();
-        }
-        while (_tokens.TryTake(","));
+        } while (_tokens.TryTake(","));
         return Create(StatementKind.RenameTable);
     }
 
@@ -353,10 +371,13 @@ internal sealed class StatementParser
 
     private void SkipToOutermost(params ReadOnlySpan<string> keywords)
     {
-        for (var depth = 0; !_tokens.IsAtEnd && !(depth == 0 && _tokens.Current.IsAny(keywords));)
+        for (var depth = 0; !_tokens.IsAtEnd && !(depth == 0 && _tokens.Current.IsAny(keywords)); )
         {
             var token = _tokens.Take();
-            depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0;
+            depth +=
+                token.Is("(") ? 1
+                : token.Is(")") ? -1
+                : 0;
         }
     }
 

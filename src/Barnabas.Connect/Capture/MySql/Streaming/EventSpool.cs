@@ -85,8 +85,7 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
         do
         {
             yield return Read((int)Math.Min(maxPartBytes, Length - _readOffset)).ToArray();
-        }
-        while (_readOffset < Length);
+        } while (_readOffset < Length);
     }
 
     public void Dispose() => Clear();
@@ -138,7 +137,9 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
         {
             throw new ConnectException(
                 $"cannot store a transaction of more than {Length >> 20} MiB in {Path.GetTempPath()}: {error.Message.TrimEnd('.')}; "
-                + "set TMPDIR to a writable folder with free space", error);
+                    + "set TMPDIR to a writable folder with free space",
+                error
+            );
         }
 
         (_bufferStart, _bufferLength) = (Length, 0);

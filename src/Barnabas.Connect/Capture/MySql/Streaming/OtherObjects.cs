@@ -15,7 +15,9 @@ internal sealed class OtherObjects(StreamContext context, TableLayouts layouts, 
     private const string KeyPrefix = "temporary:";
 
     private readonly HashSet<TableName> _permanent =
-        [.. context.InitialObjects.Where(item => item.Kind == ObjectKind.Other).Select(item => item.Name)];
+    [
+        .. context.InitialObjects.Where(item => item.Kind == ObjectKind.Other).Select(item => item.Name),
+    ];
 
     private readonly HashSet<string> _temporary = [.. state.Keys.Where(key => key.StartsWith(KeyPrefix, StringComparison.Ordinal))];
 

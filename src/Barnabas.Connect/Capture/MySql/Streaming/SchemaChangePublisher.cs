@@ -56,12 +56,16 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
                 foreach (var table in captured)
                 {
                     MarkChanged(table);
-                    Write(change, table, statement.Kind switch
-                    {
-                        StatementKind.CreateIndex => DdlKind.CreateIndex,
-                        StatementKind.DropIndex => DdlKind.DropIndex,
-                        _ => DdlKind.AlterTable,
-                    });
+                    Write(
+                        change,
+                        table,
+                        statement.Kind switch
+                        {
+                            StatementKind.CreateIndex => DdlKind.CreateIndex,
+                            StatementKind.DropIndex => DdlKind.DropIndex,
+                            _ => DdlKind.AlterTable,
+                        }
+                    );
                     if (statement.ReplacesRows && context.IsCaptured(table))
                     {
                         sink.RequestSnapshot(table, SnapshotCause.RowsChanged);
@@ -99,7 +103,8 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
             withheld.Remove(table);
             sink.Warn(
                 $"The capture omits the online schema change of {table}, because Canal's consumers could lose rows by executing its "
-                + $"rename. If a consumer executes DDL, alter its table yourself. The statement is: {change.Sql}");
+                    + $"rename. If a consumer executes DDL, alter its table yourself. The statement is: {change.Sql}"
+            );
         }
 
         change.Sql = omitted.Count == 0 ? change.Sql : FormatRename(renames);
@@ -135,12 +140,17 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
     private Dictionary<TableName, TableName> FindOmitted(Dictionary<TableName, TableName> origins, string? sql)
     {
         // A table stays if an unsafe copy replaces it. While its name is unused, only its new name shows that a cut-over has begun.
-        var omitted = origins.Select(entry => (From: entry.Value, To: entry.Key))
-            .Where(move => context.IsUnsafeSwap(move.From, move.To)
-                || context.IsUnsafeSwap(origins.GetValueOrDefault(move.From, move.To), move.From))
+        var omitted = origins
+            .Select(entry => (From: entry.Value, To: entry.Key))
+            .Where(move =>
+                context.IsUnsafeSwap(move.From, move.To) || context.IsUnsafeSwap(origins.GetValueOrDefault(move.From, move.To), move.From)
+            )
             .ToDictionary();
-        foreach (var (from, to) in omitted
-            .Where(move => context.IsCaptured(move.Value) && !omitted.ContainsKey(move.Value) && !withheld.Contains(move.Value)).ToList())
+        foreach (
+            var (from, to) in omitted
+                .Where(move => context.IsCaptured(move.Value) && !omitted.ContainsKey(move.Value) && !withheld.Contains(move.Value))
+                .ToList()
+        )
         {
             // Consumers have no table with the new name, so omitting the rename of a copy would protect no rows.
             var isCopy = !context.IsCaptured(from);
@@ -151,8 +161,9 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
 
             sink.Warn(
                 $"An online schema change renames {from} to {to}, and Canal's consumers may have no table for the rows of {to}. If a "
-                + $"consumer that executes DDL lacks the table, create {(isCopy ? from : to)} there. Request a snapshot of {to} after "
-                + $"that consumer has caught up. The statement is: {sql}");
+                    + $"consumer that executes DDL lacks the table, create {(isCopy ? from : to)} there. Request a snapshot of {to} after "
+                    + $"that consumer has caught up. The statement is: {sql}"
+            );
         }
 
         return omitted;
@@ -181,8 +192,9 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
         {
             sink.Warn(
                 $"The capture publishes a statement that names {table}, but omits the other DDL of that table. This statement or a later "
-                + $"one can fail in a consumer that executes DDL, unless you create or drop {table} there as in the database. "
-                + $"The statement is: {change.Sql}");
+                    + $"one can fail in a consumer that executes DDL, unless you create or drop {table} there as in the database. "
+                    + $"The statement is: {change.Sql}"
+            );
         }
     }
 

@@ -16,7 +16,11 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 /// <param name="filter">The capture's tables and columns.</param>
 /// <param name="cancellationToken">Ends the stream.</param>
 internal sealed class StreamContext(
-    ServerConnector connector, MySqlSession session, TableFilter filter, CancellationToken cancellationToken)
+    ServerConnector connector,
+    MySqlSession session,
+    TableFilter filter,
+    CancellationToken cancellationToken
+)
 {
     private readonly bool _storesLowerCaseNames = session.QueryValue("SELECT @@lower_case_table_names") == "1";
 
@@ -44,16 +48,26 @@ internal sealed class StreamContext(
     public bool IsCaptured(TableName table) => Catalog.IsCaptured(Filter, table);
 
     /// <summary>Returns true if a table's DDL is published. Canal's consumers need that of working tables to apply a swap.</summary>
-    public bool PublishesDdl(TableName table) => IsCaptured(table) || (Catalog.IsWorkingTable(Filter, table)
-        && !(WorkingTables.FindOriginal(table) is { } original
-            && (Filter.ExcludesTable(original) || Router.CanRowsOvertakeDdl(original, table))));
+    public bool PublishesDdl(TableName table) =>
+        IsCaptured(table)
+        || (
+            Catalog.IsWorkingTable(Filter, table)
+            && !(
+                WorkingTables.FindOriginal(table) is { } original
+                && (Filter.ExcludesTable(original) || Router.CanRowsOvertakeDdl(original, table))
+            )
+        );
 
     /// <summary>
     /// Returns true if Canal's consumers do not receive the DDL of a working table in order with the rows of a captured table. A working
     /// table in <c>tables.exclude</c> declares that no consumer needs its DDL.
     /// </summary>
-    public bool IsUnsafeSwap(TableName working, TableName table) => Router.HasExecutableDdl && IsCaptured(table)
-        && WorkingTables.Contains(working) && !IsCaptured(working) && !Filter.ExcludesTable(working)
+    public bool IsUnsafeSwap(TableName working, TableName table) =>
+        Router.HasExecutableDdl
+        && IsCaptured(table)
+        && WorkingTables.Contains(working)
+        && !IsCaptured(working)
+        && !Filter.ExcludesTable(working)
         && (!PublishesDdl(working) || Router.CanRowsOvertakeDdl(table, working));
 
     /// <summary>Returns true if consumers may execute DDL, but do not receive that of a table.</summary>
@@ -64,12 +78,14 @@ internal sealed class StreamContext(
     public Statement Parse(QueryEvent query)
     {
         var statement = StatementParser.Parse(query.Sql, query.Database, query.SqlMode, IsMariaDb);
-        return !_storesLowerCaseNames ? statement : statement with
-        {
-            Tables = [.. statement.Tables.Select(ToLower)],
-            Template = statement.Template is { } template ? ToLower(template) : null,
-            Objects = statement.Objects is { } objects ? objects with { Names = [.. objects.Names.Select(ToLower)] } : null,
-        };
+        return !_storesLowerCaseNames
+            ? statement
+            : statement with
+            {
+                Tables = [.. statement.Tables.Select(ToLower)],
+                Template = statement.Template is { } template ? ToLower(template) : null,
+                Objects = statement.Objects is { } objects ? objects with { Names = [.. objects.Names.Select(ToLower)] } : null,
+            };
 
         static TableName ToLower(TableName table) => new(table.Schema.ToLowerInvariant(), table.Name.ToLowerInvariant());
     }

@@ -59,8 +59,11 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
 
     /// <summary>Returns the captured tables that a database has at the stream's position.</summary>
     public List<TableName> GetTables(string database) =>
-        [.. _details.Keys.Where(table => table.Schema == database && context.IsCaptured(table))
-            .OrderBy(table => table.Name, StringComparer.Ordinal)];
+        [
+            .. _details
+                .Keys.Where(table => table.Schema == database && context.IsCaptured(table))
+                .OrderBy(table => table.Name, StringComparer.Ordinal),
+        ];
 
     private void MarkOutdated(TableName table)
     {
@@ -110,7 +113,8 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
                 (definition?.TryRefine(column) ?? column.ToColumn()) with
                 {
                     IsExcluded = context.Columns.Excludes(name, column.Name),
-                });
+                }
+            );
         }
 
         if (isOutdated)

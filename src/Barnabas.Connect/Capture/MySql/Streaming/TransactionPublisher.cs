@@ -9,13 +9,19 @@ namespace Barnabas.Connect.Capture.MySql.Streaming;
 /// Decodes the spooled events of a committed transaction, and passes its changes to the sink. Owned by the stream's thread.
 /// </summary>
 internal sealed class TransactionPublisher(
-    StreamContext context, MappedTables tables, TableLayouts layouts, WithheldRenames withheld, IChangeSink sink,
-    CancellationToken cancellationToken)
+    StreamContext context,
+    MappedTables tables,
+    TableLayouts layouts,
+    WithheldRenames withheld,
+    IChangeSink sink,
+    CancellationToken cancellationToken
+)
 {
     private readonly SchemaChangePublisher _schemaChanges = new(context, layouts, withheld, sink);
     private readonly RowsDecoder _decoder = new();
     private readonly Change _change = new();
-    private readonly Row _before = new(), _after = new();
+    private readonly Row _before = new(),
+        _after = new();
 
     /// <summary>The connection that ran the current transaction, if the binlog has it.</summary>
     public long? Thread { get; set; }
@@ -62,7 +68,8 @@ internal sealed class TransactionPublisher(
         {
             throw new ConnectException(
                 $"transaction {_change.Gtid} changes table {layout.Table.Name}, but the binlog has only some columns of the rows; set "
-                + $"binlog_row_image=FULL for the server and every session, then {ServerHistory.ResetRemedy}");
+                    + $"binlog_row_image=FULL for the server and every session, then {ServerHistory.ResetRemedy}"
+            );
         }
 
         (_change.Kind, _change.Table, _change.Sql, _change.Thread) = (_decoder.Operation, layout.Table, null, Thread);

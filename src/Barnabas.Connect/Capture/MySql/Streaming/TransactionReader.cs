@@ -89,7 +89,8 @@ internal sealed class TransactionReader : IDisposable
         if (start.IsAnonymous)
         {
             throw new ConnectException(
-                $"the transaction after position '{Position}' has no GTID; set gtid_mode=ON, then {ServerHistory.ResetRemedy}");
+                $"the transaction after position '{Position}' has no GTID; set gtid_mode=ON, then {ServerHistory.ResetRemedy}"
+            );
         }
 
         // A crash can leave an incomplete transaction at the end of a file. The server has rolled it back.
@@ -135,9 +136,11 @@ internal sealed class TransactionReader : IDisposable
                 AddSavepoint(statement.Name);
                 return;
             case StatementKind.RollbackToSavepoint:
-                _spool.Truncate(_savepoints.TryGetValue(statement.Name, out var length)
-                    ? length
-                    : throw new BinlogException($"transaction {_start.Gtid} rolls back to the unknown savepoint {statement.Name}"));
+                _spool.Truncate(
+                    _savepoints.TryGetValue(statement.Name, out var length)
+                        ? length
+                        : throw new BinlogException($"transaction {_start.Gtid} rolls back to the unknown savepoint {statement.Name}")
+                );
                 return;
             case StatementKind.Commit:
                 Commit();
@@ -170,10 +173,12 @@ internal sealed class TransactionReader : IDisposable
         }
     }
 
-    private bool IsCaptured(Statement statement) => statement.Tables.Any(
-        table => (statement.Kind == StatementKind.Truncate ? _context.IsCaptured(table) : _context.PublishesDdl(table))
+    private bool IsCaptured(Statement statement) =>
+        statement.Tables.Any(table =>
+            (statement.Kind == StatementKind.Truncate ? _context.IsCaptured(table) : _context.PublishesDdl(table))
             || (statement.Kind is StatementKind.DropTable or StatementKind.RenameTable && _withheld.Find(table).Count > 0)
-            || (table.Name == "" && _layouts.GetTables(table.Schema).Count > 0));
+            || (table.Name == "" && _layouts.GetTables(table.Schema).Count > 0)
+        );
 
     private void AddSavepoint(string name)
     {
@@ -195,7 +200,8 @@ internal sealed class TransactionReader : IDisposable
         {
             throw new ConnectException(
                 $"transaction {_start.Gtid} changes table {table}, but the binlog has the statement instead of the rows; set "
-                + $"binlog_format=ROW for the server and every session, then {ServerHistory.ResetRemedy}");
+                    + $"binlog_format=ROW for the server and every session, then {ServerHistory.ResetRemedy}"
+            );
         }
 
         if (!_hasWarnedOfStatements)
@@ -203,7 +209,8 @@ internal sealed class TransactionReader : IDisposable
             _hasWarnedOfStatements = true;
             _sink.Warn(
                 $"transaction {_start.Gtid} was logged as a statement. It names no captured table, but changes through its triggers, "
-                + "views or stored functions are not captured. Set binlog_format=ROW for every session.");
+                    + "views or stored functions are not captured. Set binlog_format=ROW for every session."
+            );
         }
     }
 
@@ -218,7 +225,8 @@ internal sealed class TransactionReader : IDisposable
                 var map = TableMap.Parse(new BinlogEvent(bytes, position, position));
                 throw new ConnectException(
                     $"XA transaction {prepare.Xa} at {_start.Gtid} changes table {map.Database}.{map.Name}, and the prepared transactions "
-                    + $"now exceed {PreparedTransactions.MaxBytes >> 20} MiB; wait until it has ended, then {ServerHistory.ResetRemedy}");
+                        + $"now exceed {PreparedTransactions.MaxBytes >> 20} MiB; wait until it has ended, then {ServerHistory.ResetRemedy}"
+                );
             }
 
             _spool.Clear();
@@ -231,9 +239,12 @@ internal sealed class TransactionReader : IDisposable
     {
         if (!_prepared.TryRemove(xid, _spool))
         {
-            _sink.Warn($"XA transaction {xid}, which commits at {_start.Gtid}, was prepared before the capture's first position. "
-                + "Its rows are not in the stream, so every table needs a new snapshot.");
-            _context.Query(session => Catalog.ListTables(session, _context.Filter))
+            _sink.Warn(
+                $"XA transaction {xid}, which commits at {_start.Gtid}, was prepared before the capture's first position. "
+                    + "Its rows are not in the stream, so every table needs a new snapshot."
+            );
+            _context
+                .Query(session => Catalog.ListTables(session, _context.Filter))
                 .ForEach(table => _sink.RequestSnapshot(table, SnapshotCause.RowsChanged));
         }
 

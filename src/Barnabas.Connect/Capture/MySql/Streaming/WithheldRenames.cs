@@ -34,7 +34,8 @@ internal sealed class WithheldRenames
                 sink.SetState(key, null);
                 sink.Warn(
                     $"The capture discards the withheld rename of {table}, because the table is no longer captured or an earlier version "
-                    + "has run. If that rename was not part of an online schema change, consumers still have the table's former rows.");
+                        + "has run. If that rename was not part of an online schema change, consumers still have the table's former rows."
+                );
             }
         }
     }
@@ -43,10 +44,11 @@ internal sealed class WithheldRenames
 
     /// <summary>Returns the renames from or to a name. An empty table name stands for the whole database.</summary>
     public List<(TableName From, TableName To)> Find(TableName name) =>
-    [
-        .. _targets.Where(entry => entry.Key == name || entry.Value == name || (name.Name == "" && entry.Key.Schema == name.Schema))
-            .Select(entry => (entry.Key, entry.Value)),
-    ];
+        [
+            .. _targets
+                .Where(entry => entry.Key == name || entry.Value == name || (name.Name == "" && entry.Key.Schema == name.Schema))
+                .Select(entry => (entry.Key, entry.Value)),
+        ];
 
     public void Add(TableName from, TableName to)
     {

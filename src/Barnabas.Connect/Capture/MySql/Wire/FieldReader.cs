@@ -63,14 +63,15 @@ internal ref struct FieldReader(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>Reads a length-encoded integer.</summary>
-    public ulong ReadPacked() => ReadByte() switch
-    {
-        < 251 and var value => value,
-        252 => ReadUInt16(),
-        253 => ReadUnsigned(3),
-        254 => ReadUInt64(),
-        var prefix => throw new InvalidDataException($"a length-encoded integer starts with byte {prefix}"),
-    };
+    public ulong ReadPacked() =>
+        ReadByte() switch
+        {
+            < 251 and var value => value,
+            252 => ReadUInt16(),
+            253 => ReadUnsigned(3),
+            254 => ReadUInt64(),
+            var prefix => throw new InvalidDataException($"a length-encoded integer starts with byte {prefix}"),
+        };
 
     /// <summary>Reads a length-encoded integer, and rejects a value above <paramref name="max"/>.</summary>
     public int ReadPacked(int max, string what) =>

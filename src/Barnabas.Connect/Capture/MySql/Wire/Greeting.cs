@@ -35,8 +35,12 @@ internal sealed record Greeting(string VersionText, uint ConnectionId, Capabilit
 
         // MariaDB 10 adds this prefix for old replicas, which read only the first digit.
         return new Greeting(
-            version.StartsWith("5.5.5-", StringComparison.Ordinal) ? version[6..] : version, connectionId, (Capabilities)capabilities,
-            [.. nonceStart, .. nonceEnd], Encoding.UTF8.GetString(fields.ReadTerminated()));
+            version.StartsWith("5.5.5-", StringComparison.Ordinal) ? version[6..] : version,
+            connectionId,
+            (Capabilities)capabilities,
+            [.. nonceStart, .. nonceEnd],
+            Encoding.UTF8.GetString(fields.ReadTerminated())
+        );
     }
 }
 

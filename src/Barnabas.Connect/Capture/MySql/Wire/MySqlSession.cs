@@ -21,7 +21,8 @@ internal sealed class MySqlSession : IDisposable
     /// <summary>The highest <c>max_allowed_packet</c> of both servers, plus the header of a binlog event.</summary>
     public const int MaxPacketBytes = (1 << 30) + (64 * 1024);
 
-    private const byte QueryCommand = 3, Utf8Mb4GeneralCi = 45;
+    private const byte QueryCommand = 3,
+        Utf8Mb4GeneralCi = 45;
 
     private readonly Socket _socket = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
     private readonly MySqlSessionOptions _options;
@@ -103,9 +104,7 @@ internal sealed class MySqlSession : IDisposable
     public void Execute(string sql)
     {
         using var result = Read(sql);
-        while (result.Next())
-        {
-        }
+        while (result.Next()) { }
     }
 
     /// <summary>Runs one statement, and returns all its rows as text. Use <see cref="Read"/> for a result of unknown size.</summary>
@@ -169,16 +168,19 @@ internal sealed class MySqlSession : IDisposable
     {
         Dispose();
         var cause = error.InnerException as SocketException ?? error;
-        return _cancellationToken.IsCancellationRequested ? new OperationCanceledException(_cancellationToken) : new IOException(
-            cause switch
-            {
-                OperationCanceledException or SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } =>
-                    $"{_options.Address} did not respond within {_timeout.TotalSeconds} s",
-                InvalidDataException => $"{_options.Address} sent an invalid response: {cause.Message}",
-                ObjectDisposedException => $"the connection to {_options.Address} is closed",
-                _ => $"the connection to {_options.Address} failed: {cause.Message}",
-            },
-            error);
+        return _cancellationToken.IsCancellationRequested
+            ? new OperationCanceledException(_cancellationToken)
+            : new IOException(
+                cause switch
+                {
+                    OperationCanceledException or SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock } =>
+                        $"{_options.Address} did not respond within {_timeout.TotalSeconds} s",
+                    InvalidDataException => $"{_options.Address} sent an invalid response: {cause.Message}",
+                    ObjectDisposedException => $"the connection to {_options.Address} is closed",
+                    _ => $"the connection to {_options.Address} failed: {cause.Message}",
+                },
+                error
+            );
     }
 
     public void Dispose()
@@ -194,8 +196,10 @@ internal sealed class MySqlSession : IDisposable
     {
         var security = new ClientSecurity
         {
-            UseTls = options.Tls != SourceTls.Off, CaFile = options.CaFile,
-            VerifyCertificate = options.Tls != SourceTls.Require, VerifyHostName = options.Tls == SourceTls.VerifyFull,
+            UseTls = options.Tls != SourceTls.Off,
+            CaFile = options.CaFile,
+            VerifyCertificate = options.Tls != SourceTls.Require,
+            VerifyHostName = options.Tls == SourceTls.VerifyFull,
         };
         try
         {
@@ -233,7 +237,8 @@ internal sealed class MySqlSession : IDisposable
         {
             throw new MySqlSetupException(
                 $"{_options.Address} is not a supported MySQL or MariaDB server: {error.Message}; check the host and port in source",
-                error);
+                error
+            );
         }
     }
 
@@ -249,7 +254,8 @@ internal sealed class MySqlSession : IDisposable
             StartTls(tls, header);
         }
 
-        var isLoopback = _socket.RemoteEndPoint is IPEndPoint { Address: var address }
+        var isLoopback =
+            _socket.RemoteEndPoint is IPEndPoint { Address: var address }
             && IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
         new PasswordExchange(_channel, _options, tls is not null, isLoopback || _options.AllowPublicKeyRetrieval).Run(_greeting, header);
     }
@@ -260,7 +266,8 @@ internal sealed class MySqlSession : IDisposable
         {
             throw new MySqlSetupException(
                 $"{_options.Address} does not offer TLS; set ssl_cert and ssl_key on the server, or set source.tls=off to send "
-                + "the data unencrypted");
+                    + "the data unencrypted"
+            );
         }
 
         // Bytes that arrived before the TLS handshake would later be taken for authenticated packets.

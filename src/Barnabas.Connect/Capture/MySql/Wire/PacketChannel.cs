@@ -8,10 +8,14 @@ namespace Barnabas.Connect.Capture.MySql.Wire;
 /// </summary>
 internal sealed class PacketChannel(Stream stream)
 {
-    private const int HeaderBytes = 4, MaxFrameBytes = 0xFF_FFFF, BufferBytes = 128 * 1024, MaxRetainedBytes = 4 * 1024 * 1024;
+    private const int HeaderBytes = 4,
+        MaxFrameBytes = 0xFF_FFFF,
+        BufferBytes = 128 * 1024,
+        MaxRetainedBytes = 4 * 1024 * 1024;
 
     private byte[] _buffer = new byte[BufferBytes];
-    private int _start, _end;
+    private int _start,
+        _end;
     private byte _sequence;
 
     /// <summary>The transport, which changes when TLS starts.</summary>
@@ -74,8 +78,7 @@ internal sealed class PacketChannel(Stream stream)
             payload[..length].CopyTo(frame.AsSpan(HeaderBytes));
             Stream.Write(frame);
             payload = payload[length..];
-        }
-        while (length == MaxFrameBytes);
+        } while (length == MaxFrameBytes);
     }
 
     private static int GetFrameLength(ReadOnlySpan<byte> header) => BinaryPrimitives.ReadInt32LittleEndian(header) & MaxFrameBytes;

@@ -12,8 +12,14 @@ namespace Barnabas.Connect.Capture.MySql.Wire;
 /// <param name="mayFetchKey">Whether the password may be encrypted with a public key that the server sends without TLS.</param>
 internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOptions options, bool isEncrypted, bool mayFetchKey)
 {
-    private const string Native = "mysql_native_password", CachingSha2 = "caching_sha2_password";
-    private const byte Ok = 0, MoreData = 1, Switch = 0xFE, RequestPublicKey = 2, FastPathSucceeded = 3, FullAuthenticationNeeded = 4;
+    private const string Native = "mysql_native_password",
+        CachingSha2 = "caching_sha2_password";
+    private const byte Ok = 0,
+        MoreData = 1,
+        Switch = 0xFE,
+        RequestPublicKey = 2,
+        FastPathSucceeded = 3,
+        FullAuthenticationNeeded = 4;
 
     private readonly byte[] _password = Encoding.UTF8.GetBytes(options.Password);
 
@@ -23,8 +29,15 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
         // The greeting names the server's default plug-in. The server requests a switch if the account has another one.
         var (plugin, nonce) = (greeting.Plugin == CachingSha2 ? CachingSha2 : Native, greeting.Nonce);
         var proof = CreateProof(plugin, nonce);
-        channel.Write(
-            [.. header, .. Encoding.UTF8.GetBytes(options.User), 0, (byte)proof.Length, .. proof, .. Encoding.UTF8.GetBytes(plugin), 0]);
+        channel.Write([
+            .. header,
+            .. Encoding.UTF8.GetBytes(options.User),
+            0,
+            (byte)proof.Length,
+            .. proof,
+            .. Encoding.UTF8.GetBytes(plugin),
+            0,
+        ]);
         var response = Read();
         if (response is [Switch, ..])
         {
@@ -34,7 +47,8 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
             {
                 throw new MySqlSetupException(
                     $"user {options.User} authenticates with the unsupported plug-in {plugin}; use an account with {CachingSha2} "
-                    + $"or {Native}");
+                        + $"or {Native}"
+                );
             }
 
             nonce = fields.ReadBytes(Greeting.NonceBytes).ToArray();
@@ -68,7 +82,8 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
         return bytes;
     }
 
-    private byte[] CreateProof(string plugin, byte[] nonce) => _password.Length == 0 ? []
+    private byte[] CreateProof(string plugin, byte[] nonce) =>
+        _password.Length == 0 ? []
         : plugin == Native ? Xor(SHA1.HashData(_password), SHA1.HashData([.. nonce, .. SHA1.HashData(SHA1.HashData(_password))]))
         : Xor(SHA256.HashData(_password), SHA256.HashData([.. SHA256.HashData(SHA256.HashData(_password)), .. nonce]));
 
@@ -78,7 +93,8 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
         {
             throw new MySqlSetupException(
                 $"{options.Address} requires the password of user {options.User} itself, and the connection has no TLS; set "
-                + "source.tls=verify-full, or set source.allow.public.key.retrieval=true if no other host can impersonate the server");
+                    + "source.tls=verify-full, or set source.allow.public.key.retrieval=true if no other host can impersonate the server"
+            );
         }
 
         channel.Write([RequestPublicKey]);
@@ -96,11 +112,12 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
         catch (Exception error) when (error is ArgumentException or CryptographicException)
         {
             throw new MySqlSetupException(
-                $"the public key of {options.Address} is invalid, or too short for the password; set source.tls=verify-full", error);
+                $"the public key of {options.Address} is invalid, or too short for the password; set source.tls=verify-full",
+                error
+            );
         }
     }
 
-    private ReadOnlySpan<byte> Read() => channel.Read().Span is var packet && packet is [0xFF, ..]
-        ? throw MySqlServerException.Parse(packet)
-        : packet;
+    private ReadOnlySpan<byte> Read() =>
+        channel.Read().Span is var packet && packet is [0xFF, ..] ? throw MySqlServerException.Parse(packet) : packet;
 }

@@ -8,7 +8,8 @@ internal static class SqlText
     public static string QuoteName(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
     /// <summary>Returns a string literal. It is hexadecimal if the text has a character whose escape depends on <c>sql_mode</c>.</summary>
-    public static string QuoteString(string text) => text.AsSpan().ContainsAny('\\', '\0')
-        ? $"_utf8mb4 X'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'"
-        : $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+    public static string QuoteString(string text) =>
+        text.AsSpan().ContainsAny('\\', '\0')
+            ? $"_utf8mb4 X'{Convert.ToHexString(Encoding.UTF8.GetBytes(text))}'"
+            : $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 }

@@ -8,10 +8,14 @@ namespace Barnabas.Connect.Capture.Pipeline.State;
 internal sealed class SnapshotLedger
 {
     private readonly Dictionary<TableName, StoredTable> _tables = [];
-    private readonly SortedSet<TableName> _pending = new(Comparer<TableName>.Create(
-        (left, right) => string.CompareOrdinal(left.Schema, right.Schema) is not 0 and var order
-            ? order
-            : string.CompareOrdinal(left.Name, right.Name)));
+    private readonly SortedSet<TableName> _pending = new(
+        Comparer<TableName>.Create(
+            (left, right) =>
+                string.CompareOrdinal(left.Schema, right.Schema) is not 0 and var order
+                    ? order
+                    : string.CompareOrdinal(left.Name, right.Name)
+        )
+    );
 
     private readonly HashSet<TableName> _changed = [];
     private readonly SnapshotMode _mode;
@@ -86,10 +90,13 @@ internal sealed class SnapshotLedger
     }
 
     /// <summary>Resets a table's progress. With <c>snapshot=never</c>, no truncation follows, so its topic keeps the known key.</summary>
-    public void SetStage(TableName name, TableStage stage) => Set(new StoredTable(name.Schema, name.Name, stage)
-    {
-        KeyDefinition = _mode == SnapshotMode.Never ? _tables.GetValueOrDefault(name)?.KeyDefinition : null,
-    });
+    public void SetStage(TableName name, TableStage stage) =>
+        Set(
+            new StoredTable(name.Schema, name.Name, stage)
+            {
+                KeyDefinition = _mode == SnapshotMode.Never ? _tables.GetValueOrDefault(name)?.KeyDefinition : null,
+            }
+        );
 
     /// <summary>Schedules a snapshot of each listed table that is new or has returned.</summary>
     /// <param name="listed">The tables that the source has listed.</param>
@@ -124,8 +131,8 @@ internal sealed class SnapshotLedger
     /// <summary>Removes the tables that are not listed. A pending one may only be unreadable, so its snapshot decides that.</summary>
     public void RemoveUnlisted(IReadOnlyList<TableName> listed, TableFilter filter)
     {
-        var known = _tables.Values
-            .Where(table => table.Stage == TableStage.Done || (table.Stage == TableStage.Pending && !filter.Includes(table.Name)))
+        var known = _tables
+            .Values.Where(table => table.Stage == TableStage.Done || (table.Stage == TableStage.Pending && !filter.Includes(table.Name)))
             .Select(table => table.Name);
         foreach (var name in known.Except(listed).ToList())
         {
@@ -144,14 +151,19 @@ internal sealed class SnapshotLedger
             // A user without privileges on the table cannot see in the catalog that it is gone.
             SetStage(table.Name, TableStage.Gone);
         }
-        else if (change.Kind == ChangeKind.Truncate && table is { Stage: not TableStage.Pending, KeyDefinition: not null }
-            && !(isOmitted && _mode == SnapshotMode.Never))
+        else if (
+            change.Kind == ChangeKind.Truncate
+            && table is { Stage: not TableStage.Pending, KeyDefinition: not null }
+            && !(isOmitted && _mode == SnapshotMode.Never)
+        )
         {
             // An empty table may continue with any key.
             Set(table with { KeyDefinition = null });
         }
-        else if (change is { Kind: ChangeKind.Ddl, Ddl: DdlKind.CreateTable, MayHaveExisted: false }
-            && table is not { TruncatesFirst: true })
+        else if (
+            change is { Kind: ChangeKind.Ddl, Ddl: DdlKind.CreateTable, MayHaveExisted: false }
+            && table is not { TruncatesFirst: true }
+        )
         {
             // The stream has every row of a table that it saw created.
             Set(new StoredTable(change.Table.Name.Schema, change.Table.Name.Name, TableStage.Done));
@@ -168,8 +180,10 @@ internal sealed class SnapshotLedger
 
         var table = _tables.GetValueOrDefault(definition.Name);
         var isRedefined = false;
-        if (definition.Key.Length == 0
-            && (table is null ? _mode != SnapshotMode.Never : table is { Stage: TableStage.Pending, TruncatesFirst: false }))
+        if (
+            definition.Key.Length == 0
+            && (table is null ? _mode != SnapshotMode.Never : table is { Stage: TableStage.Pending, TruncatesFirst: false })
+        )
         {
             // Without a key, a consumer could not recognize this row when the snapshot repeats it.
             Set(StoredTable.Repeat(definition.Name));

@@ -15,36 +15,44 @@ internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
         if (!entries.TryGetValue(StateRecords.CheckpointKey, out var value))
         {
             // A first start here would continue at the end of the log, although the tables count as read.
-            return ReadTables().Count == 0 ? null : throw new ConnectException(
-                "The state topic lists tables but has no position. Start over with barnabas capture delete.");
+            return ReadTables().Count == 0
+                ? null
+                : throw new ConnectException("The state topic lists tables but has no position. Start over with barnabas capture delete.");
         }
 
         var checkpoint = StateRecords.Read(StateRecords.CheckpointKey, value, StateRecords.Default.StoredCheckpoint);
-        return checkpoint.Version == StoredCheckpoint.CurrentVersion ? checkpoint : throw new ConnectException(
-            $"The state topic has format {checkpoint.Version}, but this program reads format {StoredCheckpoint.CurrentVersion}. "
-            + "Run the version of Barnabas that wrote the state.");
+        return checkpoint.Version == StoredCheckpoint.CurrentVersion
+            ? checkpoint
+            : throw new ConnectException(
+                $"The state topic has format {checkpoint.Version}, but this program reads format {StoredCheckpoint.CurrentVersion}. "
+                    + "Run the version of Barnabas that wrote the state."
+            );
     }
 
     /// <summary>Returns the checkpoint in the form of its source, or null before the first start.</summary>
-    public SourceCheckpoint? ReadSourceCheckpoint(ISource source) => ReadCheckpoint() is not { } stored ? null
-        : new SourceCheckpoint(stored.Identity, source.ParsePosition(stored.Position, stored.Fingerprint), ReadSourceState())
-        {
-            SplitTransactions = [.. stored.Split?.Keys.AsEnumerable() ?? []],
-        };
+    public SourceCheckpoint? ReadSourceCheckpoint(ISource source) =>
+        ReadCheckpoint() is not { } stored
+            ? null
+            : new SourceCheckpoint(stored.Identity, source.ParsePosition(stored.Position, stored.Fingerprint), ReadSourceState())
+            {
+                SplitTransactions = [.. stored.Split?.Keys.AsEnumerable() ?? []],
+            };
 
     public bool HasCheckpoint => entries.ContainsKey(StateRecords.CheckpointKey);
 
     /// <summary>False before the first start, also after a reset has set the first position.</summary>
     public bool HasRun => HasCheckpoint && ReadSettings() is not { Format: null };
 
-    public CaptureStatus? ReadStatus() => entries.TryGetValue(StateTopic.StatusKey, out var value)
-        ? StateRecords.Read(StateTopic.StatusKey, value, StateRecords.Default.CaptureStatus)
-        : null;
+    public CaptureStatus? ReadStatus() =>
+        entries.TryGetValue(StateTopic.StatusKey, out var value)
+            ? StateRecords.Read(StateTopic.StatusKey, value, StateRecords.Default.CaptureStatus)
+            : null;
 
     /// <summary>Returns null before the first start, and for a state that predates the entry.</summary>
-    public StoredSettings? ReadSettings() => entries.TryGetValue(StateRecords.SettingsKey, out var value)
-        ? StateRecords.Read(StateRecords.SettingsKey, value, StateRecords.Default.StoredSettings)
-        : null;
+    public StoredSettings? ReadSettings() =>
+        entries.TryGetValue(StateRecords.SettingsKey, out var value)
+            ? StateRecords.Read(StateRecords.SettingsKey, value, StateRecords.Default.StoredSettings)
+            : null;
 
     public List<StoredTail> ReadTails() =>
         [.. Select(StateRecords.TailPrefix).Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredTail))];

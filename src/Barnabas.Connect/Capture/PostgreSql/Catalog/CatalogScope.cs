@@ -19,8 +19,11 @@ internal sealed record CatalogScope(KnownNames Names, string Publication, bool P
 
     /// <summary>Returns the scope for a stored state, or for a new capture if the state is null.</summary>
     public static CatalogScope Create(
-        CaptureSettings settings, ObjectNames names, IReadOnlyDictionary<string, byte[]>? state, WarningLog? warnings = null) =>
-        new(new KnownNames(settings.Tables, state, warnings ?? new()), names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
+        CaptureSettings settings,
+        ObjectNames names,
+        IReadOnlyDictionary<string, byte[]>? state,
+        WarningLog? warnings = null
+    ) => new(new KnownNames(settings.Tables, state, warnings ?? new()), names.Publication, state?.ContainsKey(PrimaryKeysKey) ?? true);
 
     /// <summary>Returns the entries of the state from which <see cref="Create"/> restores this scope.</summary>
     public IEnumerable<KeyValuePair<string, byte[]>> CreateEntries() => PrefersPrimaryKey ? [new(PrimaryKeysKey, [1])] : [];

@@ -17,12 +17,14 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     // Column lists and row filters exist from PostgreSQL 15, and generated columns can be published from 18.
     private string IsPublishedSql =>
         $"coalesce(attnum = ANY ({GetMemberSql("prattrs::int2[]", "int2[]")}), attgenerated = '' OR attgenerated = 's' AND "
-        + (connection.Version.Major < 18 ? "false)"
-            : $"coalesce((SELECT pubgencols = 's' FROM pg_publication WHERE oid = {_publication}), true))");
+        + (
+            connection.Version.Major < 18
+                ? "false)"
+                : $"coalesce((SELECT pubgencols = 's' FROM pg_publication WHERE oid = {_publication}), true))"
+        );
 
     /// <summary>Returns the selected tables, in the order of their names.</summary>
-    public Task<List<CatalogTable>> ListAsync(CancellationToken cancellationToken) =>
-        ListAsync(scope.Filter.Includes, cancellationToken);
+    public Task<List<CatalogTable>> ListAsync(CancellationToken cancellationToken) => ListAsync(scope.Filter.Includes, cancellationToken);
 
     /// <summary>Returns the tables that satisfy a condition, in the order of their names.</summary>
     public async Task<List<CatalogTable>> ListAsync(Func<TableName, bool> isWanted, CancellationToken cancellationToken)
@@ -32,13 +34,15 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             """
             SELECT c.oid, n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
             WHERE c.relkind IN ('r', 'p') AND NOT c.relispartition AND c.relpersistence <> 't' AND c.oid >= 16384
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         uint[] oids =
         [
             .. from row in names
-               let table = (Oid: ParseOid(row[0]), Name: new TableName(row[1], row[2]))
-               where isWanted(table.Name) || scope.Names.IsMentioned(table.Oid, table.Name)
-               select table.Oid,
+            let table = (Oid: ParseOid(row[0]), Name: new TableName(row[1], row[2]))
+            where isWanted(table.Name) || scope.Names.IsMentioned(table.Oid, table.Name)
+            select table.Oid,
         ];
         return (await ReadAsync(oids, cancellationToken)).FindAll(table => isWanted(table.Name));
     }
@@ -55,7 +59,9 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             LEFT JOIN pg_class p ON p.oid = CASE WHEN c.relispartition THEN pg_partition_root(c.oid) ELSE i.inhparent END
             LEFT JOIN pg_namespace pn ON pn.oid = p.relnamespace
             WHERE c.relkind IN ('r', 'p', 'v', 'm', 'S', 'f') AND c.relpersistence <> 't' AND c.oid >= 16384
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         return rows.ConvertAll(row =>
         {
             var name = new TableName(row[0], row[1]);
@@ -89,7 +95,9 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             $"""
             SELECT attname, atttypid, atttypmod FROM pg_attribute
             WHERE attrelid = {table.Oid} AND attnum > 0 AND NOT attisdropped AND {IsPublishedSql} ORDER BY attnum
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         List<(string Name, ServerType Type)> columns = [];
         foreach (string[] row in rows)
         {
@@ -116,69 +124,89 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
 
     /// <summary>Returns the condition by which the publication filters a table's rows, or the empty string.</summary>
     public async Task<string> GetRowFilterAsync(CatalogTable table, CancellationToken cancellationToken) =>
-        connection.Version.Major < 15 ? ""
-        : await connection.QueryValueAsync(
-            $"SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication}",
-            cancellationToken);
+        connection.Version.Major < 15
+            ? ""
+            : await connection.QueryValueAsync(
+                $"SELECT pg_get_expr(prqual, prrelid) FROM pg_publication_rel WHERE prrelid = {table.Oid} AND prpubid = {_publication}",
+                cancellationToken
+            );
 
     /// <summary>Returns a text that changes if one of the tables or their partitions is rewritten, renamed or altered.</summary>
     public Task<string> GetFingerprintAsync(IEnumerable<CatalogTable> tables, CancellationToken cancellationToken) =>
         connection.QueryValueAsync(
-        $"""
-        {WithPartitions(SqlText.OidArray(tables.Select(table => table.Oid)))}
-        SELECT sha256(textsend(string_agg(
-            (c.oid, c.relfilenode, c.relnamespace, c.relname, a.attname, a.atttypid, a.atttypmod)::text, '' ORDER BY c.oid, a.attnum)))
-        FROM tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
-        """, cancellationToken);
+            $"""
+            {WithPartitions(SqlText.OidArray(tables.Select(table => table.Oid)))}
+            SELECT sha256(textsend(string_agg(
+                (c.oid, c.relfilenode, c.relnamespace, c.relname, a.attname, a.atttypid, a.atttypmod)::text, '' ORDER BY c.oid, a.attnum)))
+            FROM tree JOIN pg_class c USING (oid) JOIN pg_attribute a ON a.attrelid = c.oid
+            """,
+            cancellationToken
+        );
 
     private static string WithPartitions(string oids) =>
         $"""
-        WITH RECURSIVE tree (root, oid) AS (
-            SELECT oid, oid FROM unnest({oids}) oid
-            UNION ALL
-            SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
-            WHERE c.relispartition)
-        """;
+            WITH RECURSIVE tree (root, oid) AS (
+                SELECT oid, oid FROM unnest({oids}) oid
+                UNION ALL
+                SELECT root, inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid JOIN pg_class c ON c.oid = inhrelid
+                WHERE c.relispartition)
+            """;
 
     private static uint ParseOid(string text) => uint.Parse(text, CultureInfo.InvariantCulture);
 
     /// <summary>Returns SQL for a field of the catalog row that puts the table of a column in the publication.</summary>
-    private string GetMemberSql(string field, string type) => connection.Version.Major < 15 ? $"NULL::{type}"
-        : $"(SELECT {field} FROM pg_publication_rel WHERE prrelid = attrelid AND prpubid = {_publication})::{type}";
+    private string GetMemberSql(string field, string type) =>
+        connection.Version.Major < 15
+            ? $"NULL::{type}"
+            : $"(SELECT {field} FROM pg_publication_rel WHERE prrelid = attrelid AND prpubid = {_publication})::{type}";
 
     // A table's row type and its system columns are created together with its columns, and the row type is renamed with the table.
     // CREATE TABLE stores a default in a later command, which also updates the column.
     private async Task<ILookup<string, CatalogColumn>> ReadColumnsAsync(IEnumerable<uint> oids, CancellationToken cancellationToken) =>
-        (await connection.QueryAsync(
-            $"""
-            SELECT attrelid, attnum, attname, has_column_privilege(attrelid, attnum, 'SELECT'), {IsPublishedSql},
-                strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0,
-                NOT EXISTS (SELECT FROM pg_attribute s JOIN pg_class c ON c.oid = s.attrelid JOIN pg_type t ON t.oid = c.reltype
-                    WHERE s.attrelid = a.attrelid AND s.attnum = -1
-                        AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin),
-                NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin),
-                format_type(atttypid, atttypmod),
-                NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin
-                    AND (s.cmin = a.cmin OR EXISTS (SELECT FROM pg_attrdef d
-                        WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum AND d.xmin = a.xmin AND d.cmin = a.cmin)))
-            FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
-            """, cancellationToken)).ToLookup(
+        (
+            await connection.QueryAsync(
+                $"""
+                SELECT attrelid, attnum, attname, has_column_privilege(attrelid, attnum, 'SELECT'), {IsPublishedSql},
+                    strpos({GetMemberSql("prqual::text", "text")}, ':varattno ' || attnum || ' ') > 0,
+                    NOT EXISTS (SELECT FROM pg_attribute s JOIN pg_class c ON c.oid = s.attrelid JOIN pg_type t ON t.oid = c.reltype
+                        WHERE s.attrelid = a.attrelid AND s.attnum = -1
+                            AND s.xmin = a.xmin AND s.cmin = a.cmin AND s.xmin = t.xmin AND s.cmin = t.cmin),
+                    NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin),
+                    format_type(atttypid, atttypmod),
+                    NOT EXISTS (SELECT FROM pg_attribute s WHERE s.attrelid = a.attrelid AND s.attnum = -1 AND s.xmin = a.xmin
+                        AND (s.cmin = a.cmin OR EXISTS (SELECT FROM pg_attrdef d
+                            WHERE d.adrelid = a.attrelid AND d.adnum = a.attnum AND d.xmin = a.xmin AND d.cmin = a.cmin)))
+                FROM pg_attribute a WHERE attrelid = ANY ({SqlText.OidArray(oids)}) AND attnum > 0 AND NOT attisdropped ORDER BY attnum
+                """,
+                cancellationToken
+            )
+        ).ToLookup(
             row => row[0],
             row => new CatalogColumn(int.Parse(row[1], provider: null), row[2], row[3] == "t", row[4] == "t", row[5] == "t")
             {
-                IsAltered = row[6] == "t", IsAlteredLater = row[7] == "t", Type = row[8], IsAlteredByStatement = row[9] == "t",
-            });
+                IsAltered = row[6] == "t",
+                IsAlteredLater = row[7] == "t",
+                Type = row[8],
+                IsAlteredByStatement = row[9] == "t",
+            }
+        );
 
     private async Task<ILookup<string, (uint Oid, TableName Name)>> ReadAncestorsAsync(
-        IEnumerable<uint> oids, CancellationToken cancellationToken) =>
-        (await connection.QueryAsync(
-            $"""
-            WITH RECURSIVE ancestors (child, oid) AS (
-                SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({SqlText.OidArray(oids)})
-                UNION SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestors.oid)
-            SELECT child, n.nspname, c.relname, c.oid
-            FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
-            """, cancellationToken)).ToLookup(row => row[0], row => (ParseOid(row[3]), new TableName(row[1], row[2])));
+        IEnumerable<uint> oids,
+        CancellationToken cancellationToken
+    ) =>
+        (
+            await connection.QueryAsync(
+                $"""
+                WITH RECURSIVE ancestors (child, oid) AS (
+                    SELECT inhrelid, inhparent FROM pg_inherits WHERE inhrelid = ANY ({SqlText.OidArray(oids)})
+                    UNION SELECT child, inhparent FROM ancestors JOIN pg_inherits ON inhrelid = ancestors.oid)
+                SELECT child, n.nspname, c.relname, c.oid
+                FROM ancestors JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
+                """,
+                cancellationToken
+            )
+        ).ToLookup(row => row[0], row => (ParseOid(row[3]), new TableName(row[1], row[2])));
 
     private async Task ObserveAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
     {
@@ -198,8 +226,10 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
     private async Task<List<CatalogTable>> ReadAsync(uint[] wanted, CancellationToken cancellationToken)
     {
         string oids = SqlText.OidArray(wanted);
-        string bySchema = connection.Version.Major < 15 ? "NULL"
-            : $"(SELECT oid FROM pg_publication_namespace WHERE pnnspid = n.oid AND pnpubid = {_publication})";
+        string bySchema =
+            connection.Version.Major < 15
+                ? "NULL"
+                : $"(SELECT oid FROM pg_publication_namespace WHERE pnnspid = n.oid AND pnpubid = {_publication})";
         List<string[]> tables = await connection.QueryAsync(
             $"""
             SELECT c.oid, n.nspname, c.relname, c.relreplident, c.relkind = 'p', c.relpersistence = 'p', pg_has_role(c.relowner, 'USAGE'),
@@ -210,54 +240,73 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
                     (SELECT oid FROM pg_publication_rel WHERE prrelid = c.oid AND prpubid = {_publication})),
                 c.relispartition
             FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = ANY ({oids}) ORDER BY 2, 3
-            """, cancellationToken);
-        ILookup<string, string[]> keys = (await connection.QueryAsync(
-            $"""
-            SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> '', i.indisprimary,
-                CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END
-            FROM pg_class c
-            JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate AND (i.indisprimary OR i.indisreplident)
-            CROSS JOIN generate_series(0, i.indnkeyatts - 1) part
-            JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[part]
-            JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
-            WHERE c.oid = ANY ({oids}) ORDER BY part
-            """, cancellationToken)).ToLookup(row => row[0]);
+            """,
+            cancellationToken
+        );
+        ILookup<string, string[]> keys = (
+            await connection.QueryAsync(
+                $"""
+                SELECT c.oid, a.attname, format_type(a.atttypid, a.atttypmod), n.nspname, a.attgenerated <> '', i.indisprimary,
+                    CASE c.relreplident WHEN 'i' THEN i.indisreplident ELSE i.indisprimary END
+                FROM pg_class c
+                JOIN pg_index i ON i.indrelid = c.oid AND i.indisvalid AND i.indimmediate AND (i.indisprimary OR i.indisreplident)
+                CROSS JOIN generate_series(0, i.indnkeyatts - 1) part
+                JOIN pg_attribute a ON a.attrelid = c.oid AND a.attnum = i.indkey[part]
+                JOIN pg_opclass o ON o.oid = i.indclass[part] JOIN pg_namespace n ON n.oid = o.opcnamespace
+                WHERE c.oid = ANY ({oids}) ORDER BY part
+                """,
+                cancellationToken
+            )
+        ).ToLookup(row => row[0]);
         KeyColumn[] GetKey(string oid, int flag) =>
             [.. keys[oid].Where(row => row[flag] == "t").Select(row => new KeyColumn(row[1], row[2], row[3], row[4] == "t"))];
 
         bool hasExclusions = scope.Filter.ExcludedColumns.Count > 0;
         ILookup<string, CatalogColumn> columns = await ReadColumnsAsync(
-            tables.Where(row => hasExclusions || row[8] != "t").Select(row => ParseOid(row[0])), cancellationToken);
+            tables.Where(row => hasExclusions || row[8] != "t").Select(row => ParseOid(row[0])),
+            cancellationToken
+        );
         ILookup<string, (uint Oid, TableName Name)> ancestors = await ReadAncestorsAsync(hasExclusions ? wanted : [], cancellationToken);
 
         // The former names of an ancestor apply even if it is not selected. A listing has read the table of a partition.
         uint[] unread =
-            [.. tables.Where(row => row[12] != "t").SelectMany(row => ancestors[row[0]]).Select(item => item.Oid).Except(wanted)];
+        [
+            .. tables.Where(row => row[12] != "t").SelectMany(row => ancestors[row[0]]).Select(item => item.Oid).Except(wanted),
+        ];
         if (unread.Length > 0)
         {
             await ReadAsync(unread, cancellationToken);
         }
 
         // ATTACH PARTITION updates the catalog row of each user column. A column that is as old as the system columns rules it out.
-        ILookup<string, Partition> partitions = (await connection.QueryAsync(
-            $"""
-            {WithPartitions(oids)}
-            SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p', c.oid, c.relfilenode,
-                EXISTS (SELECT FROM pg_partition_ancestors(c.oid) level (oid) WHERE level.oid <> root AND NOT EXISTS (
-                    SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
-                    WHERE attrelid = level.oid AND a.attnum > 0 AND NOT a.attisdropped AND s.attnum = -1
-                        AND a.xmin = s.xmin AND a.cmin = s.cmin))
-            FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
-            WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
-            """, cancellationToken))
-            .ToLookup(row => row[0], row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t")
+        ILookup<string, Partition> partitions = (
+            await connection.QueryAsync(
+                $"""
+                {WithPartitions(oids)}
+                SELECT root, n.nspname, c.relname, c.relreplident, c.relkind = 'r' AND c.relpersistence = 'p', c.oid, c.relfilenode,
+                    EXISTS (SELECT FROM pg_partition_ancestors(c.oid) level (oid) WHERE level.oid <> root AND NOT EXISTS (
+                        SELECT FROM pg_attribute a JOIN pg_attribute s USING (attrelid)
+                        WHERE attrelid = level.oid AND a.attnum > 0 AND NOT a.attisdropped AND s.attnum = -1
+                            AND a.xmin = s.xmin AND a.cmin = s.cmin))
+                FROM tree JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
+                WHERE c.relispartition AND c.relkind <> 'p' ORDER BY 2, 3
+                """,
+                cancellationToken
+            )
+        ).ToLookup(
+            row => row[0],
+            row => new Partition(new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0], row[4] == "t")
             {
                 Oid = ParseOid(row[5]),
                 FileNode = row[6],
                 MayBeAttached = row[7] == "t",
-            });
+            }
+        );
         List<CatalogTable> result = tables.ConvertAll(row => new CatalogTable(
-            ParseOid(row[0]), new TableName(row[1], row[2]), (ReplicaIdentity)row[3][0])
+            ParseOid(row[0]),
+            new TableName(row[1], row[2]),
+            (ReplicaIdentity)row[3][0]
+        )
         {
             IsPartitioned = row[4] == "t",
             IsLogged = row[5] == "t",
@@ -275,7 +324,11 @@ internal sealed class TableCatalog(QueryConnection connection, CatalogScope scop
             Partitions = [.. partitions[row[0]]],
         });
         await ObserveAsync(hasExclusions ? result : [], cancellationToken);
-        return result.ConvertAll(
-            table => table with { Key = scope.PrefersPrimaryKey && table.LogsPrimaryKey ? table.PrimaryKey : table.IdentityKey });
+        return result.ConvertAll(table =>
+            table with
+            {
+                Key = scope.PrefersPrimaryKey && table.LogsPrimaryKey ? table.PrimaryKey : table.IdentityKey,
+            }
+        );
     }
 }

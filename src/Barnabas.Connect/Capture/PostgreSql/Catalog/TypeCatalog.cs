@@ -33,7 +33,9 @@ internal sealed class TypeCatalog(QueryConnection connection)
                 SELECT oid FROM pg_type
                 WHERE typnamespace = 'pg_catalog'::regnamespace AND typname = {SqlText.Literal(baseName ?? "")})
             ORDER BY oid <> {oid}
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         ServerType type = rows is [var row, ..]
             ? await CreateAsync(row, modifier, cancellationToken)
             : new ServerType(new Column("", ColumnType.Text) { TypeText = "text" });
@@ -46,30 +48,31 @@ internal sealed class TypeCatalog(QueryConnection connection)
     }
 
     /// <summary>The OIDs of built-in types are the same on every server.</summary>
-    private static Column Describe(uint oid, int modifier) => oid switch
-    {
-        16 => new("", ColumnType.Boolean),
-        17 => new("", ColumnType.Binary),
-        20 or 26 => new("", ColumnType.Integer) { Length = 8 },
-        21 => new("", ColumnType.Integer) { Length = 2 },
-        23 => new("", ColumnType.Integer) { Length = 4 },
-        114 or 3802 => new("", ColumnType.Json),
-        700 => new("", ColumnType.Float32),
-        701 => new("", ColumnType.Float64),
-        1082 => new("", ColumnType.Date),
-        1083 => DescribeTime(ColumnType.Time, modifier),
-        1114 => DescribeTime(ColumnType.DateTime, modifier),
-        1184 => DescribeTime(ColumnType.Timestamp, modifier),
-        1186 => DescribeTime(ColumnType.Interval, -1),
-        1266 => DescribeTime(ColumnType.TimeWithZone, modifier),
-        1560 or 1562 => new("", ColumnType.BitString) { Length = Math.Max(modifier, 0) },
-        1700 when modifier < 0 => new("", ColumnType.Decimal) { Scale = null },
+    private static Column Describe(uint oid, int modifier) =>
+        oid switch
+        {
+            16 => new("", ColumnType.Boolean),
+            17 => new("", ColumnType.Binary),
+            20 or 26 => new("", ColumnType.Integer) { Length = 8 },
+            21 => new("", ColumnType.Integer) { Length = 2 },
+            23 => new("", ColumnType.Integer) { Length = 4 },
+            114 or 3802 => new("", ColumnType.Json),
+            700 => new("", ColumnType.Float32),
+            701 => new("", ColumnType.Float64),
+            1082 => new("", ColumnType.Date),
+            1083 => DescribeTime(ColumnType.Time, modifier),
+            1114 => DescribeTime(ColumnType.DateTime, modifier),
+            1184 => DescribeTime(ColumnType.Timestamp, modifier),
+            1186 => DescribeTime(ColumnType.Interval, -1),
+            1266 => DescribeTime(ColumnType.TimeWithZone, modifier),
+            1560 or 1562 => new("", ColumnType.BitString) { Length = Math.Max(modifier, 0) },
+            1700 when modifier < 0 => new("", ColumnType.Decimal) { Scale = null },
 
-        // The scale is a signed number of 11 bits. A negative scale rounds to tens or hundreds, and leaves no fractional digits.
-        1700 => new("", ColumnType.Decimal) { Length = (modifier - 4) >> 16, Scale = Math.Max((modifier - 4) << 21 >> 21, 0) },
-        2950 => new("", ColumnType.Uuid),
-        _ => new("", ColumnType.Text),
-    };
+            // The scale is a signed number of 11 bits. A negative scale rounds to tens or hundreds, and leaves no fractional digits.
+            1700 => new("", ColumnType.Decimal) { Length = (modifier - 4) >> 16, Scale = Math.Max((modifier - 4) << 21 >> 21, 0) },
+            2950 => new("", ColumnType.Uuid),
+            _ => new("", ColumnType.Text),
+        };
 
     private static Column DescribeTime(ColumnType type, int modifier) => new("", type) { Scale = modifier < 0 ? 6 : modifier };
 

@@ -46,9 +46,11 @@ internal sealed class CallGuard(Endpoint endpoint)
     /// <summary>Cancels the last call and disposes the connection. If the server hangs, both continue in the background.</summary>
     public async ValueTask CloseAsync(Func<ValueTask> dispose) =>
         await Task.Run(async () =>
-        {
-            await _closing.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await _lastCall.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await dispose();
-        }).WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            {
+                await _closing.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await _lastCall.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await dispose();
+            })
+            .WaitAsync(CloseTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

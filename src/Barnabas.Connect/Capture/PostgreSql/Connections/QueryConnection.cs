@@ -39,7 +39,9 @@ internal sealed class QueryConnection : IAsyncDisposable
             // Only newer servers have these settings, so they cannot be among the startup options.
             await result.QueryAsync(
                 "SELECT set_config(name, '0', false) FROM unnest('{idle_session_timeout,transaction_timeout}'::text[]) name "
-                + "WHERE current_setting(name, true) IS NOT NULL", cancellationToken);
+                    + "WHERE current_setting(name, true) IS NOT NULL",
+                cancellationToken
+            );
             return result;
         }
         catch
@@ -66,16 +68,17 @@ internal sealed class QueryConnection : IAsyncDisposable
         return _copy = reader.BaseStream;
     }
 
-    public ValueTask DisposeAsync() => Guard.CloseAsync(async () =>
-    {
-        // Npgsql would otherwise read the rest of the table.
-        if (_copy is NpgsqlRawCopyStream copy && _connection.FullState.HasFlag(ConnectionState.Fetching))
+    public ValueTask DisposeAsync() =>
+        Guard.CloseAsync(async () =>
         {
-            await copy.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+            // Npgsql would otherwise read the rest of the table.
+            if (_copy is NpgsqlRawCopyStream copy && _connection.FullState.HasFlag(ConnectionState.Fetching))
+            {
+                await copy.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
 
-        await _connection.DisposeAsync();
-    });
+            await _connection.DisposeAsync();
+        });
 
     private async Task<List<string[]>> ReadRowsAsync(string sql)
     {

@@ -61,9 +61,12 @@ internal sealed class WalConnection : IAsyncDisposable
     public async Task<LsnPosition?> FindSwitchPointAsync(uint timeline, uint earlier, CancellationToken cancellationToken)
     {
         object[] file = await _guard.RunAsync(ReadSingleRow(_connection, $"TIMELINE_HISTORY {timeline}", _guard.Token), cancellationToken);
-        return ((string)file[1]).Split('\n').Select(line => line.Split('\t'))
+        return ((string)file[1])
+            .Split('\n')
+            .Select(line => line.Split('\t'))
             .Where(fields => fields.Length > 1 && fields[0] == $"{earlier}")
-            .Select(fields => LsnPosition.Parse(fields[1])).FirstOrDefault();
+            .Select(fields => LsnPosition.Parse(fields[1]))
+            .FirstOrDefault();
     }
 
     /// <summary>Creates a temporary slot, and returns its snapshot, which can be imported until this connection closes.</summary>
@@ -71,9 +74,14 @@ internal sealed class WalConnection : IAsyncDisposable
     {
         PgOutputReplicationSlot slot = await _guard.RunAsync(
             _connection.CreatePgOutputReplicationSlot(
-                $"barnabas_snapshot_{Guid.NewGuid():N}", temporarySlot: true, LogicalSlotSnapshotInitMode.Export, twoPhase: false,
-                _guard.Token),
-            cancellationToken);
+                $"barnabas_snapshot_{Guid.NewGuid():N}",
+                temporarySlot: true,
+                LogicalSlotSnapshotInitMode.Export,
+                twoPhase: false,
+                _guard.Token
+            ),
+            cancellationToken
+        );
         return (slot.SnapshotName!, new LsnPosition((ulong)slot.ConsistentPoint));
     }
 
@@ -83,9 +91,13 @@ internal sealed class WalConnection : IAsyncDisposable
         Confirm(position);
 
         // Npgsql's own decoder allocates for each value, so the messages are read as bytes. Npgsql does not escape the options.
-        _messages = _connection.StartLogicalReplication(
-            new PgOutputReplicationSlot(names.Slot), _guard.Token, new NpgsqlLogSequenceNumber(position.Value),
-            [new("proto_version", "1"), new("publication_names", SqlText.Quote(names.Publication).Replace("'", "''"))])
+        _messages = _connection
+            .StartLogicalReplication(
+                new PgOutputReplicationSlot(names.Slot),
+                _guard.Token,
+                new NpgsqlLogSequenceNumber(position.Value),
+                [new("proto_version", "1"), new("publication_names", SqlText.Quote(names.Publication).Replace("'", "''"))]
+            )
             .GetAsyncEnumerator(CancellationToken.None);
     }
 
@@ -104,7 +116,10 @@ internal sealed class WalConnection : IAsyncDisposable
     /// <summary>Npgsql's public TimelineHistory expects bytea, and fails on the text that PostgreSQL 14 and later return.</summary>
     [UnsafeAccessor(UnsafeAccessorKind.Method)]
     private static extern Task<object[]> ReadSingleRow(
-        ReplicationConnection connection, string command, CancellationToken cancellationToken);
+        ReplicationConnection connection,
+        string command,
+        CancellationToken cancellationToken
+    );
 
     private async Task ReadMessageAsync()
     {
@@ -119,7 +134,7 @@ internal sealed class WalConnection : IAsyncDisposable
             MessageLsn = (ulong)message.WalStart;
             _buffer.Trim(_length);
             int length = (int)message.Data.Length;
-            for (_length = 0; _length < length;)
+            for (_length = 0; _length < length; )
             {
                 Memory<byte> free = _buffer.GetFree(_length);
                 int count = await message.Data.ReadAsync(free[..Math.Min(free.Length, length - _length)]);

@@ -64,8 +64,7 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
             }
 
             _nextLength += count;
-        }
-        while (_nextLine.Bytes[_nextLength - 1] != '\n');
+        } while (_nextLine.Bytes[_nextLength - 1] != '\n');
     }
 
     private void ParseLine()
@@ -75,7 +74,8 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
         {
             throw new ConnectException(
                 $"A row of table {layout.Table.Name} at position {new LsnPosition(Current.Lsn)} does not have "
-                + $"{Plural.Format(_fields.Length, "column")}. Add the table to tables.exclude, and report the problem.");
+                    + $"{Plural.Format(_fields.Length, "column")}. Add the table to tables.exclude, and report the problem."
+            );
         }
 
         _row.Reset(_fields.Length);
@@ -117,16 +117,18 @@ internal sealed class SnapshotReader(Stream rows, CallGuard guard, TableLayout l
         {
             text[..escape].CopyTo(value[length..]);
             length += escape;
-            value[length++] = (byte)((char)text[escape + 1] switch
-            {
-                'b' => '\b',
-                'f' => '\f',
-                'n' => '\n',
-                'r' => '\r',
-                't' => '\t',
-                'v' => '\v',
-                var other => other,
-            });
+            value[length++] = (byte)(
+                (char)text[escape + 1] switch
+                {
+                    'b' => '\b',
+                    'f' => '\f',
+                    'n' => '\n',
+                    'r' => '\r',
+                    't' => '\t',
+                    'v' => '\v',
+                    var other => other,
+                }
+            );
         }
 
         text.CopyTo(value[length..]);

@@ -24,7 +24,12 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
     /// <param name="wait">How long to wait for each open write transaction.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     public static async Task<SnapshotView?> OpenAsync(
-        QueryConnection current, CatalogScope scope, IReadOnlyList<TableName> wanted, TimeSpan wait, CancellationToken cancellationToken)
+        QueryConnection current,
+        CatalogScope scope,
+        IReadOnlyList<TableName> wanted,
+        TimeSpan wait,
+        CancellationToken cancellationToken
+    )
     {
         QueryConnection connection = await QueryConnection.OpenAsync(current.Endpoint, Endpoint.LockTimeout, cancellationToken);
         SnapshotView? view = null;
@@ -40,16 +45,18 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
             }
 
             // The locks can only follow the snapshot. A table that ALTER TABLE rewrote in between would appear empty.
-            if (await catalog.GetFingerprintAsync(tables, cancellationToken)
-                == await new TableCatalog(current, scope).GetFingerprintAsync(tables, cancellationToken))
+            if (
+                await catalog.GetFingerprintAsync(tables, cancellationToken)
+                == await new TableCatalog(current, scope).GetFingerprintAsync(tables, cancellationToken)
+            )
             {
                 view = new SnapshotView(connection, catalog, tables, position);
             }
 
             return view;
         }
-        catch (ConnectException failure) when (CallGuard.HasState(
-            failure, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName))
+        catch (ConnectException failure)
+            when (CallGuard.HasState(failure, PostgresErrorCodes.UndefinedTable, PostgresErrorCodes.InvalidSchemaName))
         {
             return null;
         }
@@ -75,15 +82,25 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
             $"""
             SELECT sum(reltuples)::bigint FROM pg_class WHERE relkind = 'r' AND reltuples >= 0
                 AND (oid = {found.Oid} OR oid IN (SELECT relid FROM pg_partition_tree({found.Oid})))
-            """, cancellationToken);
+            """,
+            cancellationToken
+        );
         string rowFilter = await catalog.GetRowFilterAsync(found, cancellationToken);
         IEnumerable<string> columns = layout.Table.Columns.Select((column, i) => layout.IsNeeded(i) ? SqlText.Quote(column.Name) : "NULL");
         Stream rows = await connection.BeginCopyAsync(
             $"COPY (SELECT {string.Join(", ", columns)} FROM {found.Sql} WHERE ({(rowFilter == "" ? "true" : rowFilter)}) "
-            + $"AND {order.GetCondition(afterKey)} {order.Clause}) TO STDOUT", cancellationToken);
+                + $"AND {order.GetCondition(afterKey)} {order.Clause}) TO STDOUT",
+            cancellationToken
+        );
         return new SnapshotReader(rows, connection.Guard, layout, order)
         {
-            Current = new Change { Kind = ChangeKind.Read, Table = layout.Table, Lsn = position.Value, TimestampUs = _timestampUs },
+            Current = new Change
+            {
+                Kind = ChangeKind.Read,
+                Table = layout.Table,
+                Lsn = position.Value,
+                TimestampUs = _timestampUs,
+            },
             EstimatedRows = estimate == "" ? null : long.Parse(estimate, CultureInfo.InvariantCulture),
         };
     }
@@ -91,7 +108,10 @@ internal sealed class SnapshotView(QueryConnection connection, TableCatalog cata
     public ValueTask DisposeAsync() => connection.DisposeAsync();
 
     private static async Task<LsnPosition> ImportSnapshotAsync(
-        QueryConnection connection, TimeSpan wait, CancellationToken cancellationToken)
+        QueryConnection connection,
+        TimeSpan wait,
+        CancellationToken cancellationToken
+    )
     {
         // The imported snapshot outlives the slot, which therefore retains no WAL while the tables are read.
         await using WalConnection wal = await WalConnection.OpenAsync(connection.Endpoint, wait, cancellationToken);

@@ -7,8 +7,15 @@ namespace Barnabas.Connect.Capture.PostgreSql.Streaming;
 
 /// <summary>Decodes version 1 of the pgoutput protocol, which sends only committed transactions. Owned by the stream.</summary>
 internal sealed class ChangeStream(
-    WalConnection wal, RelationCache relations, KnownTables known, KnownPartitions partitions, KnownNames names, IChangeSink sink,
-    WarningLog warnings, LsnPosition start)
+    WalConnection wal,
+    RelationCache relations,
+    KnownTables known,
+    KnownPartitions partitions,
+    KnownNames names,
+    IChangeSink sink,
+    WarningLog warnings,
+    LsnPosition start
+)
 {
     private const long MicrosecondsFrom1970To2000 = 946_684_800_000_000;
 
@@ -51,7 +58,9 @@ internal sealed class ChangeStream(
         catch (InvalidDataException failure)
         {
             throw new ConnectException(
-                $"The replication stream cannot be decoded after position {_position}: {failure.Message}. {Remedies.Reset}", failure);
+                $"The replication stream cannot be decoded after position {_position}: {failure.Message}. {Remedies.Reset}",
+                failure
+            );
         }
     }
 
@@ -121,7 +130,12 @@ internal sealed class ChangeStream(
 
     private ValueTask WriteRowAsync(char tag, Relation relation, ref MessageReader reader)
     {
-        _change.Kind = tag switch { 'I' => ChangeKind.Insert, 'U' => ChangeKind.Update, _ => ChangeKind.Delete };
+        _change.Kind = tag switch
+        {
+            'I' => ChangeKind.Insert,
+            'U' => ChangeKind.Update,
+            _ => ChangeKind.Delete,
+        };
         _change.Table = relation.Table;
         _change.Before = _change.After = null;
         char image = reader.ReadTag();

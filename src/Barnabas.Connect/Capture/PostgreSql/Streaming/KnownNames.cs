@@ -49,8 +49,11 @@ internal sealed class KnownNames
     {
         lock (_lock)
         {
-            return Filter.ExcludedColumns.Count > 0 && (_entries.ContainsKey(GetKey(oid))
-                || Filter.ExcludedColumns.Any(entry => entry.Text.Contains(name.Name, StringComparison.OrdinalIgnoreCase)));
+            return Filter.ExcludedColumns.Count > 0
+                && (
+                    _entries.ContainsKey(GetKey(oid))
+                    || Filter.ExcludedColumns.Any(entry => entry.Text.Contains(name.Name, StringComparison.OrdinalIgnoreCase))
+                );
         }
     }
 
@@ -82,9 +85,9 @@ internal sealed class KnownNames
             return
             [
                 .. from partition in table.Partitions
-                   let entry = _entries.GetValueOrDefault(GetKey(partition.Oid))
-                   where entry is not null && table.Columns.Any(column => !Array.Exists(entry.Columns, known => known.Name == column.Name))
-                   select partition.Oid,
+                let entry = _entries.GetValueOrDefault(GetKey(partition.Oid))
+                where entry is not null && table.Columns.Any(column => !Array.Exists(entry.Columns, known => known.Name == column.Name))
+                select partition.Oid,
             ];
         }
     }
@@ -151,7 +154,8 @@ internal sealed class KnownNames
                     from entry in _entries
                     where entry.Value.Tables.Contains(table.Name) && entry.Value.Columns.Length > 0 && !own.Contains(entry.Key)
                     orderby uint.Parse(entry.Key.AsSpan(Prefix.Length), provider: null) descending
-                    select entry.Value.Columns.GroupBy(column => column.Number).Select(history => history.Last().Name).ToList());
+                    select entry.Value.Columns.GroupBy(column => column.Number).Select(history => history.Last().Name).ToList()
+                );
             }
         }
     }
@@ -184,8 +188,12 @@ internal sealed class KnownNames
             InheritColumnNames(partition.Oid, table.Name, [.. table.Columns.Select(column => column.Name)]);
         }
 
-        if (_partitions.Add((partition.Oid, partition.Name)) && table.Columns.Any(
-            column => Filter.FindEntry(table.Name, column.Name) is null && Filter.FindEntry(partition.Name, column.Name) is not null))
+        if (
+            _partitions.Add((partition.Oid, partition.Name))
+            && table.Columns.Any(column =>
+                Filter.FindEntry(table.Name, column.Name) is null && Filter.FindEntry(partition.Name, column.Name) is not null
+            )
+        )
         {
             _former.Inherit(table.Name, partition.Name);
         }

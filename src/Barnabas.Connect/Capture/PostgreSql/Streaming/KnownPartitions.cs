@@ -18,14 +18,21 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
 
     private readonly ConcurrentQueue<List<Action<IChangeSink>>> _pending = new();
 
-    private Dictionary<string, byte[]> _entries =
-        state.Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal)).ToDictionary();
+    private Dictionary<string, byte[]> _entries = state
+        .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal))
+        .ToDictionary();
 
     /// <summary>Returns the entries of tables. A partitioned table has one for itself, because it may have no partition.</summary>
     public static IEnumerable<KeyValuePair<string, byte[]>> CreateEntries(List<CatalogTable> tables) =>
-        tables.Where(table => table.IsPartitioned).SelectMany(table => table.Partitions
-            .Select(partition => KeyValuePair.Create(GetKey(table, partition), Encoding.ASCII.GetBytes(partition.FileNode)))
-            .Append(new(GetKey(table), "0"u8.ToArray())));
+        tables
+            .Where(table => table.IsPartitioned)
+            .SelectMany(table =>
+                table
+                    .Partitions.Select(partition =>
+                        KeyValuePair.Create(GetKey(table, partition), Encoding.ASCII.GetBytes(partition.FileNode))
+                    )
+                    .Append(new(GetKey(table), "0"u8.ToArray()))
+            );
 
     /// <summary>Compares a listing with the previous one, and leaves the consequences to the next <see cref="Apply"/>.</summary>
     public async Task CompareAsync(List<CatalogTable> tables, CancellationToken cancellationToken)
@@ -35,10 +42,11 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
         List<Action<IChangeSink>> actions = [];
         foreach (CatalogTable table in tables.Where(table => _entries.ContainsKey(GetKey(table))))
         {
-            string? problem = removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal))
-                ? $"A partition of {table.Name} was dropped or detached"
+            string? problem =
+                removed.Any(key => key.StartsWith(GetKey(table), StringComparison.Ordinal))
+                    ? $"A partition of {table.Name} was dropped or detached"
                 : await FindAttachedAsync(table, cancellationToken) is { } attached
-                ? $"Partition {attached.Name} was attached to {table.Name} and may have had rows"
+                    ? $"Partition {attached.Name} was attached to {table.Name} and may have had rows"
                 : null;
             if (problem is not null)
             {
@@ -48,15 +56,21 @@ internal sealed class KnownPartitions(QueryConnection connection, IReadOnlyDicti
             else if (table.Partitions.FirstOrDefault(partition => IsRewritten(table, partition)) is { } rewritten)
             {
                 // VACUUM FULL and a truncation of the whole table look the same, and need no snapshot.
-                actions.Add(sink => sink.Warn(
-                    $"Partition {rewritten.Name} was truncated or rewritten. PostgreSQL publishes only a truncation of the whole table. "
-                    + $"If the partition was truncated separately, run: barnabas capture snapshot {capture} {table.Name}"));
+                actions.Add(sink =>
+                    sink.Warn(
+                        $"Partition {rewritten.Name} was truncated or rewritten. PostgreSQL publishes only a truncation of the whole "
+                            + $"table. If the partition was truncated separately, run: barnabas capture snapshot {capture} {table.Name}"
+                    )
+                );
             }
         }
 
         actions.AddRange(removed.Select(key => (Action<IChangeSink>)(sink => sink.SetState(key, null))));
-        actions.AddRange(current.Where(entry => !entry.Value.AsSpan().SequenceEqual(_entries.GetValueOrDefault(entry.Key)))
-            .Select(entry => (Action<IChangeSink>)(sink => sink.SetState(entry.Key, entry.Value))));
+        actions.AddRange(
+            current
+                .Where(entry => !entry.Value.AsSpan().SequenceEqual(_entries.GetValueOrDefault(entry.Key)))
+                .Select(entry => (Action<IChangeSink>)(sink => sink.SetState(entry.Key, entry.Value)))
+        );
         _entries = current;
         if (actions.Count > 0)
         {

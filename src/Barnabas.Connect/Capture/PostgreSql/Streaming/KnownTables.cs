@@ -20,8 +20,9 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
     private const int MaxFormerKeys = 8;
 
     private readonly Dictionary<string, string[]> _entries = state
-        .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal)
-            || entry.Key.StartsWith(FormerPrefix, StringComparison.Ordinal))
+        .Where(entry =>
+            entry.Key.StartsWith(Prefix, StringComparison.Ordinal) || entry.Key.StartsWith(FormerPrefix, StringComparison.Ordinal)
+        )
         .ToDictionary(entry => entry.Key, entry => Encoding.UTF8.GetString(entry.Value).Split('\0'));
 
     private List<CatalogTable>? _reported;
@@ -73,8 +74,11 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
     public void MarkIncomplete(uint oid, IChangeSink sink)
     {
         string text = $"{oid}";
-        foreach ((string key, string[] fields) in _entries.Where(
-            entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal) && entry.Value[0] == text && entry.Value[1] != "").ToList())
+        foreach (
+            (string key, string[] fields) in _entries
+                .Where(entry => entry.Key.StartsWith(Prefix, StringComparison.Ordinal) && entry.Value[0] == text && entry.Value[1] != "")
+                .ToList()
+        )
         {
             Store(key, [text, "", .. fields[2..]], sink);
         }
@@ -82,9 +86,11 @@ internal sealed class KnownTables(IReadOnlyDictionary<string, byte[]> state, boo
 
     /// <summary>Returns the columns of each known key of a table, starting with the latest.</summary>
     public IEnumerable<string[]> GetKeys(TableName table) =>
-        string.Join('\0', _entries.GetValueOrDefault(FormerPrefix + SqlText.Quote(table)) ?? []).Split("\0\0")
+        string.Join('\0', _entries.GetValueOrDefault(FormerPrefix + SqlText.Quote(table)) ?? [])
+            .Split("\0\0")
             .Select(key => key.Split('\0', StringSplitOptions.RemoveEmptyEntries))
-            .Prepend(_entries.GetValueOrDefault(GetKey(table))?[2..] ?? []).Where(key => key.Length > 0);
+            .Prepend(_entries.GetValueOrDefault(GetKey(table))?[2..] ?? [])
+            .Where(key => key.Length > 0);
 
     private static string GetKey(TableName table) => Prefix + SqlText.Quote(table);
 

@@ -44,8 +44,10 @@ internal sealed class NewTables
 
         foreach (CatalogColumn column in _oids.Contains($"{table.Oid}") ? [] : table.Columns.Where(column => column.IsAltered))
         {
-            if (_filter.FindEntry(table.Name, column.Name) is null
-                && (FindEntry(columns, column.Name) ?? FindDisplacedEntry(table, column)) is { } entry)
+            if (
+                _filter.FindEntry(table.Name, column.Name) is null
+                && (FindEntry(columns, column.Name) ?? FindDisplacedEntry(table, column)) is { } entry
+            )
             {
                 throw UncertainExclusion.CreateError(entry, table.Name, [column.Name]);
             }
@@ -55,11 +57,14 @@ internal sealed class NewTables
         List<string> changed =
         [
             .. from column in table.Columns
-               where column.IsAlteredByStatement && _filter.FindEntry(table.Name, column.Name) is null
-               select column.Name,
+            where column.IsAlteredByStatement && _filter.FindEntry(table.Name, column.Name) is null
+            select column.Name,
         ];
-        if (!_oids.Contains($"{table.Oid}") && changed.Count > 0
-            && _filter.ExcludedColumns.FirstOrDefault(entry => entry.Mentions(table.Name.Name) && IsUnused(entry)) is { } unused)
+        if (
+            !_oids.Contains($"{table.Oid}")
+            && changed.Count > 0
+            && _filter.ExcludedColumns.FirstOrDefault(entry => entry.Mentions(table.Name.Name) && IsUnused(entry)) is { } unused
+        )
         {
             throw UncertainExclusion.CreateError(unused, table.Name, changed);
         }
@@ -73,9 +78,12 @@ internal sealed class NewTables
 
     /// <summary>Returns the entry that excludes the column in a table of the same shape, or that names it and has lost its table.</summary>
     private NamePattern? FindEntry(List<string> columns, string column) =>
-        _origins.Values
-            .Where(origin => origin.Columns.Any(other => other.Name == column) && origin.Columns.All(other => columns.Contains(other.Name)))
-            .Select(origin => _filter.FindEntry(origin.Name, column)).FirstOrDefault(entry => entry is not null)
+        _origins
+            .Values.Where(origin =>
+                origin.Columns.Any(other => other.Name == column) && origin.Columns.All(other => columns.Contains(other.Name))
+            )
+            .Select(origin => _filter.FindEntry(origin.Name, column))
+            .FirstOrDefault(entry => entry is not null)
         ?? _filter.ExcludedColumns.FirstOrDefault(entry => Names(entry, column) && IsUnused(entry));
 
     /// <summary>
@@ -87,12 +95,16 @@ internal sealed class NewTables
         bool Has(string name) => table.Columns.Any(other => other.Name == name);
         return (
             from origin in _origins.Values
-            where column.IsAlteredLater && origin.Columns.All(other => other.Name != column.Name
-                && (Has(other.Name) || _filter.FindEntry(origin.Name, other.Name) is not null))
+            where
+                column.IsAlteredLater
+                && origin.Columns.All(other =>
+                    other.Name != column.Name && (Has(other.Name) || _filter.FindEntry(origin.Name, other.Name) is not null)
+                )
             from pair in origin.Columns.Zip(table.Columns)
             where pair.Second == column && pair.First.Type == column.Type && !Has(pair.First.Name)
             let name = table.Columns.All(other => other.IsAltered) ? origin.Name : table.Name
-            select _filter.FindEntry(name, pair.First.Name)).FirstOrDefault(entry => entry is not null);
+            select _filter.FindEntry(name, pair.First.Name)
+        ).FirstOrDefault(entry => entry is not null);
     }
 
     private bool IsUnused(NamePattern entry) =>

@@ -17,8 +17,10 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     private readonly Dictionary<uint, string> _baseTypes = [];
 
     /// <summary>Returns a table, or null if it is not selected.</summary>
-    public Relation? Get(uint oid) => _relations.TryGetValue(oid, out Relation? relation)
-        ? relation : throw new InvalidDataException($"a change refers to table {oid}, which the server has not described");
+    public Relation? Get(uint oid) =>
+        _relations.TryGetValue(oid, out Relation? relation)
+            ? relation
+            : throw new InvalidDataException($"a change refers to table {oid}, which the server has not described");
 
     /// <summary>Reads a Type message, which precedes a Relation message. An empty schema means a domain over a built-in type.</summary>
     public void ReadType(MessageReader reader)
@@ -46,7 +48,12 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     }
 
     private async Task<uint> AddAsync(
-        uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
+        uint oid,
+        TableName name,
+        ReplicaIdentity identity,
+        Field[] fields,
+        CancellationToken cancellationToken
+    )
     {
         bool isSelected = scope.Filter.Includes(name);
         if (!isSelected && scope.Filter.ExcludedColumns.Count > 0)
@@ -60,7 +67,12 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     }
 
     private async Task<Relation> CreateAsync(
-        uint oid, TableName name, ReplicaIdentity identity, Field[] fields, CancellationToken cancellationToken)
+        uint oid,
+        TableName name,
+        ReplicaIdentity identity,
+        Field[] fields,
+        CancellationToken cancellationToken
+    )
     {
         List<(string Name, ServerType Type)> columns = [];
         foreach (Field field in fields)

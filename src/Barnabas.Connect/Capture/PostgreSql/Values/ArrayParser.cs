@@ -67,7 +67,10 @@ internal static class ArrayParser
             }
             else if (!isQuoted)
             {
-                depth += next == '{' ? 1 : next == '}' ? -1 : 0;
+                depth +=
+                    next == '{' ? 1
+                    : next == '}' ? -1
+                    : 0;
             }
         }
 

@@ -18,12 +18,17 @@ internal sealed class TableLayout
         _types = [.. columns.Select(column => column.Type)];
         Table = new Table(
             name,
-            [.. columns.Select(column => column.Type.Column with
-            {
-                Name = column.Name,
-                IsExcluded = filter.ExcludesColumn(name, column.Name),
-            })],
-            [.. key.Select(part => columns.FindIndex(column => column.Name == part))]);
+            [
+                .. columns.Select(column =>
+                    column.Type.Column with
+                    {
+                        Name = column.Name,
+                        IsExcluded = filter.ExcludesColumn(name, column.Name),
+                    }
+                ),
+            ],
+            [.. key.Select(part => columns.FindIndex(column => column.Name == part))]
+        );
         _isNeeded = [.. Table.Columns.Select((column, ordinal) => !column.IsExcluded || Table.Key.Contains(ordinal))];
     }
 
@@ -46,7 +51,8 @@ internal sealed class TableLayout
             Column column = Table.Columns[ordinal];
             throw new ConnectException(
                 $"Column {column.Name} of table {Table.Name} has a value at position {new LsnPosition(lsn)} that cannot be parsed as "
-                + $"{column.TypeText}. Add the column to columns.exclude, and report the problem.");
+                    + $"{column.TypeText}. Add the column to columns.exclude, and report the problem."
+            );
         }
     }
 }

@@ -37,7 +37,10 @@ internal static class TimeParser
     public static long ParseTimeWithZone(ReadOnlySpan<byte> text)
     {
         long time = ReadTime(ref text);
-        int sign = Skip(ref text, '+') ? 1 : Skip(ref text, '-') ? -1 : throw new FormatException();
+        int sign =
+            Skip(ref text, '+') ? 1
+            : Skip(ref text, '-') ? -1
+            : throw new FormatException();
         long offset = ReadNumber(ref text) * Hour;
         offset += Skip(ref text, ':') ? ReadNumber(ref text) * Minute : 0;
         offset += Skip(ref text, ':') ? ReadNumber(ref text) * Second : 0;
@@ -54,7 +57,9 @@ internal static class TimeParser
             throw new FormatException();
         }
 
-        long months = 0, days = 0, time = 0;
+        long months = 0,
+            days = 0,
+            time = 0;
         for (bool isTime = false; !text.IsEmpty; text = text[1..])
         {
             isTime |= Skip(ref text, 'T');
@@ -90,7 +95,9 @@ internal static class TimeParser
     }
 
     private static long ReadTime(ref ReadOnlySpan<byte> text) =>
-        ReadNumber(ref text, after: ':') * Hour + ReadNumber(ref text, after: ':') * Minute + ReadNumber(ref text) * Second
+        ReadNumber(ref text, after: ':') * Hour
+        + ReadNumber(ref text, after: ':') * Minute
+        + ReadNumber(ref text) * Second
         + ReadFraction(ref text);
 
     /// <summary>Returns the microseconds of an optional fraction.</summary>

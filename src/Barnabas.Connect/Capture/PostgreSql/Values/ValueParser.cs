@@ -15,7 +15,15 @@ internal static class ValueParser
         switch (type.Column.Type)
         {
             case ColumnType.Boolean:
-                row.SetInteger(slot, text switch { [(byte)'t'] => 1, [(byte)'f'] => 0, _ => throw new FormatException() });
+                row.SetInteger(
+                    slot,
+                    text switch
+                    {
+                        [(byte)'t'] => 1,
+                        [(byte)'f'] => 0,
+                        _ => throw new FormatException(),
+                    }
+                );
                 break;
             case ColumnType.Integer:
                 row.SetInteger(slot, long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture));
@@ -58,8 +66,10 @@ internal static class ValueParser
 
     private static void ParseHex(ReadOnlySpan<byte> text, Row row, int slot)
     {
-        if (!text.StartsWith(@"\x"u8)
-            || Convert.FromHexString(text[2..], row.Reserve(text.Length / 2), out _, out int length) != OperationStatus.Done)
+        if (
+            !text.StartsWith(@"\x"u8)
+            || Convert.FromHexString(text[2..], row.Reserve(text.Length / 2), out _, out int length) != OperationStatus.Done
+        )
         {
             throw new FormatException();
         }

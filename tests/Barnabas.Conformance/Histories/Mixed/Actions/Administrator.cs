@@ -10,7 +10,13 @@ namespace Barnabas.Conformance.Histories.Mixed.Actions;
 /// Administers the topics of a round while faults occur. An action returns only after its effect is visible. One thread at a time uses it.
 /// </summary>
 internal sealed class Administrator(
-    RoundTopics topics, MixedCluster primary, MixedCluster standby, RunMonitor monitor, Randomness random, string planFile)
+    RoundTopics topics,
+    MixedCluster primary,
+    MixedCluster standby,
+    RunMonitor monitor,
+    Randomness random,
+    string planFile
+)
 {
     private readonly Dictionary<TopicPartition, long> _trimmed = [];
 
@@ -35,7 +41,8 @@ internal sealed class Administrator(
                 pending.ForEach(target => primary.Change(admin => admin.Replicas.MoveToLogDirAsync(node.Id, target.Key, [.. target])));
                 return pending.Count == 0;
             },
-            $"the moves on {node.Name}");
+            $"the moves on {node.Name}"
+        );
         monitor.Count("move between log directories");
 
         static bool IsIn(string directory, TopicPartition partition) => Directory.Exists(Path.Combine(directory, $"{partition}"));
@@ -54,10 +61,27 @@ internal sealed class Administrator(
     private void Reassign(int partition, int[] replicas)
     {
         monitor.Note($"reassigning partition {partition} of each topic to {string.Join(',', replicas)}");
-        File.WriteAllText(planFile, JsonSerializer.Serialize(
-            new { version = 1, partitions = topics.Names.Select(topic => new { topic, partition, replicas }) }));
-        monitor.Until(() => primary.TryRun("cluster", "reassign", "--file", planFile, "--execute").ExitCode == 0 && topics.Names.All(
-            topic => primary.Call(admin => admin.Topics.DescribeAsync(topic)).Partitions[partition].Replicas.SequenceEqual(replicas)));
+        File.WriteAllText(
+            planFile,
+            JsonSerializer.Serialize(
+                new
+                {
+                    version = 1,
+                    partitions = topics.Names.Select(topic => new
+                    {
+                        topic,
+                        partition,
+                        replicas,
+                    }),
+                }
+            )
+        );
+        monitor.Until(() =>
+            primary.TryRun("cluster", "reassign", "--file", planFile, "--execute").ExitCode == 0
+            && topics.Names.All(topic =>
+                primary.Call(admin => admin.Topics.DescribeAsync(topic)).Partitions[partition].Replicas.SequenceEqual(replicas)
+            )
+        );
     }
 
     // The mirror fails if it misses a record, so only mirrored records are deleted.
@@ -74,8 +98,13 @@ internal sealed class Administrator(
 
     private void ElectLeaders()
     {
-        monitor.Until(() => primary.TryRun("cluster", "elect", "--execute").ExitCode == 0 && primary.Call(admin => admin.Topics.ListAsync())
-            .SelectMany(topic => topic.Partitions).All(partition => partition.Leader == partition.Replicas[0]));
+        monitor.Until(() =>
+            primary.TryRun("cluster", "elect", "--execute").ExitCode == 0
+            && primary
+                .Call(admin => admin.Topics.ListAsync())
+                .SelectMany(topic => topic.Partitions)
+                .All(partition => partition.Leader == partition.Replicas[0])
+        );
         monitor.Count("preferred leader election");
     }
 
@@ -90,8 +119,9 @@ internal sealed class Administrator(
     private void SetJournal(string mode)
     {
         monitor.Note($"switching the journal {mode}");
-        primary.Change(admin => admin.Configs.SetAsync(
-            ConfigResource.AllBrokers, new Dictionary<string, string?> { ["barnabas.log.journal"] = mode }));
+        primary.Change(admin =>
+            admin.Configs.SetAsync(ConfigResource.AllBrokers, new Dictionary<string, string?> { ["barnabas.log.journal"] = mode })
+        );
     }
 
     private void PauseMirror()

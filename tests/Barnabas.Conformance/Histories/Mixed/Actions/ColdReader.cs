@@ -9,7 +9,8 @@ namespace Barnabas.Conformance.Histories.Mixed.Actions;
 /// <summary>Evicts a node's segments from the page cache, and verifies that the node still serves the same records. Stateless.</summary>
 internal static partial class ColdReader
 {
-    private const int DontNeed = 4, WriteAndWait = 7;
+    private const int DontNeed = 4,
+        WriteAndWait = 7;
 
     /// <summary>Evicts and reads all partitions of a round. Returns whether the node had to read from its disk.</summary>
     public static bool EvictAndRead(MixedCluster cluster, MixedNode node, RoundTopics topics)

@@ -16,14 +16,16 @@ internal sealed class FaultInjector(MixedCluster primary, MixedCluster standby, 
     private readonly MixedNode[] _stoppable = primary.Nodes[(sparesFirstNode ? 1 : 0)..];
 
     /// <summary>Returns a cycle of all faults. The long pause exceeds the session timeout, so the paused leader is deposed.</summary>
-    public ShuffledCycle<Action> CreateCycle() => new(
-        random,
-        () => Restart("kill", isClean: false, Pick(_stoppable)),
-        () => Restart("kill of several nodes", isClean: false, _stoppable),
-        () => Restart("kill of the standby", isClean: false, standby.Nodes),
-        () => Restart("clean restart", isClean: true, Pick(_stoppable)),
-        () => Pause("short pause", Pick([.. primary.Nodes, .. standby.Nodes]), 200 + random.Next(1_500)),
-        () => Pause("long pause", Pick(primary.Nodes), 4_000 + random.Next(2_000)));
+    public ShuffledCycle<Action> CreateCycle() =>
+        new(
+            random,
+            () => Restart("kill", isClean: false, Pick(_stoppable)),
+            () => Restart("kill of several nodes", isClean: false, _stoppable),
+            () => Restart("kill of the standby", isClean: false, standby.Nodes),
+            () => Restart("clean restart", isClean: true, Pick(_stoppable)),
+            () => Pause("short pause", Pick([.. primary.Nodes, .. standby.Nodes]), 200 + random.Next(1_500)),
+            () => Pause("long pause", Pick(primary.Nodes), 4_000 + random.Next(2_000))
+        );
 
     private MixedNode Pick(MixedNode[] nodes) => nodes[random.Next(nodes.Length)];
 

@@ -20,9 +20,10 @@ internal static class DeletionCheck
             var start = cluster.GetStartOffset(read.Partition);
             var expiredUs = log.NowUs - (RoundTopics.RetentionMs * 1_000L);
             var latest = read.Records.GroupBy(record => record.Key).ToDictionary(records => records.Key, records => records.Last().Offset);
-            bool MayBeRemoved(Entry send) => read.Partition.Topic == topics.Aged
-                ? send.Offset < start && send.From < expiredUs
-                : send.Offset < trimmed.GetValueOrDefault(read.Partition) || send.Offset < latest.GetValueOrDefault(log.GetKey(send));
+            bool MayBeRemoved(Entry send) =>
+                read.Partition.Topic == topics.Aged
+                    ? send.Offset < start && send.From < expiredUs
+                    : send.Offset < trimmed.GetValueOrDefault(read.Partition) || send.Offset < latest.GetValueOrDefault(log.GetKey(send));
             problems.AddRange(Find(history, read, MayBeRemoved).Select(problem => $"{read.Partition}: {problem}"));
         }
 
@@ -42,8 +43,12 @@ internal static class DeletionCheck
         foreach (var record in read.Records)
         {
             var send = history.Sends.GetValueOrDefault(record.Name);
-            if (send is null || send.Partition != $"{read.Partition}" || (send.Result == Outcome.Ok && send.Offset != record.Offset)
-                || !names.Add(record.Name))
+            if (
+                send is null
+                || send.Partition != $"{read.Partition}"
+                || (send.Result == Outcome.Ok && send.Offset != record.Offset)
+                || !names.Add(record.Name)
+            )
             {
                 yield return $"{record.Name} is at {record.Offset}, but was not written there";
             }

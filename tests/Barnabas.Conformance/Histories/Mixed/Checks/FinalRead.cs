@@ -20,7 +20,8 @@ internal sealed record FinalRead(Partition Partition, List<FinalRecord> Records,
     /// <summary>Reads all partitions of the topics.</summary>
     public static List<FinalRead> Read(MixedCluster cluster, bool isCommitted, params string[] topics)
     {
-        var reads = RoundTopics.GetPartitions(topics)
+        var reads = RoundTopics
+            .GetPartitions(topics)
             .ToDictionary(each => each, each => new FinalRead(each, [], 0, cluster.GetEndOffset(each)));
         var config = RdkafkaSettings.CreateConsumer(cluster.Bootstrap, "final", isCommitted);
         config.EnablePartitionEof = true;

@@ -17,20 +17,39 @@ internal static class HistoryCheck
         log.Add(new Entry { Op = Operation.Client, Who = Who });
         var fromUs = log.NowUs;
         var offsets = cluster.Call(admin => admin.Groups.GetOffsetsAsync(Copier.Group)).Where(each => each.Key.Topic == topics.Events);
-        log.Add(new Entry
-        {
-            Op = Operation.Committed, Who = Who, From = fromUs, Group = Copier.Group,
-            Offsets = offsets.ToDictionary(each => $"{each.Key}", each => each.Value.Offset),
-        });
+        log.Add(
+            new Entry
+            {
+                Op = Operation.Committed,
+                Who = Who,
+                From = fromUs,
+                Group = Copier.Group,
+                Offsets = offsets.ToDictionary(each => $"{each.Key}", each => each.Value.Offset),
+            }
+        );
         foreach (var isCommitted in (bool[])[true, false])
         {
-            FinalRead.Read(cluster, isCommitted, topics.Events, topics.Copies).ForEach(read => log.Add(new Entry
-            {
-                Op = Operation.Final, Who = Who, Partition = $"{read.Partition}", Committed = isCommitted, Offset = read.Position,
-                End = read.End,
-                Records = [.. read.Records.Where(record => !DelayedWorkload.IsDelayed(record.Name))
-                    .Select(record => new ConsumedRecord($"{read.Partition}", record.Offset, record.Name))],
-            }));
+            FinalRead
+                .Read(cluster, isCommitted, topics.Events, topics.Copies)
+                .ForEach(read =>
+                    log.Add(
+                        new Entry
+                        {
+                            Op = Operation.Final,
+                            Who = Who,
+                            Partition = $"{read.Partition}",
+                            Committed = isCommitted,
+                            Offset = read.Position,
+                            End = read.End,
+                            Records =
+                            [
+                                .. read
+                                    .Records.Where(record => !DelayedWorkload.IsDelayed(record.Name))
+                                    .Select(record => new ConsumedRecord($"{read.Partition}", record.Offset, record.Name)),
+                            ],
+                        }
+                    )
+                );
         }
 
         var history = new History([.. log.Entries.Where(entry => entry.Op != Operation.Send || partitions.Contains(entry.Partition))]);

@@ -25,18 +25,29 @@ internal sealed class MirrorSwitch(RoundTopics topics, MixedCluster primary, Mix
 
         // On a slow host, the primary releases the waiting records too. The failback then removes those releases.
         File.Delete(savedFile);
-        monitor.Until(() =>
-        {
-            var result =
-                primary.TryRun(["mirror", "failback", topics.Mirror, "--from", standby.Bootstrap, "--save", savedFile, .. Execute]);
-            if (File.Exists(savedFile))
+        monitor.Until(
+            () =>
             {
-                Assert.All(File.ReadLines(savedFile), line => Assert.Contains(DelayedWorkload.WaitingPrefix, line));
-                File.Delete(savedFile);
-            }
+                var result = primary.TryRun([
+                    "mirror",
+                    "failback",
+                    topics.Mirror,
+                    "--from",
+                    standby.Bootstrap,
+                    "--save",
+                    savedFile,
+                    .. Execute,
+                ]);
+                if (File.Exists(savedFile))
+                {
+                    Assert.All(File.ReadLines(savedFile), line => Assert.Contains(DelayedWorkload.WaitingPrefix, line));
+                    File.Delete(savedFile);
+                }
 
-            return result.ExitCode == 0;
-        }, "the failback");
+                return result.ExitCode == 0;
+            },
+            "the failback"
+        );
         delayed.WaitUntilReleased(standby);
         delayed.Check(FinalRead.Read(standby, isCommitted: true, topics.Events));
 
@@ -54,8 +65,10 @@ internal sealed class MirrorSwitch(RoundTopics topics, MixedCluster primary, Mix
             foreach (var actual in cluster.Nodes.Select(node => cluster.ReadReplica(node, partition)))
             {
                 ReplicaCheck.AssertIdentical(expected, actual, isCompacted: partition.Topic == topics.Keyed);
-                Assert.True(actual.Start == 0 || (partition.Topic != topics.Events && partition.Topic != topics.Copies),
-                    $"{actual.Name} starts at {actual.Start}");
+                Assert.True(
+                    actual.Start == 0 || (partition.Topic != topics.Events && partition.Topic != topics.Copies),
+                    $"{actual.Name} starts at {actual.Start}"
+                );
             }
         }
     }
@@ -64,8 +77,15 @@ internal sealed class MirrorSwitch(RoundTopics topics, MixedCluster primary, Mix
     {
         var committed = cluster.Call(admin => admin.Groups.GetOffsetsAsync(Copier.Group));
         var shared = cluster.Call(admin => admin.ShareGroups.GetOffsetsAsync(ShareWorkload.Group));
-        return [.. RoundTopics.GetPartitions(topics.Events).Select(partition =>
-            $"{partition}: committed {string.Concat(committed.Where(each => each.Key == partition).Select(each => each.Value.Offset))}, "
-            + $"share start {shared.GetValueOrDefault(partition, new ShareGroupOffset(null, null)).StartOffset}")];
+        return
+        [
+            .. RoundTopics
+                .GetPartitions(topics.Events)
+                .Select(partition =>
+                    $"{partition}: committed "
+                    + $"{string.Concat(committed.Where(each => each.Key == partition).Select(each => each.Value.Offset))}, "
+                    + $"share start {shared.GetValueOrDefault(partition, new ShareGroupOffset(null, null)).StartOffset}"
+                ),
+        ];
     }
 }

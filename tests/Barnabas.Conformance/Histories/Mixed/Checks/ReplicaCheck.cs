@@ -8,8 +8,9 @@ internal static class ReplicaCheck
     {
         if (isCompacted)
         {
-            AssertSame(expected, actual, "records",
-                log => log.Records.Where(record => expected.Records.ContainsKey(record.Key) && actual.Records.ContainsKey(record.Key)));
+            AssertSame(expected, actual, "records", log =>
+                log.Records.Where(record => expected.Records.ContainsKey(record.Key) && actual.Records.ContainsKey(record.Key))
+            );
         }
         else
         {
@@ -24,24 +25,35 @@ internal static class ReplicaCheck
         AssertSameRecords(expected, actual, isCompacted);
         if (isCompacted)
         {
-            AssertSame(expected, actual, "latest records", log => log.Records.Where(record => log.Committed.Contains(record.Key))
-                .GroupBy(record => record.Value.Key, (_, records) => records.Last()));
+            AssertSame(expected, actual, "latest records", log =>
+                log.Records.Where(record => log.Committed.Contains(record.Key))
+                    .GroupBy(record => record.Value.Key, (_, records) => records.Last())
+            );
         }
     }
 
     /// <summary>Requires the same leader epoch in each batch that both replicas have.</summary>
-    public static void AssertSameEpochs(ReplicaLog expected, ReplicaLog actual) => AssertSame(expected, actual, "leader epochs", log =>
-        log.Batches.Where(batch => expected.Batches.ContainsKey(batch.Key) && actual.Batches.ContainsKey(batch.Key))
-            .Select(batch => KeyValuePair.Create(batch.Key, batch.Value.LeaderEpoch)));
+    public static void AssertSameEpochs(ReplicaLog expected, ReplicaLog actual) =>
+        AssertSame(expected, actual, "leader epochs", log =>
+            log.Batches.Where(batch => expected.Batches.ContainsKey(batch.Key) && actual.Batches.ContainsKey(batch.Key))
+                .Select(batch => KeyValuePair.Create(batch.Key, batch.Value.LeaderEpoch))
+        );
 
     private static void AssertSame<T>(
-        ReplicaLog expected, ReplicaLog actual, string what, Func<ReplicaLog, IEnumerable<KeyValuePair<long, T>>> select)
+        ReplicaLog expected,
+        ReplicaLog actual,
+        string what,
+        Func<ReplicaLog, IEnumerable<KeyValuePair<long, T>>> select
+    )
     {
         var (from, to) = (Math.Max(expected.Start, actual.Start), Math.Min(expected.End, actual.End));
         var differences = Select(expected);
         differences.SymmetricExceptWith(Select(actual));
-        Assert.True(differences.Count == 0, $"the {what} of {expected.Name} and {actual.Name} differ: "
-            + string.Join(", ", differences.OrderBy(each => each.Offset).Take(6)));
+        Assert.True(
+            differences.Count == 0,
+            $"the {what} of {expected.Name} and {actual.Name} differ: "
+                + string.Join(", ", differences.OrderBy(each => each.Offset).Take(6))
+        );
 
         HashSet<(long Offset, T Item)> Select(ReplicaLog log) =>
             [.. select(log).Where(item => item.Key >= from && item.Key < to).Select(item => (item.Key, item.Value))];

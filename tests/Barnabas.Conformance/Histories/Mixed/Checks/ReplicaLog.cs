@@ -48,16 +48,18 @@ internal sealed class ReplicaLog(string name, long start, long end)
         }
 
         var log = new ReplicaLog($"{partition} on {node.Name}", bounds.LogStartOffset, end);
-        for (var next = log.Start; next < end;)
+        for (var next = log.Start; next < end; )
         {
             if (Fetch(connection, partition, next) is not { Bytes.Length: > 0 } response)
             {
                 return null;
             }
 
-            for (var bytes = response.Bytes.AsSpan();
+            for (
+                var bytes = response.Bytes.AsSpan();
                 next < end && RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length;
-                bytes = bytes[(int)header.SizeBytes..])
+                bytes = bytes[(int)header.SizeBytes..]
+            )
             {
                 Assert.True(header.NextOffset > next, $"{log.Name} returned the batch at {header.BaseOffset} for offset {next}");
                 log.Add(header, bytes[..(int)header.SizeBytes]);
@@ -69,19 +71,44 @@ internal sealed class ReplicaLog(string name, long start, long end)
     }
 
     private static (long LogStartOffset, long HighWatermark, byte[] Bytes)? Fetch(
-        WireClient connection, TopicPartition partition, long offset)
+        WireClient connection,
+        TopicPartition partition,
+        long offset
+    )
     {
-        var response = connection.Call<FetchResponse>(new FetchRequest
-        {
-            MaxBytes = FetchBytes,
-            Topics = [new()
-            {
-                Topic = partition.Topic,
-                Partitions = [new() { Partition = partition.Partition, FetchOffset = offset, PartitionMaxBytes = FetchBytes }],
-            }],
-        }, FetchVersion).Responses[0].Partitions[0];
-        if (response.ErrorCode is ErrorCode.OffsetOutOfRange or ErrorCode.OffsetNotAvailable or ErrorCode.NotLeaderOrFollower
-            or ErrorCode.UnknownTopicOrPartition)
+        var response = connection
+            .Call<FetchResponse>(
+                new FetchRequest
+                {
+                    MaxBytes = FetchBytes,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Topic = partition.Topic,
+                            Partitions =
+                            [
+                                new()
+                                {
+                                    Partition = partition.Partition,
+                                    FetchOffset = offset,
+                                    PartitionMaxBytes = FetchBytes,
+                                },
+                            ],
+                        },
+                    ],
+                },
+                FetchVersion
+            )
+            .Responses[0]
+            .Partitions[0];
+        if (
+            response.ErrorCode
+            is ErrorCode.OffsetOutOfRange
+                or ErrorCode.OffsetNotAvailable
+                or ErrorCode.NotLeaderOrFollower
+                or ErrorCode.UnknownTopicOrPartition
+        )
         {
             return null;
         }

@@ -31,7 +31,11 @@ internal sealed class ClientThread : IDisposable
                     return;
                 }
             }
-        }) { Name = name, IsBackground = true };
+        })
+        {
+            Name = name,
+            IsBackground = true,
+        };
         _thread.Start();
     }
 

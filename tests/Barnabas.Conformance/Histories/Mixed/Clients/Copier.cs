@@ -31,8 +31,10 @@ internal sealed class Copier(OperationLog log, string bootstrap, RoundTopics top
                 producer.Send(topics.Copies, random.Next(RoundTopics.PartitionCount), source, copyOf: source);
             }
 
-            var offsets =
-                records.GroupBy(record => record.TopicPartition, (at, read) => new TopicPartitionOffset(at, read.Last().Offset + 1));
+            var offsets = records.GroupBy(
+                record => record.TopicPartition,
+                (at, read) => new TopicPartitionOffset(at, read.Last().Offset + 1)
+            );
             producer.SendOffsets(Group, [.. offsets], consumer.Member);
             producer.Flush();
             if (++_transactions % 25 == 0)

@@ -12,7 +12,8 @@ internal sealed class DelayedWorkload(string bootstrap, RoundTopics topics, RunM
     public const string WaitingPrefix = Prefix + "waiting-";
 
     private const string Prefix = "delayed-";
-    private const int WaitingMs = 6_000, DistantMs = 86_400_000;
+    private const int WaitingMs = 6_000,
+        DistantMs = 86_400_000;
 
     private readonly Dictionary<string, (long NotBeforeMs, int MinReleases, int MaxReleases)> _expected = [];
     private readonly List<string> _distant = [];

@@ -10,7 +10,8 @@ internal sealed class OperationLog(RunMonitor monitor)
 {
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web)
     {
-        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) }, IgnoreReadOnlyProperties = true,
+        Converters = { new JsonStringEnumConverter(JsonNamingPolicy.CamelCase) },
+        IgnoreReadOnlyProperties = true,
     };
 
     private readonly ConcurrentQueue<Entry> _entries = new();

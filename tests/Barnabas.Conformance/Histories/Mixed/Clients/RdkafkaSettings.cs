@@ -5,28 +5,42 @@ namespace Barnabas.Conformance.Histories.Mixed.Clients;
 /// <summary>Creates the settings of librdkafka clients, which reconnect soon after a fault. Stateless.</summary>
 internal static class RdkafkaSettings
 {
-    public const int SessionMs = 6_000, PollIntervalMs = 300_000;
+    public const int SessionMs = 6_000,
+        PollIntervalMs = 300_000;
 
     /// <summary>The timeout of the transactional calls.</summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
 
-    public static ProducerConfig CreateProducer(string bootstrap, string transactionalId) => new(CreateClient(bootstrap))
-    {
-        EnableIdempotence = true, TransactionalId = transactionalId.Length > 0 ? transactionalId : null, TransactionTimeoutMs = 30_000,
-        MessageTimeoutMs = 30_000,
-    };
+    public static ProducerConfig CreateProducer(string bootstrap, string transactionalId) =>
+        new(CreateClient(bootstrap))
+        {
+            EnableIdempotence = true,
+            TransactionalId = transactionalId.Length > 0 ? transactionalId : null,
+            TransactionTimeoutMs = 30_000,
+            MessageTimeoutMs = 30_000,
+        };
 
-    public static ConsumerConfig CreateConsumer(string bootstrap, string group, bool isCommitted) => new(CreateClient(bootstrap))
-    {
-        GroupId = group, EnableAutoCommit = false, AutoOffsetReset = AutoOffsetReset.Earliest, CheckCrcs = true,
-        IsolationLevel = isCommitted ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted,
-        SessionTimeoutMs = SessionMs, HeartbeatIntervalMs = 500, MaxPollIntervalMs = PollIntervalMs, MaxPartitionFetchBytes = 50_000,
-        FetchWaitMaxMs = 100, FetchMinBytes = 20_000, FetchErrorBackoffMs = 200,
-    };
+    public static ConsumerConfig CreateConsumer(string bootstrap, string group, bool isCommitted) =>
+        new(CreateClient(bootstrap))
+        {
+            GroupId = group,
+            EnableAutoCommit = false,
+            AutoOffsetReset = AutoOffsetReset.Earliest,
+            CheckCrcs = true,
+            IsolationLevel = isCommitted ? IsolationLevel.ReadCommitted : IsolationLevel.ReadUncommitted,
+            SessionTimeoutMs = SessionMs,
+            HeartbeatIntervalMs = 500,
+            MaxPollIntervalMs = PollIntervalMs,
+            MaxPartitionFetchBytes = 50_000,
+            FetchWaitMaxMs = 100,
+            FetchMinBytes = 20_000,
+            FetchErrorBackoffMs = 200,
+        };
 
     private static ClientConfig CreateClient(string bootstrap) =>
         new(new Dictionary<string, string> { ["enable.sparse.connections"] = "false" })
         {
-            BootstrapServers = bootstrap, ReconnectBackoffMaxMs = 500,
+            BootstrapServers = bootstrap,
+            ReconnectBackoffMaxMs = 500,
         };
 }

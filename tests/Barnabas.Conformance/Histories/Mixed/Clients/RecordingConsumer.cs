@@ -16,11 +16,18 @@ internal sealed class RecordingConsumer : IDisposable
     public RecordingConsumer(OperationLog log, string bootstrap, string name, string group, bool isCommitted)
     {
         (_log, _who) = (log, log.CreateName(name));
-        log.Add(new Entry
-        {
-            Op = Operation.Client, Who = _who, Group = group, Protocol = "eager", Committed = isCommitted,
-            SessionMs = RdkafkaSettings.SessionMs, PollIntervalMs = RdkafkaSettings.PollIntervalMs,
-        });
+        log.Add(
+            new Entry
+            {
+                Op = Operation.Client,
+                Who = _who,
+                Group = group,
+                Protocol = "eager",
+                Committed = isCommitted,
+                SessionMs = RdkafkaSettings.SessionMs,
+                PollIntervalMs = RdkafkaSettings.PollIntervalMs,
+            }
+        );
         _consumer = new ConsumerBuilder<Ignore, string>(RdkafkaSettings.CreateConsumer(bootstrap, group, isCommitted))
             .SetLogHandler((_, _) => { })
             .SetPartitionsAssignedHandler((_, partitions) => OnRebalance(Operation.Assigned, partitions))
@@ -40,10 +47,14 @@ internal sealed class RecordingConsumer : IDisposable
     public void Assign(IReadOnlyList<TopicPartitionOffset> offsets)
     {
         _consumer.Assign(offsets);
-        _log.Add(new Entry
-        {
-            Op = Operation.Seek, Who = _who, Offsets = offsets.ToDictionary(each => Format(each.TopicPartition), each => each.Offset.Value),
-        });
+        _log.Add(
+            new Entry
+            {
+                Op = Operation.Seek,
+                Who = _who,
+                Offsets = offsets.ToDictionary(each => Format(each.TopicPartition), each => each.Offset.Value),
+            }
+        );
     }
 
     /// <summary>Returns the available records. A rebalance discards the earlier ones, because the next owner reads them again.</summary>
@@ -56,12 +67,21 @@ internal sealed class RecordingConsumer : IDisposable
             _batch.Add(result);
         }
 
-        _log.Add(new Entry
-        {
-            Op = Operation.Poll, Who = _who, From = fromUs, Partitions = [.. _consumer.Assignment.Select(Format)],
-            Records = [.. _batch.Where(result => !DelayedWorkload.IsDelayed(result.Message.Value))
-                .Select(result => new ConsumedRecord(Format(result.TopicPartition), result.Offset, result.Message.Value))],
-        });
+        _log.Add(
+            new Entry
+            {
+                Op = Operation.Poll,
+                Who = _who,
+                From = fromUs,
+                Partitions = [.. _consumer.Assignment.Select(Format)],
+                Records =
+                [
+                    .. _batch
+                        .Where(result => !DelayedWorkload.IsDelayed(result.Message.Value))
+                        .Select(result => new ConsumedRecord(Format(result.TopicPartition), result.Offset, result.Message.Value)),
+                ],
+            }
+        );
         return _batch;
     }
 
@@ -77,6 +97,13 @@ internal sealed class RecordingConsumer : IDisposable
     private void OnRebalance(Operation operation, IEnumerable<TopicPartition> partitions)
     {
         _batch.Clear();
-        _log.Add(new Entry { Op = operation, Who = _who, Partitions = [.. partitions.Select(Format)] });
+        _log.Add(
+            new Entry
+            {
+                Op = operation,
+                Who = _who,
+                Partitions = [.. partitions.Select(Format)],
+            }
+        );
     }
 }

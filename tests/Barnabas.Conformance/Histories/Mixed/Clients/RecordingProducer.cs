@@ -15,23 +15,35 @@ internal sealed class RecordingProducer : IDisposable
     private readonly IProducer<string, string?> _producer;
     private readonly string _who;
     private string _transaction = "";
-    private int _sends, _transactions;
+    private int _sends,
+        _transactions;
     private Task _call = Task.CompletedTask;
 
     public RecordingProducer(OperationLog log, string bootstrap, string name, bool isTransactional, string group = "")
     {
         var transactionalId = isTransactional ? name : "";
         (_log, _who) = (log, log.CreateName(name));
-        log.Add(new Entry { Op = Operation.Client, Who = _who, Idempotent = true, TransactionalId = transactionalId, Group = group });
+        log.Add(
+            new Entry
+            {
+                Op = Operation.Client,
+                Who = _who,
+                Idempotent = true,
+                TransactionalId = transactionalId,
+                Group = group,
+            }
+        );
         _producer = new ProducerBuilder<string, string?>(RdkafkaSettings.CreateProducer(bootstrap, transactionalId))
             .SetLogHandler((_, _) => { })
-            .SetErrorHandler((_, error) =>
-            {
-                if (error.IsFatal)
+            .SetErrorHandler(
+                (_, error) =>
                 {
-                    log.Monitor.Note($"{_who} has failed: {error.Reason}");
+                    if (error.IsFatal)
+                    {
+                        log.Monitor.Note($"{_who} has failed: {error.Reason}");
+                    }
                 }
-            })
+            )
             .Build();
     }
 
@@ -49,38 +61,78 @@ internal sealed class RecordingProducer : IDisposable
     {
         var send = new Entry
         {
-            Op = Operation.Send, Who = _who, From = _log.NowUs, Result = Outcome.Unknown, Txn = _transaction,
-            Partition = $"{topic}-{partition}", Value = $"{_who}.{++_sends}", CopyOf = copyOf,
+            Op = Operation.Send,
+            Who = _who,
+            From = _log.NowUs,
+            Result = Outcome.Unknown,
+            Txn = _transaction,
+            Partition = $"{topic}-{partition}",
+            Value = $"{_who}.{++_sends}",
+            CopyOf = copyOf,
         };
         var message = new Message<string, string?>
         {
-            Key = key, Value = isTombstone ? null : send.Value,
+            Key = key,
+            Value = isTombstone ? null : send.Value,
             Headers = [isTombstone ? new Header(NameHeader, Encoding.UTF8.GetBytes(send.Value)) : new("padding", new byte[paddingBytes])],
         };
         _log.SetSend(send, key);
 
         // librdkafka reports no offset if only the response to a later batch has acknowledged the record.
-        _producer.Produce(new TopicPartition(topic, partition), message, report => _log.SetSend(
-            report.Error.IsError || report.Offset.IsSpecial
-                ? send with { Error = report.Error.Reason }
-                : send with { Result = Outcome.Ok, Offset = report.Offset },
-            key));
+        _producer.Produce(new TopicPartition(topic, partition), message, report =>
+            _log.SetSend(
+                report.Error.IsError || report.Offset.IsSpecial
+                    ? send with
+                    {
+                        Error = report.Error.Reason,
+                    }
+                    : send with
+                    {
+                        Result = Outcome.Ok,
+                        Offset = report.Offset,
+                    },
+                key
+            )
+        );
     }
 
     /// <summary>Waits until every send has an outcome.</summary>
     public void Flush() => Assert.Equal(0, _producer.Flush(Polling.Limit));
 
-    public void SendOffsets(string group, IReadOnlyList<TopicPartitionOffset> offsets, IConsumerGroupMetadata member) => Record(
-        new Entry
-        {
-            Op = Operation.Offsets, Who = _who, Txn = _transaction, Group = group,
-            Offsets = offsets.ToDictionary(each => RecordingConsumer.Format(each.TopicPartition), each => each.Offset.Value),
-        },
-        timeout => _producer.SendOffsetsToTransaction(offsets, member, timeout));
+    public void SendOffsets(string group, IReadOnlyList<TopicPartitionOffset> offsets, IConsumerGroupMetadata member) =>
+        Record(
+            new Entry
+            {
+                Op = Operation.Offsets,
+                Who = _who,
+                Txn = _transaction,
+                Group = group,
+                Offsets = offsets.ToDictionary(each => RecordingConsumer.Format(each.TopicPartition), each => each.Offset.Value),
+            },
+            timeout => _producer.SendOffsetsToTransaction(offsets, member, timeout)
+        );
 
-    public void Commit() => Record(new Entry { Op = Operation.Commit, Who = _who, Txn = _transaction }, _producer.CommitTransaction);
+    public void Commit() =>
+        Record(
+            new Entry
+            {
+                Op = Operation.Commit,
+                Who = _who,
+                Txn = _transaction,
+            },
+            _producer.CommitTransaction
+        );
 
-    public void Abort() => Record(new Entry { Op = Operation.Abort, Who = _who, Txn = _transaction }, _producer.AbortTransaction);
+    public void Abort() =>
+        Record(
+            new Entry
+            {
+                Op = Operation.Abort,
+                Who = _who,
+                Txn = _transaction,
+            },
+            _producer.AbortTransaction
+        );
 
     /// <summary>Closes the producer as soon as no call uses it.</summary>
     public void Dispose()

@@ -14,8 +14,11 @@ internal sealed class Rereader(OperationLog log, string bootstrap, RoundTopics t
     {
         _isCommitted = !_isCommitted;
         using var consumer = new RecordingConsumer(log, bootstrap, "rereader", "rereaders", _isCommitted);
-        consumer.Assign([.. _positions.Select(
-            (position, partition) => new TopicPartitionOffset(topics.Events, partition, random.Next((int)position + 1)))]);
+        consumer.Assign([
+            .. _positions.Select(
+                (position, partition) => new TopicPartitionOffset(topics.Events, partition, random.Next((int)position + 1))
+            ),
+        ]);
         for (var polls = 0; polls < 40 && thread.Pause(100); polls++)
         {
             foreach (var record in consumer.Poll(maxRecords: 500))

@@ -10,15 +10,25 @@ internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, Ru
 {
     public const string Group = "workers";
 
-    private const sbyte Accept = 1, Release = 2;
+    private const sbyte Accept = 1,
+        Release = 2;
 
-    private readonly HashSet<string> _delivered = [], _accepted = [];
+    private readonly HashSet<string> _delivered = [],
+        _accepted = [];
 
     /// <summary>Makes the group read all committed records. Faults alone never reach its delivery limit.</summary>
-    public void Configure() => cluster.Change(admin => admin.Configs.SetAsync(ConfigResource.Group(Group), new Dictionary<string, string?>
-    {
-        ["share.auto.offset.reset"] = "earliest", ["share.isolation.level"] = "read_committed", ["share.delivery.count.limit"] = "25",
-    }));
+    public void Configure() =>
+        cluster.Change(admin =>
+            admin.Configs.SetAsync(
+                ConfigResource.Group(Group),
+                new Dictionary<string, string?>
+                {
+                    ["share.auto.offset.reset"] = "earliest",
+                    ["share.isolation.level"] = "read_committed",
+                    ["share.delivery.count.limit"] = "25",
+                }
+            )
+        );
 
     /// <summary>Accepts the records, but releases every tenth record at its first delivery.</summary>
     public void Consume(ClientThread thread)
@@ -26,23 +36,27 @@ internal sealed class ShareWorkload(MixedCluster cluster, RoundTopics topics, Ru
         using var consumer = new LibrdkafkaShareConsumer(cluster.Bootstrap, Group, topics.Events);
         while (thread.Pause(50))
         {
-            consumer.Poll((name, _) =>
-            {
-                if (_delivered.Add(name) && _delivered.Count % 10 == 0)
+            consumer.Poll(
+                (name, _) =>
                 {
-                    return Release;
-                }
+                    if (_delivered.Add(name) && _delivered.Count % 10 == 0)
+                    {
+                        return Release;
+                    }
 
-                _accepted.Add(name);
-                return Accept;
-            });
+                    _accepted.Add(name);
+                    return Accept;
+                }
+            );
         }
     }
 
     /// <summary>Waits until the group reports no unfinished record. Any thread may call it.</summary>
-    public void WaitUntilFinished() => monitor.Until(() =>
-        cluster.Call(admin => admin.ShareGroups.GetOffsetsAsync(Group)) is var offsets
-        && RoundTopics.GetPartitions(topics.Events).All(partition => offsets.GetValueOrDefault(partition)?.Lag == 0));
+    public void WaitUntilFinished() =>
+        monitor.Until(() =>
+            cluster.Call(admin => admin.ShareGroups.GetOffsetsAsync(Group)) is var offsets
+            && RoundTopics.GetPartitions(topics.Events).All(partition => offsets.GetValueOrDefault(partition)?.Lag == 0)
+        );
 
     /// <summary>Requires that the consumer has accepted every committed record, and received no other. Returns their number.</summary>
     public int Check(List<FinalRead> committed)

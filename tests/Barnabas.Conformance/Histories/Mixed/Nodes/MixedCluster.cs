@@ -19,13 +19,14 @@ internal sealed class MixedCluster : IDisposable
     {
         _monitor = monitor;
         int[] httpPorts = [.. Enumerable.Range(0, count).Select(_ => Ports.Take())];
-        var brokers = BrokerProcess.StartQuorum(
-            count, settings, getDataFolder: GetFolder, getNodeSettings: id => new Dictionary<string, string>(
-                MixedSettings.CreateReplication(count))
-            {
-                ["log.dirs"] = string.Join(',', MixedNode.GetLogDirectories(GetFolder(id))),
-                ["barnabas.http.listen"] = $"127.0.0.1:{httpPorts[id - 1]}",
-            });
+        var brokers = BrokerProcess.StartQuorum(count, settings, getDataFolder: GetFolder, getNodeSettings: id => new Dictionary<
+            string,
+            string
+        >(MixedSettings.CreateReplication(count))
+        {
+            ["log.dirs"] = string.Join(',', MixedNode.GetLogDirectories(GetFolder(id))),
+            ["barnabas.http.listen"] = $"127.0.0.1:{httpPorts[id - 1]}",
+        });
         Nodes = [.. brokers.Select((broker, index) => new MixedNode($"{name}-{index + 1}", index + 1, broker, httpPorts[index], monitor))];
         Bootstrap = string.Join(',', brokers.Select(broker => broker.Bootstrap));
         _admin = new Admin(new AdminOptions { BootstrapServers = Bootstrap, CallTimeout = TimeSpan.FromSeconds(10) });
@@ -46,21 +47,23 @@ internal sealed class MixedCluster : IDisposable
     }
 
     /// <summary>Repeats an administrative call until it succeeds.</summary>
-    public void Change(Func<Admin, Task> call, [CallerArgumentExpression(nameof(call))] string description = "") => _monitor.Until(
-        () =>
-        {
-            try
+    public void Change(Func<Admin, Task> call, [CallerArgumentExpression(nameof(call))] string description = "") =>
+        _monitor.Until(
+            () =>
             {
-                call(_admin).GetAwaiter().GetResult();
-                return true;
-            }
-            catch (BarnabasException error)
-            {
-                _monitor.Note($"retrying after: {error.Message}");
-                return false;
-            }
-        },
-        description);
+                try
+                {
+                    call(_admin).GetAwaiter().GetResult();
+                    return true;
+                }
+                catch (BarnabasException error)
+                {
+                    _monitor.Note($"retrying after: {error.Message}");
+                    return false;
+                }
+            },
+            description
+        );
 
     /// <summary>Runs a <c>barnabas</c> command once.</summary>
     public CommandResult TryRun(params string[] arguments)
@@ -87,15 +90,20 @@ internal sealed class MixedCluster : IDisposable
     {
         ReplicaLog? log = null;
         _monitor.Until(
-            () => (log = ReplicaLog.TryRead(node, partition, GetEndOffset(partition))) is not null, $"{partition} on {node.Name}");
+            () => (log = ReplicaLog.TryRead(node, partition, GetEndOffset(partition))) is not null,
+            $"{partition} on {node.Name}"
+        );
         return log!;
     }
 
     /// <summary>Waits until every node is active and in the ISR of every partition.</summary>
-    public void WaitUntilReplicated() => _monitor.Until(() =>
-        Call(admin => admin.Cluster.DescribeAsync()).Brokers.Count(broker => !broker.IsFenced) == Nodes.Length
-        && Call(admin => admin.Topics.ListAsync()).SelectMany(topic => topic.Partitions)
-            .All(partition => partition.Leader is not null && partition.Isr.Count == Nodes.Length));
+    public void WaitUntilReplicated() =>
+        _monitor.Until(() =>
+            Call(admin => admin.Cluster.DescribeAsync()).Brokers.Count(broker => !broker.IsFenced) == Nodes.Length
+            && Call(admin => admin.Topics.ListAsync())
+                .SelectMany(topic => topic.Partitions)
+                .All(partition => partition.Leader is not null && partition.Isr.Count == Nodes.Length)
+        );
 
     public void Dispose()
     {

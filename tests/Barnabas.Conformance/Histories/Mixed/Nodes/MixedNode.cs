@@ -86,7 +86,9 @@ internal sealed class MixedNode : IDisposable
         request.Headers.ConnectionClose = true;
         using var response = Http.Send(request).EnsureSuccessStatusCode();
         using var page = new StreamReader(response.Content.ReadAsStream());
-        var metrics = page.ReadToEnd().Split('\n').Where(line => line.Length > 0 && line[0] != '#')
+        var metrics = page.ReadToEnd()
+            .Split('\n')
+            .Where(line => line.Length > 0 && line[0] != '#')
             .GroupBy(line => line[..line.IndexOfAny(['{', ' '])], line => line[line.LastIndexOf(' ')..])
             .ToDictionary(values => values.Key, values => values.Sum(value => double.Parse(value, CultureInfo.InvariantCulture)));
         foreach (var name in (string[])["barnabas_contained_failures_total", "kafka_log_logmanager_offlinelogdirectorycount"])

@@ -42,14 +42,15 @@ internal static class MixedSettings
     }
 
     /// <summary>Returns the replication settings of a cluster with this many nodes.</summary>
-    public static Dictionary<string, string> CreateReplication(int nodes) => new()
-    {
-        ["default.replication.factor"] = $"{nodes}",
-        ["offsets.topic.replication.factor"] = $"{nodes}",
-        ["transaction.state.log.replication.factor"] = $"{nodes}",
-        ["share.coordinator.state.topic.replication.factor"] = $"{nodes}",
-        ["min.insync.replicas"] = $"{Math.Min(nodes, 2)}",
-        ["transaction.state.log.min.isr"] = $"{Math.Min(nodes, 2)}",
-        ["share.coordinator.state.topic.min.isr"] = $"{Math.Min(nodes, 2)}",
-    };
+    public static Dictionary<string, string> CreateReplication(int nodes) =>
+        new()
+        {
+            ["default.replication.factor"] = $"{nodes}",
+            ["offsets.topic.replication.factor"] = $"{nodes}",
+            ["transaction.state.log.replication.factor"] = $"{nodes}",
+            ["share.coordinator.state.topic.replication.factor"] = $"{nodes}",
+            ["min.insync.replicas"] = $"{Math.Min(nodes, 2)}",
+            ["transaction.state.log.min.isr"] = $"{Math.Min(nodes, 2)}",
+            ["share.coordinator.state.topic.min.isr"] = $"{Math.Min(nodes, 2)}",
+        };
 }

@@ -10,7 +10,8 @@ internal sealed class ProcessUsage(int processId, double startSeconds)
     // A node inherits those descriptors of the test process that lack close-on-exec, such as librdkafka's pipes.
     private readonly int _inherited = Directory.GetFiles($"/proc/{processId}/fdinfo").Count(IsInherited);
 
-    private (long First, long Peak, long Last) _residentKiB, _descriptors;
+    private (long First, long Peak, long Last) _residentKiB,
+        _descriptors;
     private double _lastSeconds;
 
     public long FirstDescriptors => _descriptors.First;
@@ -22,10 +23,11 @@ internal sealed class ProcessUsage(int processId, double startSeconds)
     public long ResidentMiB => _residentKiB.Last >> 10;
 
     /// <summary>Returns a number from a file of /proc that has lines such as <c>name: 12 kB</c>, or 0 if there is no such line.</summary>
-    public static long ReadField(string file, string name) => File.ReadLines(file)
-        .Where(line => line.StartsWith($"{name}:", StringComparison.Ordinal))
-        .Select(line => long.Parse(line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture))
-        .FirstOrDefault();
+    public static long ReadField(string file, string name) =>
+        File.ReadLines(file)
+            .Where(line => line.StartsWith($"{name}:", StringComparison.Ordinal))
+            .Select(line => long.Parse(line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries)[1], CultureInfo.InvariantCulture))
+            .FirstOrDefault();
 
     public void Sample(double seconds)
     {

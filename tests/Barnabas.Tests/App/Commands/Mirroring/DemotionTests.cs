@@ -29,7 +29,10 @@ public sealed class DemotionTests : MirroredClusters
         await West.AssertAsync("mirror resync dr orders", "barnabas mirror demote dr", code: 1);
         await West.AssertAsync(Demote.Replace("demote", "failback"), "barnabas mirror demote dr", code: 1);
         var failback = East.AssertAsync(
-            $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} --execute", "orders still receives records", code: 1);
+            $"mirror failback dr --from {West.Address} --save {At("east.jsonl")} --execute",
+            "orders still receives records",
+            code: 1
+        );
         await using var producer = East.CreateProducer();
         while (!failback.IsCompleted)
         {
@@ -109,7 +112,8 @@ public sealed class DemotionTests : MirroredClusters
         var promotedMs = (await West.QueryAsync("mirror promote dr")).Single().GetProperty("promotedMs").GetInt64();
         var time = RecordTime.Format(promotedMs);
         await OperatedCluster.UntilAsync(async () =>
-            (await West.DiagnoseAsync()).Contains($"has not followed orders since the promotion at {time}", StringComparison.Ordinal));
+            (await West.DiagnoseAsync()).Contains($"has not followed orders since the promotion at {time}", StringComparison.Ordinal)
+        );
         await West.AssertAsync("mirror status dr", $"promoted at {time}");
         var output = await West.AssertAsync("mirror promote dr --force --execute", $"orders was already promoted at {time}");
         Assert.DoesNotContain("restart the clients", output);

@@ -16,10 +16,11 @@ public sealed class FailbackPlanTests : MirroredClusters
     private const string Compacted = "-c cleanup.policy=compact -c segment.ms=60000 -c barnabas.flush.on.ack=true";
 
     protected override KeyValuePair<string, string>[] Settings =>
-    [
-        new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-        new("allow.everyone.if.no.acl.found", "true"), new("log.cleaner.enable", "false"),
-    ];
+        [
+            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            new("allow.everyone.if.no.acl.found", "true"),
+            new("log.cleaner.enable", "false"),
+        ];
 
     private string Failback => $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} --idle-seconds 0";
 
@@ -49,7 +50,8 @@ public sealed class FailbackPlanTests : MirroredClusters
         await East.AssertAsync($"{Failback} --topics .* --execute", "--own-retention with true or false", code: 1);
         Assert.Equal(
             ["history 2 save, truncate and mirror; retention.ms changes from -1 to 604800000", "orders 1 save, truncate and mirror"],
-            await PlanAsync(" --topics .* --own-retention false"));
+            await PlanAsync(" --topics .* --own-retention false")
+        );
         Assert.All(await PlanAsync(" --topics .* --own-retention"), row => Assert.EndsWith(" 0 save, truncate and mirror", row));
     }
 
@@ -97,7 +99,8 @@ public sealed class FailbackPlanTests : MirroredClusters
     {
         await using var producer = East.CreateProducer();
         await producer.SendAsync(
-            new ProduceRecord<string?, string>(topic, value, value) { Partition = 0, Timestamp = DateTimeOffset.UtcNow - age });
+            new ProduceRecord<string?, string>(topic, value, value) { Partition = 0, Timestamp = DateTimeOffset.UtcNow - age }
+        );
     }
 
     private async Task FailOverAndRollAsync()

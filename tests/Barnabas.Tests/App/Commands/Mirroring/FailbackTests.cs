@@ -111,11 +111,13 @@ public sealed class FailbackTests : MirroredClusters
         var source = await MirrorSource.ReadAsync(West.Admin, default);
         var plan = await new FailbackPlanner(East.Admin, West.Admin, source, "dr", MirrorConfig.CompilePatterns, default)
         {
-            Connection = new Dictionary<string, string?> { [MirrorKeys.BootstrapServers] = West.Address }, IdleTime = TimeSpan.Zero,
+            Connection = new Dictionary<string, string?> { [MirrorKeys.BootstrapServers] = West.Address },
+            IdleTime = TimeSpan.Zero,
         }.PlanFailbackAsync(new Dictionary<string, string?>());
 
         var error = await Assert.ThrowsAsync<BarnabasException>(() =>
-            new Failback(East.Admin, West.Admin, "dr", plan).RunAsync(_ => West.DeleteRecordsAsync("orders", 1), _ => { }, default));
+            new Failback(East.Admin, West.Admin, "dr", plan).RunAsync(_ => West.DeleteRecordsAsync("orders", 1), _ => { }, default)
+        );
         Assert.Contains("1 older offset that only this cluster has", error.Message);
         Assert.Equal("a b", await East.ReadAsync("orders"));
     }
@@ -164,8 +166,16 @@ public sealed class FailbackTests : MirroredClusters
         await East.AssertAsync(Failback.Replace(" --execute", " -o jsonl"), "\"unmirroredOffsets\":1");
         Assert.Empty(Directory.GetFiles(At("")));
 
-        await using (var consumer = new Consumer<string?, string>(
-            new ConsumerOptions { BootstrapServers = East.Address, GroupId = "billing", OffsetReset = OffsetReset.Earliest }))
+        await using (
+            var consumer = new Consumer<string?, string>(
+                new ConsumerOptions
+                {
+                    BootstrapServers = East.Address,
+                    GroupId = "billing",
+                    OffsetReset = OffsetReset.Earliest,
+                }
+            )
+        )
         {
             consumer.Subscribe("orders");
             await consumer.ReadAsync().FirstAsync();

@@ -13,10 +13,10 @@ public sealed class GroupConfigScopeTests : MirroredClusters
     private const string Isolation = "share.isolation.level";
 
     protected override KeyValuePair<string, string>[] Settings =>
-    [
-        new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-        new("allow.everyone.if.no.acl.found", "true"),
-    ];
+        [
+            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            new("allow.everyone.if.no.acl.found", "true"),
+        ];
 
     [Fact]
     public async Task Group_of_a_topic_that_the_mirror_may_not_copy_keeps_its_local_configuration()
@@ -25,11 +25,15 @@ public sealed class GroupConfigScopeTests : MirroredClusters
         await East.AssertAsync("acl add ANONYMOUS read topic:orders");
         await OperatedCluster.UntilAsync(async () => (await East.Admin.Acls.ListAsync()).Any(acl => acl.Name == "orders"));
         await West.AssertAsync($"config set group jobs {Isolation}=read_committed");
-        await West.AssertAsync($"config set broker all barnabas.mirror.dr.bootstrap.servers={East.Address} "
-            + "barnabas.mirror.dr.topics=.* barnabas.mirror.dr.sync.interval.ms=50");
+        await West.AssertAsync(
+            $"config set broker all barnabas.mirror.dr.bootstrap.servers={East.Address} "
+                + "barnabas.mirror.dr.topics=.* barnabas.mirror.dr.sync.interval.ms=50"
+        );
 
-        await OperatedCluster.UntilAsync(async () => await West.RunAsync("mirror status dr") is var status
-            && (status.Output + status.Errors).Contains("DescribeConfigs permission on the source topic", StringComparison.Ordinal));
+        await OperatedCluster.UntilAsync(async () =>
+            await West.RunAsync("mirror status dr") is var status
+            && (status.Output + status.Errors).Contains("DescribeConfigs permission on the source topic", StringComparison.Ordinal)
+        );
         Assert.Equal("read_committed", await GetIsolationAsync());
     }
 
@@ -39,7 +43,12 @@ public sealed class GroupConfigScopeTests : MirroredClusters
         await East.AssertAsync($"config set group jobs {Isolation}=read_committed");
         await East.CommitAsync("billing", "orders", 1);
         using var client = new WireClient(East.Nodes.GetPort(1));
-        var join = new ShareGroupHeartbeatRequest { GroupId = "jobs", MemberId = "first", SubscribedTopicNames = ["payments"] };
+        var join = new ShareGroupHeartbeatRequest
+        {
+            GroupId = "jobs",
+            MemberId = "first",
+            SubscribedTopicNames = ["payments"],
+        };
         Assert.Equal(ErrorCode.None, client.Call<ShareGroupHeartbeatResponse>(join, 1).ErrorCode);
         await CreateTopicAsync("payments");
 

@@ -16,9 +16,13 @@ public sealed class GroupNoteTests : MirroredClusters
         await using var strict = await Site.StartAsync(new KeyValuePair<string, string>("offset.metadata.max.bytes", "1"));
         await CreateTopicAsync("payments");
         await East.Admin.Groups.SetOffsetsAsync(
-            "billing", new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(1, "long") });
-        await strict.AssertAsync($"config set broker all barnabas.mirror.dr.bootstrap.servers={East.Address} "
-            + "barnabas.mirror.dr.topics=.* barnabas.mirror.dr.sync.interval.ms=50");
+            "billing",
+            new Dictionary<TopicPartition, GroupOffset> { [new("orders", 0)] = new(1, "long") }
+        );
+        await strict.AssertAsync(
+            $"config set broker all barnabas.mirror.dr.bootstrap.servers={East.Address} "
+                + "barnabas.mirror.dr.topics=.* barnabas.mirror.dr.sync.interval.ms=50"
+        );
 
         await strict.ExpectAsync("mirror promote dr", "group 'billing': OFFSET_METADATA_TOO_LARGE. Raise offset.metadata.max.bytes", 1);
         await strict.AssertAsync($"mirror promote dr --topics payments {Now}", "promoted 1 topic");
@@ -35,7 +39,10 @@ public sealed class GroupNoteTests : MirroredClusters
         using var client = new WireClient(West.Nodes.GetPort(1));
         var join = new JoinGroupRequest
         {
-            GroupId = "active", SessionTimeoutMs = 600_000, RebalanceTimeoutMs = 600_000, ProtocolType = "consumer",
+            GroupId = "active",
+            SessionTimeoutMs = 600_000,
+            RebalanceTimeoutMs = 600_000,
+            ProtocolType = "consumer",
             Protocols = [new() { Name = "range", Metadata = [] }],
         };
         Assert.Equal(ErrorCode.None, client.Call<JoinGroupResponse>(join, 3).ErrorCode);

@@ -7,13 +7,17 @@ namespace Barnabas.Tests.App.Commands.Mirroring;
 public sealed class LastAclTests : MirroredClusters
 {
     private static readonly Acl[] Grants =
-        [new(AclResource.Topic, "orders", "User:app", AclOperation.Read), new(AclResource.Group, "billing", "User:app", AclOperation.Read)];
+    [
+        new(AclResource.Topic, "orders", "User:app", AclOperation.Read),
+        new(AclResource.Group, "billing", "User:app", AclOperation.Read),
+    ];
 
     protected override KeyValuePair<string, string>[] Settings =>
-    [
-        new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), new("super.users", "User:ANONYMOUS"),
-        new("allow.everyone.if.no.acl.found", "true"),
-    ];
+        [
+            new("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+            new("super.users", "User:ANONYMOUS"),
+            new("allow.everyone.if.no.acl.found", "true"),
+        ];
 
     [Fact]
     public async Task Resource_stays_closed_after_its_last_copy_is_revoked_until_it_has_another_grant()

@@ -18,24 +18,26 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync("topic create payments");
         File.WriteAllText(At("trusting.properties"), "security.protocol=SSL\nenable.ssl.certificate.verification=false\n");
         var create = $"mirror create dr --from {East.Address} --topics";
-        foreach (var (line, message) in new[]
-        {
-            ($"mirror create d.r --from {East.Address} --topics orders", "'d.r' is not a name for a mirror"),
-            ($"mirror create dr --from {West.Address} --topics .*", "the source and the target have the same cluster ID"),
-            ("mirror create dr --from 127.0.0.1:x --topics orders", "--from: '127.0.0.1:x' is not a list of brokers"),
-            ($"{create} *", "in which .* matches any text"),
-            ($"{create} ,", "the value of --topics is empty"),
-            ($"{create} ord*", "no topic of the source matches 'ord*'; did you mean 'ord.*'?"),
-            ($"{create} ordres", "did you mean 'orders'?"),
-            ($"{create} orders --exclude o.*", "--exclude omits every topic"),
-            ($"{create} .*", "this cluster already has the topic payments"),
-            ($"{create} orders --acls", "--acls needs an authorizer in the source"),
-            ($"{create} orders --throttle fast", "--throttle fast: expected"),
-            ($"{create} orders --from-config {At("missing.properties")}", "missing.properties"),
-            ($"{create} orders --from-config {At("trusting.properties")}", "a mirror always verifies the source's certificate"),
-            ("mirror status dr", "A mirror is stored in its target cluster"),
-            ("mirror promote dr --force --idle-seconds 1", "cannot be combined"),
-        })
+        foreach (
+            var (line, message) in new[]
+            {
+                ($"mirror create d.r --from {East.Address} --topics orders", "'d.r' is not a name for a mirror"),
+                ($"mirror create dr --from {West.Address} --topics .*", "the source and the target have the same cluster ID"),
+                ("mirror create dr --from 127.0.0.1:x --topics orders", "--from: '127.0.0.1:x' is not a list of brokers"),
+                ($"{create} *", "in which .* matches any text"),
+                ($"{create} ,", "the value of --topics is empty"),
+                ($"{create} ord*", "no topic of the source matches 'ord*'; did you mean 'ord.*'?"),
+                ($"{create} ordres", "did you mean 'orders'?"),
+                ($"{create} orders --exclude o.*", "--exclude omits every topic"),
+                ($"{create} .*", "this cluster already has the topic payments"),
+                ($"{create} orders --acls", "--acls needs an authorizer in the source"),
+                ($"{create} orders --throttle fast", "--throttle fast: expected"),
+                ($"{create} orders --from-config {At("missing.properties")}", "missing.properties"),
+                ($"{create} orders --from-config {At("trusting.properties")}", "a mirror always verifies the source's certificate"),
+                ("mirror status dr", "A mirror is stored in its target cluster"),
+                ("mirror promote dr --force --idle-seconds 1", "cannot be combined"),
+            }
+        )
         {
             await West.AssertAsync(line, message, code: 1);
         }
@@ -51,9 +53,11 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync("mirror pause rd", "there is no mirror 'rd'", code: 1);
         Assert.Equal(
             $$"""{"mirror":"dr","source":"{{East.Address}}","state":"mirroring","topics":1,"patterns":"orders,pay.*"}""",
-            $"{Assert.Single(await West.QueryAsync("mirror list"))}");
-        Polling.Until(
-            () => CommandLine.CreateRoot().Parse($"mirror pause -b {West.Address} ").GetCompletions().Any(item => item.Label == "dr"));
+            $"{Assert.Single(await West.QueryAsync("mirror list"))}"
+        );
+        Polling.Until(() =>
+            CommandLine.CreateRoot().Parse($"mirror pause -b {West.Address} ").GetCompletions().Any(item => item.Label == "dr")
+        );
         var rejected = await Assert.ThrowsAnyAsync<BarnabasException>(() => West.WriteAsync("orders", "x"));
         Assert.Equal(ErrorCode.PolicyViolation, rejected.Error);
 
@@ -66,7 +70,9 @@ public sealed class MirrorCommandTests : MirroredClusters
         Assert.Equal("a b", await West.ReadAsync("orders"));
         await West.AssertAsync("mirror resume dr");
         await West.ExpectAsync(
-            "mirror status dr --partitions -o jsonl", "\"partition\":0,\"state\":\"mirroring\",\"end\":3,\"sourceEnd\":3");
+            "mirror status dr --partitions -o jsonl",
+            "\"partition\":0,\"state\":\"mirroring\",\"end\":3,\"sourceEnd\":3"
+        );
 
         await West.AssertAsync("topic create payments");
         await CreateTopicAsync("payments");

@@ -34,7 +34,9 @@ public sealed class MirroredAclTests : MirroredClusters
         await AwaitAclsAsync(West, kept, own);
 
         await East.AssertAsync(
-            $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}", "lacks it: allow User:late Read on Topic orders");
+            $"mirror failback dr --from {West.Address} --save {At("tail.jsonl")} {Now}",
+            "lacks it: allow User:late Read on Topic orders"
+        );
         await AwaitAclsAsync(East, kept, own);
     }
 
@@ -219,7 +221,8 @@ public sealed class MirroredAclTests : MirroredClusters
     private Task<MirrorStatus> AwaitSynchronizationAsync()
     {
         var start = Stopwatch.GetTimestamp();
-        return new MirrorAdmin(West.Admin).WaitAsync(
-            "dr", status => status.IsSynchronizedWithin(status.GetMsSince(start)) ? null : "", _ => { }, default).WaitAsync(Polling.Limit);
+        return new MirrorAdmin(West.Admin)
+            .WaitAsync("dr", status => status.IsSynchronizedWithin(status.GetMsSince(start)) ? null : "", _ => { }, default)
+            .WaitAsync(Polling.Limit);
     }
 }

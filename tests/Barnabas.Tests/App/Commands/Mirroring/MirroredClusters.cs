@@ -22,9 +22,12 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
     {
         var config = new Dictionary<string, string>(settings)
         {
-            ["offsets.topic.num.partitions"] = "1", ["transaction.state.log.num.partitions"] = "1",
-            ["group.initial.rebalance.delay.ms"] = "0", ["share.coordinator.state.topic.num.partitions"] = "1",
-            ["group.share.min.heartbeat.interval.ms"] = "100", ["group.share.heartbeat.interval.ms"] = "100",
+            ["offsets.topic.num.partitions"] = "1",
+            ["transaction.state.log.num.partitions"] = "1",
+            ["group.initial.rebalance.delay.ms"] = "0",
+            ["share.coordinator.state.topic.num.partitions"] = "1",
+            ["group.share.min.heartbeat.interval.ms"] = "100",
+            ["group.share.heartbeat.interval.ms"] = "100",
             ["group.share.assignment.interval.ms"] = "0",
         };
         return new(await EmbeddedCluster.StartAsync(1, new EmbeddedClusterOptions { Config = config }));
@@ -42,8 +45,9 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         var result = await RunAsync(line);
         try
         {
-            await OperatedCluster.UntilAsync(
-                async () => IsExpected(result, text, code) || IsExpected(result = await RunAsync(line), text, code));
+            await OperatedCluster.UntilAsync(async () =>
+                IsExpected(result, text, code) || IsExpected(result = await RunAsync(line), text, code)
+            );
         }
         catch (TimeoutException)
         {
@@ -62,10 +66,15 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         string.Join('\n', (await MirrorDiagnosis.RunAsync(Admin, default)).Select(finding => finding.Message));
 
     public Producer<string?, string> CreateProducer(string? transactionalId = null) =>
-        new(new ProducerOptions
-        {
-            BootstrapServers = Address, TransactionalId = transactionalId, LingerMs = 0, TransactionTimeoutMs = 600_000,
-        });
+        new(
+            new ProducerOptions
+            {
+                BootstrapServers = Address,
+                TransactionalId = transactionalId,
+                LingerMs = 0,
+                TransactionTimeoutMs = 600_000,
+            }
+        );
 
     /// <summary>Writes each value to partition 0, with itself as the key.</summary>
     public async Task WriteAsync(string topic, params string[] values)
@@ -92,14 +101,11 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
         while (range.Length > 0)
         {
             using var fetched = await reader.FetchAsync(0, range.Start, 1 << 20, default);
-            range = range with
-            {
-                Start = decoder.Read(fetched, range, (in record) =>
+            range = range with { Start = decoder.Read(fetched, range, (in record) =>
                 {
                     values.Add(System.Text.Encoding.UTF8.GetString(record.Value.Span));
                     return true;
-                }),
-            };
+                }) };
         }
 
         return string.Join(' ', values);
@@ -109,8 +115,8 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
     public Task WaitForValuesAsync(string topic, string values) => OperatedCluster.UntilAsync(async () => await ReadAsync(topic) == values);
 
     /// <summary>Waits until partition 0 has an end offset.</summary>
-    public Task WaitForEndAsync(string topic, long end) => OperatedCluster.UntilAsync(async () =>
-        (await Admin.Topics.GetEndOffsetsAsync([new(topic, 0)])).Values.Single() == end);
+    public Task WaitForEndAsync(string topic, long end) =>
+        OperatedCluster.UntilAsync(async () => (await Admin.Topics.GetEndOffsetsAsync([new(topic, 0)])).Values.Single() == end);
 
     public Task CommitAsync(string group, string topic, long offset) =>
         Admin.Groups.SetOffsetsAsync(group, new Dictionary<TopicPartition, GroupOffset> { [new(topic, 0)] = new(offset) });
@@ -129,7 +135,8 @@ internal sealed class Site(EmbeddedCluster nodes) : IAsyncDisposable
     public async Task LoseRecordsAsync(string topic, long offset)
     {
         await nodes.KillAsync(1);
-        var segment = Directory.GetFiles(nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
+        var segment = Directory
+            .GetFiles(nodes.DataDirectory, $"{0:D20}.log", SearchOption.AllDirectories)
             .Single(file => file.Contains($"{topic}-0", StringComparison.Ordinal));
         var (bytes, length) = (File.ReadAllBytes(segment), 0);
         while (RecordBatchHeader.TryRead(bytes.AsSpan(length), out var header) && header.BaseOffset < offset)
@@ -192,9 +199,10 @@ public abstract class MirroredClusters : IAsyncLifetime
     protected string At(string file) => Path.Join(_folder.Path, file);
 
     /// <summary>Returns the values in a file of saved records, each with the outcome of its transaction unless it committed.</summary>
-    protected IEnumerable<string> ReadTail(string file = "tail.jsonl") => File.ReadLines(At(file))
-        .Select(line => JsonDocument.Parse(line).RootElement)
-        .Select(row => $"{row.GetProperty("value")}{(row.TryGetProperty("transaction", out var outcome) ? $" {outcome}" : "")}");
+    protected IEnumerable<string> ReadTail(string file = "tail.jsonl") =>
+        File.ReadLines(At(file))
+            .Select(line => JsonDocument.Parse(line).RootElement)
+            .Select(row => $"{row.GetProperty("value")}{(row.TryGetProperty("transaction", out var outcome) ? $" {outcome}" : "")}");
 
     /// <summary>Creates a topic in east with two partitions, and the values a and b in the first.</summary>
     protected async Task CreateTopicAsync(string topic, string options = "")
@@ -208,8 +216,13 @@ public abstract class MirroredClusters : IAsyncLifetime
     {
         await West.AssertAsync($"mirror create {name} --from PLAINTEXT://{East.Address} --topics {topics}", $"created mirror {name}");
         await West.Admin.Configs.SetAsync(
-            ConfigResource.AllBrokers, new Dictionary<string, string?> { [$"barnabas.mirror.{name}.sync.interval.ms"] = "50" });
-        await OperatedCluster.UntilAsync(async () => (await West.QueryAsync($"mirror status {name}"))
-            .TrueForAll(row => row.GetProperty("topic").GetString() is null || $"{row.GetProperty("lag")}" == "0"));
+            ConfigResource.AllBrokers,
+            new Dictionary<string, string?> { [$"barnabas.mirror.{name}.sync.interval.ms"] = "50" }
+        );
+        await OperatedCluster.UntilAsync(async () =>
+            (await West.QueryAsync($"mirror status {name}")).TrueForAll(row =>
+                row.GetProperty("topic").GetString() is null || $"{row.GetProperty("lag")}" == "0"
+            )
+        );
     }
 }

@@ -10,7 +10,8 @@ namespace Barnabas.Tests.App.Commands.Mirroring;
 [Trait("Category", "Slow")]
 public sealed class MirroredScheduleTests : MirroredClusters
 {
-    private const string Later = "orders.later", Hour = "barnabas.delay.ms=3600000";
+    private const string Later = "orders.later",
+        Hour = "barnabas.delay.ms=3600000";
 
     protected override KeyValuePair<string, string>[] Settings =>
         [new("log.retention.check.interval.ms", "100"), new("barnabas.schedule.trim.delay.ms", "0")];
@@ -54,7 +55,8 @@ public sealed class MirroredScheduleTests : MirroredClusters
         {
             await site.WaitForValuesAsync("orders", "a b released new half waiting last");
             await OperatedCluster.UntilAsync(async () =>
-                await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync() is [var left] && "outage"u8.SequenceEqual(left.Name));
+                await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync() is [var left] && "outage"u8.SequenceEqual(left.Name)
+            );
         }
     }
 
@@ -87,11 +89,12 @@ public sealed class MirroredScheduleTests : MirroredClusters
         Assert.Equal(expected, await ListWaitingAsync(West));
 
         static async Task<List<string>> ListWaitingAsync(Site site) =>
-        [
-            .. (await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync())
-                .Select(record => $"{Encoding.UTF8.GetString(record.Value!)} {record.State} {record.DueTime:O}")
-                .Where(line => !line.Contains("released-")).Order(),
-        ];
+            [
+                .. (await site.Admin.Schedules.ListRecordsAsync(Later).ToListAsync())
+                    .Select(record => $"{Encoding.UTF8.GetString(record.Value!)} {record.State} {record.DueTime:O}")
+                    .Where(line => !line.Contains("released-"))
+                    .Order(),
+            ];
     }
 
     [Fact]
@@ -127,7 +130,8 @@ public sealed class MirroredScheduleTests : MirroredClusters
         // A scheduler on another broker sends this request.
         var request = new DescribeStatisticsRequest
         {
-            Kind = (sbyte)StatisticsKind.MirroredReleases, SinceMs = 1,
+            Kind = (sbyte)StatisticsKind.MirroredReleases,
+            SinceMs = 1,
             Positions = [new() { TopicId = (await West.Admin.Topics.DescribeAsync("orders")).Id }],
         };
         using var client = new WireClient(West.Nodes.GetPort(1));
@@ -140,8 +144,9 @@ public sealed class MirroredScheduleTests : MirroredClusters
         await CreateScheduleAsync();
         await East.AssertAsync("schedule create other --target orders");
         await using var producer = East.CreateProducer();
-        await using var undecided =
-            new Producer<string?, string>(new ProducerOptions { BootstrapServers = East.Address, TransactionalId = "undecided" });
+        await using var undecided = new Producer<string?, string>(
+            new ProducerOptions { BootstrapServers = East.Address, TransactionalId = "undecided" }
+        );
         await using var transaction = await undecided.BeginTransactionAsync();
 
         // Both records get offset 1 and the same due time. The open transaction keeps the source from releasing the second.
@@ -184,18 +189,25 @@ public sealed class MirroredScheduleTests : MirroredClusters
     private static async Task SendAsync(Site site, string name, params string[] headers)
     {
         await using var producer = site.CreateProducer();
-        await producer.SendAsync(new ProduceRecord<string?, string>(Later, name, name)
-        {
-            Partition = 0,
-            Headers =
-            [
-                .. headers.DefaultIfEmpty("barnabas.delay.ms=0").Append($"barnabas.id={name}").Where(header => header.Length > 0)
-                    .Select(header => header.Split('='))
-                    .Select(pair => KeyValuePair.Create<string, byte[]?>(pair[0], Encoding.UTF8.GetBytes(pair[1]))),
-            ],
-        });
+        await producer.SendAsync(
+            new ProduceRecord<string?, string>(Later, name, name)
+            {
+                Partition = 0,
+                Headers =
+                [
+                    .. headers
+                        .DefaultIfEmpty("barnabas.delay.ms=0")
+                        .Append($"barnabas.id={name}")
+                        .Where(header => header.Length > 0)
+                        .Select(header => header.Split('='))
+                        .Select(pair => KeyValuePair.Create<string, byte[]?>(pair[0], Encoding.UTF8.GetBytes(pair[1]))),
+                ],
+            }
+        );
     }
 
-    private Task<string> CreateScheduleAsync(string options = "") => East.AssertAsync(
-        $"topic create {Later} -c barnabas.schedule.target=orders -c barnabas.schedule.delay.ms=3600000 {options}".TrimEnd());
+    private Task<string> CreateScheduleAsync(string options = "") =>
+        East.AssertAsync(
+            $"topic create {Later} -c barnabas.schedule.target=orders -c barnabas.schedule.delay.ms=3600000 {options}".TrimEnd()
+        );
 }

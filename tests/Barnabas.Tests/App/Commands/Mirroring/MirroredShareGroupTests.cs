@@ -47,8 +47,10 @@ public sealed class MirroredShareGroupTests : MirroredClusters
         await west.AssertAsync("mirror promote dr --idle-seconds 0 --execute");
         Assert.Equal("a b", await WorkAsync(west, "unstarted", 2));
 
-        Task AwaitAsync(ConfigResource resource, string key, string value) => OperatedCluster.UntilAsync(async () =>
-            (await west.Admin.Configs.DescribeAsync(resource)).Single(entry => entry.Name == key).Value == value);
+        Task AwaitAsync(ConfigResource resource, string key, string value) =>
+            OperatedCluster.UntilAsync(async () =>
+                (await west.Admin.Configs.DescribeAsync(resource)).Single(entry => entry.Name == key).Value == value
+            );
     }
 
     [Fact]
@@ -65,11 +67,16 @@ public sealed class MirroredShareGroupTests : MirroredClusters
     private static async Task<string> WorkAsync(Site site, string group, int count)
     {
         using var limit = new CancellationTokenSource(Polling.Limit);
-        await using var consumer = new ShareConsumer<string?, string>(new ShareConsumerOptions
-        {
-            BootstrapServers = site.Address, GroupId = group, RetryBackoffMs = 10, MaxFetchWaitMs = 50,
-            AcknowledgementMode = ShareAcknowledgementMode.Explicit,
-        });
+        await using var consumer = new ShareConsumer<string?, string>(
+            new ShareConsumerOptions
+            {
+                BootstrapServers = site.Address,
+                GroupId = group,
+                RetryBackoffMs = 10,
+                MaxFetchWaitMs = 50,
+                AcknowledgementMode = ShareAcknowledgementMode.Explicit,
+            }
+        );
         consumer.Subscribe("orders");
         var values = new List<string>();
         await foreach (var record in consumer.ReadAsync(limit.Token).Take(count))

@@ -49,7 +49,9 @@ public sealed class PromotionTests : MirroredClusters
         await AssertWaitsAsync(TimeSpan.Zero, "If the source is lost, add --force");
         var rows = await West.QueryAsync("mirror promote dr --force --execute");
         Assert.Equal(
-            ["promoted 1", "promoted 0"], rows.Select(row => $"{row.GetProperty("state")} {row.GetProperty("abortedTransactions")}"));
+            ["promoted 1", "promoted 0"],
+            rows.Select(row => $"{row.GetProperty("state")} {row.GetProperty("abortedTransactions")}")
+        );
         Assert.Equal(32 - (await West.ReadAsync("slow")).Split(' ').Length, rows[1].GetProperty("lastKnownLag").GetInt32());
         Assert.Equal(string.Concat(rows), string.Concat(await West.QueryAsync("mirror promote dr --force --execute")));
         await West.WriteAsync("orders", "d");
@@ -71,7 +73,8 @@ public sealed class PromotionTests : MirroredClusters
         await West.AssertAsync("mirror delete dr --execute");
         await West.AssertAsync("mirror delete dr --detach --execute", "detached 1 topic");
         await OperatedCluster.UntilAsync(async () =>
-            !(await West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders"))).Any(entry => entry.Name.Contains("mirror")));
+            !(await West.Admin.Configs.DescribeAsync(ConfigResource.Topic("orders"))).Any(entry => entry.Name.Contains("mirror"))
+        );
 
         // A new replica, or one of Kafka, has only the batches.
         await West.Nodes.KillAsync(1);
@@ -127,7 +130,8 @@ public sealed class PromotionTests : MirroredClusters
         await East.AssertAsync("topic create wide -p 1");
         var source = MirrorTopicSettings.FormatSource(East.Nodes.ClusterId, (await East.Admin.Topics.DescribeAsync("wide")).Id);
         await West.AssertAsync(
-            $"topic create wide -p 2 -c barnabas.mirror.name=dr -c barnabas.mirror.state=mirroring -c barnabas.mirror.source={source}");
+            $"topic create wide -p 2 -c barnabas.mirror.name=dr -c barnabas.mirror.state=mirroring -c barnabas.mirror.source={source}"
+        );
         await West.AssertAsync($"mirror promote dr {Now}", "has 2 partitions, but the source's has 1", code: 1);
     }
 

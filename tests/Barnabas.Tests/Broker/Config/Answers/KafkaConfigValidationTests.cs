@@ -42,8 +42,16 @@ public sealed class KafkaConfigValidationTests
         using var kafka = new Kafka(folder.Path) { Version = "4.4.0" };
         kafka.Start();
         var cases = GetCases();
-        var results = new Queue<string>(QueryKafka(kafka.Address, cases.SelectMany(testCase => testCase.Values.Select(value =>
-            string.Join('\t', testCase.With(value).Select(setting => $"{setting.Key}={setting.Value}").Prepend(testCase.Kind))))));
+        var results = new Queue<string>(
+            QueryKafka(
+                kafka.Address,
+                cases.SelectMany(testCase =>
+                    testCase.Values.Select(value =>
+                        string.Join('\t', testCase.With(value).Select(setting => $"{setting.Key}={setting.Value}").Prepend(testCase.Kind))
+                    )
+                )
+            )
+        );
         var lines = new List<string>();
         foreach (var testCase in cases)
         {
@@ -55,9 +63,14 @@ public sealed class KafkaConfigValidationTests
 
         if (Environment.GetEnvironmentVariable("BARNABAS_UPDATE") == "1")
         {
-            File.WriteAllLines(ResultsPath, [
-                "# The values of ConfigValidationCase.cs that Apache Kafka rejects. It accepts all others.",
-                "# Written by BARNABAS_UPDATE=1 ./test --only tests --filter KafkaConfigValidation", .. lines]);
+            File.WriteAllLines(
+                ResultsPath,
+                [
+                    "# The values of ConfigValidationCase.cs that Apache Kafka rejects. It accepts all others.",
+                    "# Written by BARNABAS_UPDATE=1 ./test --only tests --filter KafkaConfigValidation",
+                    .. lines,
+                ]
+            );
         }
 
         Assert.Equal(File.ReadAllLines(ResultsPath).Where(line => !line.StartsWith('#')), lines);
@@ -83,7 +96,9 @@ public sealed class KafkaConfigValidationTests
         }
 
         ConfigChange[] changes =
-            [.. testCase.With(value).Select(setting => new ConfigChange(setting.Key, ConfigChangeKind.Set, setting.Value))];
+        [
+            .. testCase.With(value).Select(setting => new ConfigChange(setting.Key, ConfigChangeKind.Set, setting.Value)),
+        ];
         var outcome = testCase.Kind switch
         {
             "broker" => ConfigEdits.Broker(Running, isClusterWide: false, None, changes),
@@ -95,14 +110,21 @@ public sealed class KafkaConfigValidationTests
 
     private static string[] QueryKafka(string address, IEnumerable<string> cases)
     {
-        var start = new ProcessStartInfo("java",
-        [
-            "-Xmx256m", ApacheKafka.LogOption,
-            "-cp", ApacheKafka.ClassPath44,
-            Checkout.At("tests/Barnabas.Tests/Broker/Config/Answers/AskKafka.java"), address,
-        ])
+        var start = new ProcessStartInfo(
+            "java",
+            [
+                "-Xmx256m",
+                ApacheKafka.LogOption,
+                "-cp",
+                ApacheKafka.ClassPath44,
+                Checkout.At("tests/Barnabas.Tests/Broker/Config/Answers/AskKafka.java"),
+                address,
+            ]
+        )
         {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         using var process = Programs.Start(start);
         var errors = process.StandardError.ReadToEndAsync();

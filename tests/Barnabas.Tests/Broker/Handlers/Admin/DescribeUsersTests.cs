@@ -30,7 +30,9 @@ public sealed class DescribeUsersTests
             IMessage response = IsQuotaRequest(line)
                 ? DescribeClientQuotasHandler.CreateResponse(image, MessageJson.Decode<DescribeClientQuotasRequest>(request, version))
                 : DescribeUserScramCredentialsHandler.CreateResponse(
-                    image, MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version));
+                    image,
+                    MessageJson.Decode<DescribeUserScramCredentialsRequest>(request, version)
+                );
             var actual = JsonDocument.Parse(MessageJson.ToJson(response, version)).RootElement;
             Assert.Equal($"{request} {Sorted(line.GetProperty("response"))}", $"{request} {Sorted(actual)}");
         }
@@ -44,27 +46,44 @@ public sealed class DescribeUsersTests
         {
             var entity = entry.Entity.ConvertAll(part => new ClientQuotaRecord.EntityData
             {
-                EntityType = part.EntityType, EntityName = part.EntityName,
+                EntityType = part.EntityType,
+                EntityName = part.EntityName,
             });
-            image = entry.Values.Aggregate(image, (all, value) =>
-                all.With(new ClientQuotaRecord { Entity = entity, Key = value.Key, Value = value.Value }));
+            image = entry.Values.Aggregate(image, (all, value) => all.With(
+                    new ClientQuotaRecord
+                    {
+                        Entity = entity,
+                        Key = value.Key,
+                        Value = value.Value,
+                    }
+                ));
         }
 
         var users = MessageJson.Decode<DescribeUserScramCredentialsResponse>(
-            Lines.First(line => !IsQuotaRequest(line)).GetProperty("response"), 0);
+            Lines.First(line => !IsQuotaRequest(line)).GetProperty("response"),
+            0
+        );
         return users.Results.Aggregate(image, (all, user) => user.CredentialInfos.Aggregate(all, (partial, info) => partial.With(
-            new UserScramCredentialRecord { Name = user.User, Mechanism = info.Mechanism, Iterations = info.Iterations })));
+                    new UserScramCredentialRecord
+                    {
+                        Name = user.User,
+                        Mechanism = info.Mechanism,
+                        Iterations = info.Iterations,
+                    }
+                )));
     }
 
     private static bool IsQuotaRequest(JsonElement line) => line.GetProperty("api").GetString() == nameof(ApiKey.DescribeClientQuotas);
 
     /// <summary>Returns the JSON text with every array sorted and the wording of error messages hidden.</summary>
-    internal static string Sorted(JsonElement json) => json.ValueKind switch
-    {
-        JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
-        JsonValueKind.Object => ErrorMessages.MaskJson(
-            $"{{{string.Join(',', json.EnumerateObject().Select(property => $"\"{property.Name}\":{Sorted(property.Value)}"))}}}"),
-        JsonValueKind.Number => json.GetDouble().ToString(System.Globalization.CultureInfo.InvariantCulture),
-        _ => json.GetRawText(),
-    };
+    internal static string Sorted(JsonElement json) =>
+        json.ValueKind switch
+        {
+            JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(Sorted).Order(StringComparer.Ordinal))}]",
+            JsonValueKind.Object => ErrorMessages.MaskJson(
+                $"{{{string.Join(',', json.EnumerateObject().Select(property => $"\"{property.Name}\":{Sorted(property.Value)}"))}}}"
+            ),
+            JsonValueKind.Number => json.GetDouble().ToString(System.Globalization.CultureInfo.InvariantCulture),
+            _ => json.GetRawText(),
+        };
 }

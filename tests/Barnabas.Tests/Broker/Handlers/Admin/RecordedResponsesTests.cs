@@ -17,7 +17,11 @@ public sealed class RecordedResponsesTests
 {
     private const string RecordedClusterId = "CAAAAAAAAAAAAAAAAAAAAA";
     private static readonly (string Name, short Level)[] Levels =
-        [("eligible.leader.replicas.version", 1), ("share.version", 1), ("streams.version", 1)];
+    [
+        ("eligible.leader.replicas.version", 1),
+        ("share.version", 1),
+        ("streams.version", 1),
+    ];
 
     private static string File => Checkout.At("tests/Barnabas.Tests/Broker/Handlers/Admin/kafka-4.4.0.answers.jsonl");
 
@@ -29,12 +33,18 @@ public sealed class RecordedResponsesTests
         var raised = client.Call<UpdateFeaturesResponse>(
             new UpdateFeaturesRequest
             {
-                FeatureUpdates = [.. Levels.Select(f => new UpdateFeaturesRequest.FeatureUpdateKey
-                {
-                    Feature = f.Name, MaxVersionLevel = f.Level, UpgradeType = 1,
-                })],
+                FeatureUpdates =
+                [
+                    .. Levels.Select(f => new UpdateFeaturesRequest.FeatureUpdateKey
+                    {
+                        Feature = f.Name,
+                        MaxVersionLevel = f.Level,
+                        UpgradeType = 1,
+                    }),
+                ],
             },
-            2);
+            2
+        );
         Assert.Equal((ErrorCode.None, null), (raised.ErrorCode, raised.ErrorMessage));
         node.CreateTopic("elected", partitions: 2);
         var cluster = client.Call<DescribeClusterResponse>(new DescribeClusterRequest(), 1).ClusterId;

@@ -264,7 +264,8 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     {
         Assert.Equal(
             [(0, ErrorCode.UnknownTopicOrPartition), (1, ErrorCode.UnknownTopicOrPartition), (2, ErrorCode.UnknownTopicOrPartition)],
-            Move("b", "t", 2, 0, 1, 2));
+            Move("b", "t", 2, 0, 1, 2)
+        );
         _node.CreateTopic("t", partitions: 3);
         Assert.Equal([0, 3], [ListPartitions("a").Length, ListPartitions("b").Length]);
     }
@@ -272,7 +273,15 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
     private const string Throttle = "replica.alter.log.dirs.io.max.bytes.per.second";
 
     private static byte[] CreateIdempotentBatch(int sequence) =>
-        PartitionServer.Batch(new BatchOptions { ProducerId = 4, ProducerEpoch = 0, BaseSequence = sequence }, $"i{sequence}");
+        PartitionServer.Batch(
+            new BatchOptions
+            {
+                ProducerId = 4,
+                ProducerEpoch = 0,
+                BaseSequence = sequence,
+            },
+            $"i{sequence}"
+        );
 
     private static (ErrorCode Error, long Offset) ProduceBatch(TestClient client, byte[] batch)
     {
@@ -308,7 +317,8 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
             {
                 Dirs = [new() { Path = path, Topics = [new() { Name = topic, Partitions = [.. partitions] }] }],
             },
-            version);
+            version
+        );
         return [.. response.Results.Single().Partitions.Select(p => (p.PartitionIndex, p.ErrorCode))];
     }
 
@@ -332,7 +342,11 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
         {
             var request = new FetchRequest
             {
-                ReplicaId = -1, MaxWaitMs = 0, MinBytes = 0, MaxBytes = 50 << 20, SessionEpoch = -1,
+                ReplicaId = -1,
+                MaxWaitMs = 0,
+                MinBytes = 0,
+                MaxBytes = 50 << 20,
+                SessionEpoch = -1,
                 Topics =
                 [
                     new()
@@ -342,7 +356,10 @@ public sealed class AlterReplicaLogDirsTests : IAsyncLifetime
                         [
                             new()
                             {
-                                Partition = 0, FetchOffset = values.Count, PartitionMaxBytes = 10 << 20, CurrentLeaderEpoch = -1,
+                                Partition = 0,
+                                FetchOffset = values.Count,
+                                PartitionMaxBytes = 10 << 20,
+                                CurrentLeaderEpoch = -1,
                                 LastFetchedEpoch = -1,
                             },
                         ],

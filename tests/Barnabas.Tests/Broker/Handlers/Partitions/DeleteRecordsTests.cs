@@ -109,21 +109,26 @@ public sealed class DeleteRecordsTests : IAsyncLifetime
         await producing;
     }
 
-    private static DeleteRecordsRequest Request(string topic, params (int Partition, long Offset)[] partitions) => new()
-    {
-        TimeoutMs = 5_000,
-        Topics =
-        [
-            new()
-            {
-                Name = topic,
-                Partitions = [.. partitions.Select(p => new DeleteRecordsRequest.DeleteRecordsPartition
+    private static DeleteRecordsRequest Request(string topic, params (int Partition, long Offset)[] partitions) =>
+        new()
+        {
+            TimeoutMs = 5_000,
+            Topics =
+            [
+                new()
                 {
-                    PartitionIndex = p.Partition, Offset = p.Offset,
-                })],
-            },
-        ],
-    };
+                    Name = topic,
+                    Partitions =
+                    [
+                        .. partitions.Select(p => new DeleteRecordsRequest.DeleteRecordsPartition
+                        {
+                            PartitionIndex = p.Partition,
+                            Offset = p.Offset,
+                        }),
+                    ],
+                },
+            ],
+        };
 
     private (ErrorCode Error, long LowWatermark) Delete(long offset, short version, int partition = 0, string topic = "t")
     {

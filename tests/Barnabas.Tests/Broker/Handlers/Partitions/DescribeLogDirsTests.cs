@@ -37,7 +37,8 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
         var topic = Assert.Single(result.Topics);
         Assert.Equal(
             [(0, batch.Length * 2L, 0L, false), (1, 0L, 0L, false)],
-            topic.Partitions.Select(p => (p.PartitionIndex, p.PartitionSize, p.OffsetLag, p.IsFutureKey)));
+            topic.Partitions.Select(p => (p.PartitionIndex, p.PartitionSize, p.OffsetLag, p.IsFutureKey))
+        );
         Assert.Equal(version >= 4, result.TotalBytes > 0 && result.UsableBytes > 0 && result.UsableBytes <= result.TotalBytes);
         Assert.Equal(version < 4, result.TotalBytes == -1);
         Assert.False(result.IsCordoned);
@@ -63,13 +64,22 @@ public sealed class DescribeLogDirsTests : IAsyncLifetime
     }
 
     private DescribeLogDirsResponse.DescribeLogDirsResult Describe(short version, params (string Topic, int[] Partitions)[] topics) =>
-        Assert.Single(_client.Call<DescribeLogDirsResponse>(
-            new DescribeLogDirsRequest
-            {
-                Topics = [.. topics.Select(t => new DescribeLogDirsRequest.DescribableLogDirTopic
-                {
-                    Topic = t.Topic, Partitions = [.. t.Partitions],
-                })],
-            },
-            version).Results);
+        Assert.Single(
+            _client
+                .Call<DescribeLogDirsResponse>(
+                    new DescribeLogDirsRequest
+                    {
+                        Topics =
+                        [
+                            .. topics.Select(t => new DescribeLogDirsRequest.DescribableLogDirTopic
+                            {
+                                Topic = t.Topic,
+                                Partitions = [.. t.Partitions],
+                            }),
+                        ],
+                    },
+                    version
+                )
+                .Results
+        );
 }

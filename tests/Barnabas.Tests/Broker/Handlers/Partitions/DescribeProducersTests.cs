@@ -50,24 +50,44 @@ public sealed class DescribeProducersTests : IAsyncLifetime
                 (-1, ErrorCode.UnknownTopicOrPartition, null),
                 (0, ErrorCode.None, null),
                 (0, ErrorCode.UnknownTopicOrPartition, "No topic has this name. List the topics to check it."),
-                (0, ErrorCode.InvalidTopicException, "Topic name is invalid: 'no pe' has an unsupported character. Use only a-z, A-Z,"
-                    + " 0-9, '.', '_' and '-'."),
+                (
+                    0,
+                    ErrorCode.InvalidTopicException,
+                    "Topic name is invalid: 'no pe' has an unsupported character. Use only a-z, A-Z," + " 0-9, '.', '_' and '-'."
+                ),
                 (0, ErrorCode.InvalidTopicException, "Topic name is invalid: it is empty. Use at least one character."),
             ],
-            response.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.ErrorCode, p.ErrorMessage)));
+            response.SelectMany(t => t.Partitions).Select(p => (p.PartitionIndex, p.ErrorCode, p.ErrorMessage))
+        );
     }
 
-    private static byte[] Batch(long producerId, short epoch, int sequence) => PartitionServer.Batch(
-        new BatchOptions { ProducerId = producerId, ProducerEpoch = epoch, BaseSequence = sequence }, "a", "b");
+    private static byte[] Batch(long producerId, short epoch, int sequence) =>
+        PartitionServer.Batch(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+            },
+            "a",
+            "b"
+        );
 
     private List<DescribeProducersResponse.TopicResponse> Describe(params (string Topic, int[] Partitions)[] topics) =>
-        _client.Call<DescribeProducersResponse>(
-            new DescribeProducersRequest
-            {
-                Topics = [.. topics.Select(t => new DescribeProducersRequest.TopicRequest
+        _client
+            .Call<DescribeProducersResponse>(
+                new DescribeProducersRequest
                 {
-                    Name = t.Topic, PartitionIndexes = [.. t.Partitions],
-                })],
-            },
-            0).Topics;
+                    Topics =
+                    [
+                        .. topics.Select(t => new DescribeProducersRequest.TopicRequest
+                        {
+                            Name = t.Topic,
+                            PartitionIndexes = [.. t.Partitions],
+                        }),
+                    ],
+                },
+                0
+            )
+            .Topics;
 }

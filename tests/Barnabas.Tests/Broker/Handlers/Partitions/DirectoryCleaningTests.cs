@@ -21,7 +21,13 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         _node.Disk = _disk;
         await _node.Start();
         _node.CreateTopic(
-            "t", 2, "cleanup.policy=compact", "internal.segment.bytes=500", "min.cleanable.dirty.ratio=0.01", "file.delete.delay.ms=0");
+            "t",
+            2,
+            "cleanup.policy=compact",
+            "internal.segment.bytes=500",
+            "min.cleanable.dirty.ratio=0.01",
+            "file.delete.delay.ms=0"
+        );
     }
 
     public async ValueTask DisposeAsync()
@@ -49,7 +55,8 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
                 {
                     Dirs = [new() { Path = _node.At("b"), Topics = [new() { Name = "t", Partitions = [inA] }] }],
                 },
-                2);
+                2
+            );
         }
 
         Polling.Until(() => GetCleanerOffset("b", inA) >= before && GetCleanerOffset("a", inA) == -1 && GetCleanerOffset("b", inB) > 0);
@@ -66,8 +73,9 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
             Produce(inB, $"k={new string('v', 300)}");
         }
 
-        Polling.Until(
-            () => _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal));
+        Polling.Until(() =>
+            _node.Log.Contains($"{_node.At("b")} is offline; the other directories remain online", StringComparison.Ordinal)
+        );
         Polling.Until(() => Produce(inB, "k=v") == ErrorCode.KafkaStorageError);
         _disk.Before = null;
         _disk.Calls.Clear();
@@ -75,10 +83,10 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         Polling.Until(() => GetCleanerOffset("a", inA) > 0);
 
         // A flush that was in progress when the disk failed may still complete.
-        Assert.DoesNotContain(
-            _disk.Calls,
-            c => c.Path.StartsWith(_node.At("b"), StringComparison.Ordinal)
-                && (c.Path.EndsWith(".cleaned", StringComparison.Ordinal) || c.Path.EndsWith(".swap", StringComparison.Ordinal)));
+        Assert.DoesNotContain(_disk.Calls, c =>
+            c.Path.StartsWith(_node.At("b"), StringComparison.Ordinal)
+            && (c.Path.EndsWith(".cleaned", StringComparison.Ordinal) || c.Path.EndsWith(".swap", StringComparison.Ordinal))
+        );
     }
 
     [Fact]
@@ -103,17 +111,21 @@ public sealed class DirectoryCleaningTests : IAsyncLifetime
         Assert.DoesNotContain("is offline", _node.Log);
     }
 
-    private void FailCleaning(string directory, Action<string> fail) => _disk.Before = (call, path) =>
-    {
-        if (call == "write" && path.EndsWith(".cleaned", StringComparison.Ordinal)
-            && path.StartsWith(_node.At(directory), StringComparison.Ordinal))
+    private void FailCleaning(string directory, Action<string> fail) =>
+        _disk.Before = (call, path) =>
         {
-            fail(path);
-        }
-    };
+            if (
+                call == "write"
+                && path.EndsWith(".cleaned", StringComparison.Ordinal)
+                && path.StartsWith(_node.At(directory), StringComparison.Ordinal)
+            )
+            {
+                fail(path);
+            }
+        };
 
-    private int FindPartition(string directory) => int.Parse(
-        Directory.GetDirectories(_node.At(directory), "t-*").Single().Split('-')[^1], CultureInfo.InvariantCulture);
+    private int FindPartition(string directory) =>
+        int.Parse(Directory.GetDirectories(_node.At(directory), "t-*").Single().Split('-')[^1], CultureInfo.InvariantCulture);
 
     // Returns the partition's offset in the directory's cleaner checkpoint, or -1.
     private long GetCleanerOffset(string directory, int partition)

@@ -17,7 +17,8 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     private const int Partitions = 8;
     private readonly TestNode _node = TestNode.With(["a", "b"], "replica.high.watermark.checkpoint.interval.ms=50");
     private readonly FaultyDisk _disk = new(new FileDisk());
-    private int[] _inA = [], _inB = [];
+    private int[] _inA = [],
+        _inB = [];
 
     public async ValueTask InitializeAsync()
     {
@@ -114,7 +115,8 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
                 {
                     Dirs = [new() { Path = _node.At("b"), Topics = [new() { Name = "t", Partitions = [_inA[0]] }] }],
                 },
-                2);
+                2
+            );
         }
 
         AssertOnlyBIsOffline();
@@ -168,8 +170,10 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         _disk.Free = _ => 1_000;
         Polling.Until(() => Create().ErrorCode != ErrorCode.None);
         var rejected = Create();
-        Assert.Equal((ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again."),
-            (rejected.ErrorCode, rejected.ErrorMessage));
+        Assert.Equal(
+            (ErrorCode.KafkaStorageError, "The disk is full: free some space, then try again."),
+            (rejected.ErrorCode, rejected.ErrorMessage)
+        );
         _disk.Free = null;
         Polling.Until(() => Create().ErrorCode == ErrorCode.None);
         AssertNothingIsOffline();
@@ -266,13 +270,14 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
 
     private bool InB(string path) => path.StartsWith(_node.At("b"), StringComparison.Ordinal);
 
-    private void FailWhere(Func<string, bool> predicate, string call) => _disk.Before = (operation, path) =>
-    {
-        if (operation == call && predicate(path))
+    private void FailWhere(Func<string, bool> predicate, string call) =>
+        _disk.Before = (operation, path) =>
         {
-            throw new IOException($"{call} {path}: EIO, the test fails it", 5);
-        }
-    };
+            if (operation == call && predicate(path))
+            {
+                throw new IOException($"{call} {path}: EIO, the test fails it", 5);
+            }
+        };
 
     private void AssertOnlyBIsOffline()
     {
@@ -296,10 +301,12 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     }
 
     private int[] ListPartitions(string directory, string topic = "t") =>
-    [
-        .. Directory.GetDirectories(_node.At(directory), $"{topic}-*")
-            .Select(d => int.Parse(Path.GetFileName(d)[(topic.Length + 1)..], System.Globalization.CultureInfo.InvariantCulture)).Order(),
-    ];
+        [
+            .. Directory
+                .GetDirectories(_node.At(directory), $"{topic}-*")
+                .Select(d => int.Parse(Path.GetFileName(d)[(topic.Length + 1)..], System.Globalization.CultureInfo.InvariantCulture))
+                .Order(),
+        ];
 
     private ProduceResponse.PartitionProduceResponse Produce(int partition, string topic = "t", int bytes = 10)
     {
@@ -318,20 +325,26 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
     private MetadataResponse.MetadataResponsePartition Leader(int partition)
     {
         using var client = _node.Connect();
-        return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 12)
-            .Topics[0].Partitions.Single(p => p.PartitionIndex == partition);
+        return client
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "t" }] }, 12)
+            .Topics[0]
+            .Partitions.Single(p => p.PartitionIndex == partition);
     }
 
     private void DeleteRecords(int partition)
     {
         using var client = _node.Connect();
-        var response = client.Call<DeleteRecordsResponse>(
-            new DeleteRecordsRequest
-            {
-                TimeoutMs = 30_000,
-                Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = partition, Offset = -1 }] }],
-            },
-            2).Topics[0].Partitions[0];
+        var response = client
+            .Call<DeleteRecordsResponse>(
+                new DeleteRecordsRequest
+                {
+                    TimeoutMs = 30_000,
+                    Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = partition, Offset = -1 }] }],
+                },
+                2
+            )
+            .Topics[0]
+            .Partitions[0];
         Assert.Equal((ErrorCode.None, 1L), (response.ErrorCode, response.LowWatermark));
     }
 
@@ -340,7 +353,11 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
         using var client = _node.Connect();
         var request = new FetchRequest
         {
-            ReplicaId = -1, MaxWaitMs = 0, MinBytes = 0, MaxBytes = 1 << 20, SessionEpoch = -1,
+            ReplicaId = -1,
+            MaxWaitMs = 0,
+            MinBytes = 0,
+            MaxBytes = 1 << 20,
+            SessionEpoch = -1,
             Topics =
             [
                 new()
@@ -350,7 +367,10 @@ public sealed class DirectoryFailureTests : IAsyncLifetime
                     [
                         new()
                         {
-                            Partition = partition, FetchOffset = 0, PartitionMaxBytes = 1 << 20, CurrentLeaderEpoch = -1,
+                            Partition = partition,
+                            FetchOffset = 0,
+                            PartitionMaxBytes = 1 << 20,
+                            CurrentLeaderEpoch = -1,
                             LastFetchedEpoch = -1,
                         },
                     ],

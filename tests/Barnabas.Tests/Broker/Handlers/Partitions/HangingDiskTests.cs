@@ -13,8 +13,11 @@ public sealed class HangingDiskTests : IAsyncLifetime
 {
     private const int TimeoutMs = 4_000;
     private static readonly string[] Directories = ["a", "b", "c", "d"];
-    private readonly TestNode _node =
-        TestNode.With(Directories, "log.segment.delete.delay.ms=0", "log.message.timestamp.type=LogAppendTime");
+    private readonly TestNode _node = TestNode.With(
+        Directories,
+        "log.segment.delete.delay.ms=0",
+        "log.message.timestamp.type=LogAppendTime"
+    );
     private readonly FaultyDisk _disk = new(new FileDisk()) { CanSyncFileSystem = true };
     private readonly ManualTime _time = new();
     private int _hanging; // The number of calls that have reached the hang.
@@ -40,16 +43,35 @@ public sealed class HangingDiskTests : IAsyncLifetime
         using var client = _node.Connect();
         var creation = QuorumFixture.CreateTopicRequest("u");
         creation.TimeoutMs = TimeoutMs;
-        client.SendMessage(api == ApiKey.CreateTopics ? creation
-            : new CreatePartitionsRequest { TimeoutMs = TimeoutMs, Topics = [new() { Name = "t", Count = 2, Assignments = null }] }, 3);
+        client.SendMessage(
+            api == ApiKey.CreateTopics
+                ? creation
+                : new CreatePartitionsRequest
+                {
+                    TimeoutMs = TimeoutMs,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = "t",
+                            Count = 2,
+                            Assignments = null,
+                        },
+                    ],
+                },
+            3
+        );
         Polling.Until(() => _hanging == 1);
         AdvanceTime((TimeoutMs / 2) - 100);
         Assert.Equal(0, client.Socket.Available);
 
         AdvanceTime(200);
-        Assert.Equal(ErrorCode.None, api == ApiKey.CreateTopics
-            ? client.ReceiveMessage<CreateTopicsResponse>(3).Topics[0].ErrorCode
-            : client.ReceiveMessage<CreatePartitionsResponse>(3).Results[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            api == ApiKey.CreateTopics
+                ? client.ReceiveMessage<CreateTopicsResponse>(3).Topics[0].ErrorCode
+                : client.ReceiveMessage<CreatePartitionsResponse>(3).Results[0].ErrorCode
+        );
 
         // Until the partition exists on disk, the error is one that every client retries.
         var (topic, partition) = api == ApiKey.CreateTopics ? ("u", 0) : ("t", 1);
@@ -117,20 +139,23 @@ public sealed class HangingDiskTests : IAsyncLifetime
         Hang((call, path) => call == "sync" && Path.GetFileName(Path.GetDirectoryName(path))!.StartsWith("t-", StringComparison.Ordinal));
         using var client = _node.Connect();
         client.SendMessage(
-            PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]), 9);
+            PartitionServer.Produce(-1, [.. Enumerable.Range(0, Directories.Length).Select(i => (i, PartitionServer.Batch("x")))]),
+            9
+        );
         Polling.Until(() => _hanging == Directories.Length);
         _node.CreateTopic("u");
         Assert.Equal(ErrorCode.None, Produce("u", 0));
     }
 
-    private void Hang(Func<string, string, bool> predicate) => _disk.Before = (call, path) =>
-    {
-        if (predicate(call, path))
+    private void Hang(Func<string, string, bool> predicate) =>
+        _disk.Before = (call, path) =>
         {
-            var number = Interlocked.Increment(ref _hanging);
-            SpinWait.SpinUntil(() => number <= _released);
-        }
-    };
+            if (predicate(call, path))
+            {
+                var number = Interlocked.Increment(ref _hanging);
+                SpinWait.SpinUntil(() => number <= _released);
+            }
+        };
 
     /// <summary>Advances the clock and lets the metadata loop observe it.</summary>
     private void AdvanceTime(int ms)
@@ -147,8 +172,13 @@ public sealed class HangingDiskTests : IAsyncLifetime
         _node.CreateTopic("t", partitions);
         Hang((call, path) => call == "delete" && path.EndsWith("-delete", StringComparison.Ordinal));
         using var client = _node.Connect();
-        Assert.Equal(ErrorCode.None, client.Call<DeleteTopicsResponse>(
-            new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5).Responses[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            client
+                .Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["t"] }, 5)
+                .Responses[0]
+                .ErrorCode
+        );
         Polling.Until(() =>
         {
             _time.Advance(TimeSpan.FromMilliseconds(1));

@@ -90,8 +90,10 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
 
         using (var client = _node.Connect())
         {
-            var deleted =
-                client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] }, 6);
+            var deleted = client.Call<DeleteTopicsResponse>(
+                new DeleteTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t" }] },
+                6
+            );
             Assert.Equal(ErrorCode.None, deleted.Responses[0].ErrorCode);
         }
 
@@ -124,7 +126,8 @@ public sealed class InaccessiblePartitionTests : IAsyncLifetime
         using var client = _node.Connect();
         var response = Polling.Retry(
             () => client.Produce("t", partition, LogFixture.Batch(1, new BatchOptions())),
-            response => response.ErrorCode == ErrorCode.NotLeaderOrFollower);
+            response => response.ErrorCode == ErrorCode.NotLeaderOrFollower
+        );
         return (response.ErrorCode, response.BaseOffset);
     }
 

@@ -69,12 +69,16 @@ public sealed class ListOffsetsTests : IAsyncLifetime
     public void Duplicate_partition_is_rejected_without_affecting_others()
     {
         var response = ListOffsets(Request("t", (0, -1), (0, -2), (1, -1)), 6);
-        Assert.Equal([(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)], response.Topics.Single().Partitions
-            .Select(p => (p.PartitionIndex, p.ErrorCode)));
+        Assert.Equal(
+            [(0, ErrorCode.InvalidRequest), (1, ErrorCode.None)],
+            response.Topics.Single().Partitions.Select(p => (p.PartitionIndex, p.ErrorCode))
+        );
         var duplicate = Request("t", (2, -9));
         duplicate.Topics.AddRange(Request("t", (2, -1), (1, -1)).Topics);
         Assert.Equal(
-            [ErrorCode.InvalidRequest, ErrorCode.None], ListOffsets(duplicate, 6).Topics.Single().Partitions.Select(p => p.ErrorCode));
+            [ErrorCode.InvalidRequest, ErrorCode.None],
+            ListOffsets(duplicate, 6).Topics.Single().Partitions.Select(p => p.ErrorCode)
+        );
     }
 
     [Fact]
@@ -126,7 +130,9 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, T + 501));
         Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, -3));
         _client.Call<DeleteRecordsResponse>(
-            new DeleteRecordsRequest { Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }] }, 2);
+            new DeleteRecordsRequest { Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = 2 }] }] },
+            2
+        );
         Assert.Equal((ErrorCode.None, -1, 2, 0), ListOffsets(7, -2));
         Assert.Equal((ErrorCode.None, T + 550, 2, 0), ListOffsets(7, 0));
         Assert.Equal((ErrorCode.None, T + 600, 1, 0), ListOffsets(7, -3));
@@ -144,24 +150,35 @@ public sealed class ListOffsetsTests : IAsyncLifetime
         Assert.Equal(last.Timestamp == first.Timestamp ? 0 : 2, last.Offset);
     }
 
-    private static ListOffsetsRequest Request(string topic, params (int Partition, long Timestamp)[] partitions) => new()
-    {
-        ReplicaId = -1,
-        Topics =
-        [
-            new()
-            {
-                Name = topic,
-                Partitions = [.. partitions.Select(p => new ListOffsetsRequest.ListOffsetsPartition
+    private static ListOffsetsRequest Request(string topic, params (int Partition, long Timestamp)[] partitions) =>
+        new()
+        {
+            ReplicaId = -1,
+            Topics =
+            [
+                new()
                 {
-                    PartitionIndex = p.Partition, Timestamp = p.Timestamp, CurrentLeaderEpoch = -1,
-                })],
-            },
-        ],
-    };
+                    Name = topic,
+                    Partitions =
+                    [
+                        .. partitions.Select(p => new ListOffsetsRequest.ListOffsetsPartition
+                        {
+                            PartitionIndex = p.Partition,
+                            Timestamp = p.Timestamp,
+                            CurrentLeaderEpoch = -1,
+                        }),
+                    ],
+                },
+            ],
+        };
 
     private (ErrorCode Error, long Timestamp, long Offset, int Epoch) ListOffsets(
-        short version, long timestamp, int epoch = -1, string topic = "t", int partition = 0)
+        short version,
+        long timestamp,
+        int epoch = -1,
+        string topic = "t",
+        int partition = 0
+    )
     {
         var request = Request(topic, (partition, timestamp));
         request.Topics[0].Partitions[0].CurrentLeaderEpoch = epoch;

@@ -34,7 +34,9 @@ public sealed class LogDirsTests : IAsyncLifetime
             Assert.Equal(
                 ListPartitions(directory).Order(StringComparer.Ordinal),
                 File.ReadAllLines(_node.At($"{directory}/replication-offset-checkpoint"))[2..]
-                    .Select(line => string.Join('-', line.Split(' ')[..2])).Order(StringComparer.Ordinal));
+                    .Select(line => string.Join('-', line.Split(' ')[..2]))
+                    .Order(StringComparer.Ordinal)
+            );
         }
 
         await _node.Start();
@@ -55,11 +57,28 @@ public sealed class LogDirsTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, Cordon("*").ErrorCode);
         using var client = _node.Connect();
         var rejected = client.Call<CreateTopicsResponse>(
-            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "v", NumPartitions = 1, ReplicationFactor = 1 }] }, 7);
+            new CreateTopicsRequest
+            {
+                TimeoutMs = 30_000,
+                Topics =
+                [
+                    new()
+                    {
+                        Name = "v",
+                        NumPartitions = 1,
+                        ReplicationFactor = 1,
+                    },
+                ],
+            },
+            7
+        );
         Assert.Equal(
-            (ErrorCode.InvalidReplicationFactor,
-                "Replication factor 1 cannot be met. No broker can take a new replica. Start a broker, or uncordon a log directory."),
-            (rejected.Topics[0].ErrorCode, rejected.Topics[0].ErrorMessage));
+            (
+                ErrorCode.InvalidReplicationFactor,
+                "Replication factor 1 cannot be met. No broker can take a new replica. Start a broker, or uncordon a log directory."
+            ),
+            (rejected.Topics[0].ErrorCode, rejected.Topics[0].ErrorMessage)
+        );
 
         Assert.Equal(ErrorCode.None, Cordon("").ErrorCode);
         _node.CreateTopic("w", partitions: 4);
@@ -68,9 +87,7 @@ public sealed class LogDirsTests : IAsyncLifetime
 
     [Theory]
     [InlineData("*,/elsewhere", "cordoned.log.dirs has 2 entries, including *. Use * alone, or list directories.")]
-    [InlineData(
-        "/elsewhere",
-        "Cannot cordon /elsewhere: not a log directory. Choose cordoned.log.dirs from log.dirs.")]
+    [InlineData("/elsewhere", "Cannot cordon /elsewhere: not a log directory. Choose cordoned.log.dirs from log.dirs.")]
     public async Task Only_this_brokers_directories_can_be_cordoned(string value, string message)
     {
         await _node.Start();
@@ -132,7 +149,12 @@ public sealed class LogDirsTests : IAsyncLifetime
     [InlineData("a/logs,b", "a", "a/logs", "is inside", "a")]
     [InlineData("a,b", "link", "a", "are the same directory", "link")]
     public async Task Nested_or_identical_directories_fail_the_first_startup(
-        string directories, string? metadata, string firstPath, string expectedMessage, string other)
+        string directories,
+        string? metadata,
+        string firstPath,
+        string expectedMessage,
+        string other
+    )
     {
         Directory.CreateDirectory(_node.At("a"));
         File.CreateSymbolicLink(_node.At("link"), _node.At("a"));
@@ -172,7 +194,8 @@ public sealed class LogDirsTests : IAsyncLifetime
         using var client = _node.Connect();
         var moved = client.Call<AlterReplicaLogDirsResponse>(
             new AlterReplicaLogDirsRequest { Dirs = [new() { Path = _node.At("a/"), Topics = [new() { Name = "t", Partitions = [0] }] }] },
-            2);
+            2
+        );
         Assert.Equal(ErrorCode.None, moved.Results[0].Partitions[0].ErrorCode);
     }
 
@@ -245,9 +268,9 @@ public sealed class LogDirsTests : IAsyncLifetime
         File.WriteAllText(path, corrupt);
         await _node.Start();
         Assert.Contains($"{name} is offline: {_node.At("a")}/{name} has a corrupt partition.metadata", _node.Log);
-        Assert.All(
-            ListPartitions("a").Concat(ListPartitions("b")).Where(other => other != name),
-            other => Assert.Equal(1, EndOffset("t", ParsePartition(other))));
+        Assert.All(ListPartitions("a").Concat(ListPartitions("b")).Where(other => other != name), other =>
+            Assert.Equal(1, EndOffset("t", ParsePartition(other)))
+        );
         using (var client = _node.Connect())
         {
             Assert.NotEqual(ErrorCode.None, client.Produce("t", ParsePartition(name), PartitionServer.Batch("y")).ErrorCode);
@@ -337,8 +360,10 @@ public sealed class LogDirsTests : IAsyncLifetime
         [.. Directory.GetDirectories(_node.At(directory)).Select(d => Path.GetFileName(d)!).Where(d => d[0] != '_').Order()];
 
     private Dictionary<string, string> ReadMetaProperties(string directory) =>
-        File.ReadAllLines(_node.At($"{directory}/meta.properties")).Where(line => line.Contains('='))
-            .Select(line => line.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        File.ReadAllLines(_node.At($"{directory}/meta.properties"))
+            .Where(line => line.Contains('='))
+            .Select(line => line.Split('=', 2))
+            .ToDictionary(parts => parts[0], parts => parts[1]);
 
     private List<DescribeLogDirsResponse.DescribeLogDirsResult> Describe()
     {
@@ -349,8 +374,10 @@ public sealed class LogDirsTests : IAsyncLifetime
     private MetadataResponse.MetadataResponsePartition Leader(string topic, int partition)
     {
         using var client = _node.Connect();
-        return client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)
-            .Topics[0].Partitions.Single(p => p.PartitionIndex == partition);
+        return client
+            .Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = topic }] }, 12)
+            .Topics[0]
+            .Partitions.Single(p => p.PartitionIndex == partition);
     }
 
     private long EndOffset(string topic, int partition)
@@ -358,20 +385,35 @@ public sealed class LogDirsTests : IAsyncLifetime
         // A partition that was offline gets its leader shortly after the broker has registered.
         using var client = _node.Connect();
         var response = Polling.Retry(
-            () => client.Call<ListOffsetsResponse>(
-                new ListOffsetsRequest
-                {
-                    ReplicaId = -1,
-                    Topics =
-                    [
-                        new()
+            () =>
+                client
+                    .Call<ListOffsetsResponse>(
+                        new ListOffsetsRequest
                         {
-                            Name = topic, Partitions = [new() { PartitionIndex = partition, CurrentLeaderEpoch = -1, Timestamp = -1 }],
+                            ReplicaId = -1,
+                            Topics =
+                            [
+                                new()
+                                {
+                                    Name = topic,
+                                    Partitions =
+                                    [
+                                        new()
+                                        {
+                                            PartitionIndex = partition,
+                                            CurrentLeaderEpoch = -1,
+                                            Timestamp = -1,
+                                        },
+                                    ],
+                                },
+                            ],
                         },
-                    ],
-                },
-                7).Topics[0].Partitions[0],
-            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable);
+                        7
+                    )
+                    .Topics[0]
+                    .Partitions[0],
+            response => response.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.OffsetNotAvailable
+        );
         Assert.Equal(ErrorCode.None, response.ErrorCode);
         return response.Offset;
     }
@@ -379,19 +421,22 @@ public sealed class LogDirsTests : IAsyncLifetime
     private IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Cordon(string directories)
     {
         using var client = _node.Connect();
-        return client.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest
-            {
-                Resources =
-                [
-                    new()
-                    {
-                        ResourceType = 4,
-                        ResourceName = "1",
-                        Configs = [new() { Name = "cordoned.log.dirs", Value = directories }],
-                    },
-                ],
-            },
-            1).Responses[0];
+        return client
+            .Call<IncrementalAlterConfigsResponse>(
+                new IncrementalAlterConfigsRequest
+                {
+                    Resources =
+                    [
+                        new()
+                        {
+                            ResourceType = 4,
+                            ResourceName = "1",
+                            Configs = [new() { Name = "cordoned.log.dirs", Value = directories }],
+                        },
+                    ],
+                },
+                1
+            )
+            .Responses[0];
     }
 }

@@ -57,24 +57,34 @@ public sealed class OffsetForLeaderEpochTests : IAsyncLifetime
         Assert.Equal([0L, 3, 3, -1], response.Topics.SelectMany(t => t.Partitions).Select(p => p.EndOffset));
     }
 
-    private static OffsetForLeaderEpochRequest Request(string topic, params int[] partitions) => new()
-    {
-        ReplicaId = -1,
-        Topics =
-        [
-            new()
-            {
-                Topic = topic,
-                Partitions = [.. partitions.Select(p => new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
+    private static OffsetForLeaderEpochRequest Request(string topic, params int[] partitions) =>
+        new()
+        {
+            ReplicaId = -1,
+            Topics =
+            [
+                new()
                 {
-                    Partition = p, CurrentLeaderEpoch = -1,
-                })],
-            },
-        ],
-    };
+                    Topic = topic,
+                    Partitions =
+                    [
+                        .. partitions.Select(p => new OffsetForLeaderEpochRequest.OffsetForLeaderPartition
+                        {
+                            Partition = p,
+                            CurrentLeaderEpoch = -1,
+                        }),
+                    ],
+                },
+            ],
+        };
 
     private (ErrorCode Error, int Epoch, long EndOffset) GetEndOffset(
-        int epoch, short version, int current = -1, int partition = 0, string topic = "t")
+        int epoch,
+        short version,
+        int current = -1,
+        int partition = 0,
+        string topic = "t"
+    )
     {
         var request = Request(topic, partition);
         request.Topics[0].Partitions[0].LeaderEpoch = epoch;

@@ -31,14 +31,16 @@ public sealed class ReassignmentTests : IAsyncLifetime
                 (ErrorCode.None, null),
                 (ErrorCode.NoReassignmentInProgress, null),
                 (ErrorCode.UnknownTopicOrPartition, "Unable to find partition x:5."),
-                (ErrorCode.InvalidReplicaAssignment,
-                    "Broker 2 is not in the cluster. Assign replicas only to registered brokers."),
+                (ErrorCode.InvalidReplicaAssignment, "Broker 2 is not in the cluster. Assign replicas only to registered brokers."),
                 (ErrorCode.InvalidReplicaAssignment, "A partition has no replicas. Assign at least one broker to it."),
                 (ErrorCode.InvalidReplicaAssignment, "A replica list repeats broker 1. Put each replica on a different broker."),
             ],
-            Reassign("x", version, (0, [1]), (1, null), (5, [1]), (0, [1, 2]), (1, []), (0, [1, 1])));
+            Reassign("x", version, (0, [1]), (1, null), (5, [1]), (0, [1, 2]), (1, []), (0, [1, 1]))
+        );
         Assert.Equal(
-            [(ErrorCode.UnknownTopicOrPartition, "There is no topic 'nope'. Check the name.")], Reassign("nope", version, (0, [1])));
+            [(ErrorCode.UnknownTopicOrPartition, "There is no topic 'nope'. Check the name.")],
+            Reassign("nope", version, (0, [1]))
+        );
     }
 
     [Fact]
@@ -57,10 +59,14 @@ public sealed class ReassignmentTests : IAsyncLifetime
                 new()
                 {
                     Name = topic,
-                    Partitions = [.. partitions.Select(p => new AlterPartitionReassignmentsRequest.ReassignablePartition
-                    {
-                        PartitionIndex = p.Index, Replicas = p.Replicas?.ToList(),
-                    })],
+                    Partitions =
+                    [
+                        .. partitions.Select(p => new AlterPartitionReassignmentsRequest.ReassignablePartition
+                        {
+                            PartitionIndex = p.Index,
+                            Replicas = p.Replicas?.ToList(),
+                        }),
+                    ],
                 },
             ],
         };

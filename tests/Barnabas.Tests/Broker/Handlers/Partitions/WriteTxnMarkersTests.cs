@@ -106,13 +106,13 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
             Marker(7, topics: [("nope", [0]), ("t", [0, 7])]),
             Marker(8, topics: [("t", [0])]),
             Marker(7, topics: [("t", [0])]),
-            Marker(9, topics: []));
+            Marker(9, topics: [])
+        );
         Assert.Equal([7L, 8L], response.Select(m => m.ProducerId));
         Assert.Equal(
-            [
-                ("nope", 0, ErrorCode.UnknownTopicOrPartition), ("t", 0, ErrorCode.None), ("t", 7, ErrorCode.UnknownTopicOrPartition),
-            ],
-            response[0].Topics.SelectMany(t => t.Partitions.Select(p => (t.Name, p.PartitionIndex, p.ErrorCode))));
+            [("nope", 0, ErrorCode.UnknownTopicOrPartition), ("t", 0, ErrorCode.None), ("t", 7, ErrorCode.UnknownTopicOrPartition)],
+            response[0].Topics.SelectMany(t => t.Partitions.Select(p => (t.Name, p.PartitionIndex, p.ErrorCode)))
+        );
         Assert.Equal(3, Fetch(0).HighWatermark);
     }
 
@@ -139,8 +139,9 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         var request = CreateProduceRequest("two", Batch(7, 0, 0, 2), Batch(8, 0, 0, 2));
         var parts = _client.Call<ProduceResponse>(request, 11).Responses[0].PartitionResponses;
         Assert.All(parts, p => Assert.Equal(ErrorCode.InvalidProducerIdMapping, p.ErrorCode));
-        Assert.All(parts, p => Assert.Equal("The request mixes transactional producers. Send a separate request for "
-            + "each producer ID.", p.ErrorMessage));
+        Assert.All(parts, p =>
+            Assert.Equal("The request mixes transactional producers. Send a separate request for " + "each producer ID.", p.ErrorMessage)
+        );
     }
 
     [Theory, InlineData(11), InlineData(13)]
@@ -161,24 +162,47 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
     }
 
     private ProduceResponse.PartitionProduceResponse Produce(
-        long producerId, int sequence, short epoch = 0, int count = 2, short version = 11) =>
-        _client.Call<ProduceResponse>(
-            CreateProduceRequest("t", Batch(producerId, epoch, sequence, count)), version).Responses[0].PartitionResponses[0];
+        long producerId,
+        int sequence,
+        short epoch = 0,
+        int count = 2,
+        short version = 11
+    ) =>
+        _client
+            .Call<ProduceResponse>(CreateProduceRequest("t", Batch(producerId, epoch, sequence, count)), version)
+            .Responses[0]
+            .PartitionResponses[0];
 
-    private static ProduceRequest CreateProduceRequest(string topic, params byte[][] batches) => new()
-    {
-        TransactionalId = "x",
-        Acks = -1,
-        TimeoutMs = 30_000,
-        TopicData = [new() { Name = topic, PartitionData = [.. batches.Select((batch, i) => new ProduceRequest.PartitionProduceData
+    private static ProduceRequest CreateProduceRequest(string topic, params byte[][] batches) =>
+        new()
         {
-            Index = i, Records = batch,
-        })] }],
-    };
+            TransactionalId = "x",
+            Acks = -1,
+            TimeoutMs = 30_000,
+            TopicData =
+            [
+                new()
+                {
+                    Name = topic,
+                    PartitionData =
+                    [
+                        .. batches.Select((batch, i) => new ProduceRequest.PartitionProduceData { Index = i, Records = batch }),
+                    ],
+                },
+            ],
+        };
 
-    private static byte[] Batch(long producerId, short epoch, int sequence, int count) => PartitionServer.Batch(
-        new BatchOptions { ProducerId = producerId, ProducerEpoch = epoch, BaseSequence = sequence, IsTransactional = true },
-        [.. Enumerable.Repeat("v", count)]);
+    private static byte[] Batch(long producerId, short epoch, int sequence, int count) =>
+        PartitionServer.Batch(
+            new BatchOptions
+            {
+                ProducerId = producerId,
+                ProducerEpoch = epoch,
+                BaseSequence = sequence,
+                IsTransactional = true,
+            },
+            [.. Enumerable.Repeat("v", count)]
+        );
 
     private ErrorCode[] WriteMarker(long producerId, bool isCommit = false, short epoch = 0, int coordinatorEpoch = 5, sbyte version = 0)
     {
@@ -191,22 +215,31 @@ public sealed class WriteTxnMarkersTests : IAsyncLifetime
         _client.Call<WriteTxnMarkersResponse>(new WriteTxnMarkersRequest { Markers = [.. markers] }, 2).Markers;
 
     private static WriteTxnMarkersRequest.WritableTxnMarker Marker(
-        long producerId, (string Topic, int[] Partitions)[] topics, bool isCommit = false) => new()
+        long producerId,
+        (string Topic, int[] Partitions)[] topics,
+        bool isCommit = false
+    ) =>
+        new()
         {
             ProducerId = producerId,
             TransactionResult = isCommit,
             CoordinatorEpoch = 5,
-            Topics = [.. topics.Select(t => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
-            {
-                Name = t.Topic, PartitionIndexes = [.. t.Partitions],
-            })],
+            Topics =
+            [
+                .. topics.Select(t => new WriteTxnMarkersRequest.WritableTxnMarkerTopic
+                {
+                    Name = t.Topic,
+                    PartitionIndexes = [.. t.Partitions],
+                }),
+            ],
         };
 
     private void DeleteTo(long offset)
     {
         var request = new DeleteRecordsRequest
         {
-            TimeoutMs = 30_000, Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = offset }] }],
+            TimeoutMs = 30_000,
+            Topics = [new() { Name = "t", Partitions = [new() { PartitionIndex = 0, Offset = offset }] }],
         };
         Assert.Equal(ErrorCode.None, _client.Call<DeleteRecordsResponse>(request, 2).Topics[0].Partitions[0].ErrorCode);
     }

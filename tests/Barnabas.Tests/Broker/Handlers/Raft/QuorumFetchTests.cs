@@ -10,7 +10,8 @@ namespace Barnabas.Tests.Broker.Handlers.Raft;
 /// <summary>Tests fetching the metadata log and its snapshots from the controller listener.</summary>
 public sealed class QuorumFetchTests : IAsyncLifetime
 {
-    private static readonly Uuid MetadataId = new(0, 1), Directory = new(8, 8);
+    private static readonly Uuid MetadataId = new(0, 1),
+        Directory = new(8, 8);
     private readonly int _port = Ports.Take();
     private readonly TestNode _node;
     private TestClient _client = null!;
@@ -19,8 +20,10 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     {
         // This setting writes a snapshot at the first commit.
         _node = TestNode.With(
-            ["data"], $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}",
-            "metadata.log.max.record.bytes.between.snapshots=1");
+            ["data"],
+            $"listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:{_port}",
+            "metadata.log.max.record.bytes.between.snapshots=1"
+        );
         _node.OpensController = true;
     }
 
@@ -98,7 +101,8 @@ public sealed class QuorumFetchTests : IAsyncLifetime
     {
         var id = Polling.Retry(
             () => _client.Call<FetchResponse>(Fetch(0, lastEpoch: 0), 18).Responses[0].Partitions[0].SnapshotId,
-            shouldRetry: snapshot => snapshot.EndOffset < 0);
+            shouldRetry: snapshot => snapshot.EndOffset < 0
+        );
         var file = File.ReadAllBytes(Path.Join(MetadataDirectory, $"{id.EndOffset:D20}-{id.Epoch:D10}.checkpoint"));
         for (short version = 0; version <= 1; version++)
         {
@@ -121,50 +125,66 @@ public sealed class QuorumFetchTests : IAsyncLifetime
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, Snapshot(1, id, 0, topic: "other").ErrorCode);
     }
 
-    private static FetchRequest Fetch(long offset, int lastEpoch, int maxWaitMs = 0, int from = 2) => new()
-    {
-        ReplicaId = -1,
-        ReplicaState = new() { ReplicaId = from },
-        MaxWaitMs = maxWaitMs,
-        MaxBytes = 1 << 20,
-        Topics =
-        [
-            new()
-            {
-                TopicId = MetadataId,
-                Partitions =
-                [
-                    new() { CurrentLeaderEpoch = 1, FetchOffset = offset, LastFetchedEpoch = lastEpoch, ReplicaDirectoryId = Directory },
-                ],
-            },
-        ],
-    };
+    private static FetchRequest Fetch(long offset, int lastEpoch, int maxWaitMs = 0, int from = 2) =>
+        new()
+        {
+            ReplicaId = -1,
+            ReplicaState = new() { ReplicaId = from },
+            MaxWaitMs = maxWaitMs,
+            MaxBytes = 1 << 20,
+            Topics =
+            [
+                new()
+                {
+                    TopicId = MetadataId,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            CurrentLeaderEpoch = 1,
+                            FetchOffset = offset,
+                            LastFetchedEpoch = lastEpoch,
+                            ReplicaDirectoryId = Directory,
+                        },
+                    ],
+                },
+            ],
+        };
 
     private FetchSnapshotResponse.PartitionSnapshot Snapshot(
-        short version, FetchResponse.SnapshotId id, long position, int maxBytes = 1 << 20, int epoch = 1,
-        string topic = "__cluster_metadata") =>
-        _client.Call<FetchSnapshotResponse>(
-            new FetchSnapshotRequest
-            {
-                MaxBytes = maxBytes,
-                Topics =
-                [
-                    new()
-                    {
-                        Name = topic,
-                        Partitions =
-                        [
-                            new()
-                            {
-                                CurrentLeaderEpoch = epoch,
-                                Position = position,
-                                SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
-                            },
-                        ],
-                    },
-                ],
-            },
-            version).Topics[0].Partitions[0];
+        short version,
+        FetchResponse.SnapshotId id,
+        long position,
+        int maxBytes = 1 << 20,
+        int epoch = 1,
+        string topic = "__cluster_metadata"
+    ) =>
+        _client
+            .Call<FetchSnapshotResponse>(
+                new FetchSnapshotRequest
+                {
+                    MaxBytes = maxBytes,
+                    Topics =
+                    [
+                        new()
+                        {
+                            Name = topic,
+                            Partitions =
+                            [
+                                new()
+                                {
+                                    CurrentLeaderEpoch = epoch,
+                                    Position = position,
+                                    SnapshotId = new() { EndOffset = id.EndOffset, Epoch = id.Epoch },
+                                },
+                            ],
+                        },
+                    ],
+                },
+                version
+            )
+            .Topics[0]
+            .Partitions[0];
 
     private void AssertRejected(ErrorCode expected, Action<FetchRequest> change)
     {

@@ -67,7 +67,8 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
     {
         var transactional = TransactionClient.Request("a", _client.Begin("a").ProducerId, 0, 0);
         _client.Send(TestClientMessages.Frames(12, transactional, PartitionServer.Produce(-1, (0, PartitionServer.Batch("plain")))));
-        var offsets = Enumerable.Range(0, 2)
+        var offsets = Enumerable
+            .Range(0, 2)
             .Select(_ => _client.ReceiveMessage<ProduceResponse>(12).Responses[0].PartitionResponses[0].BaseOffset);
         Assert.Equal([0L, 1L], offsets);
     }
@@ -121,7 +122,9 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var response = _client.ProduceTransactional("a", 1, 0, 0);
         Assert.Equal(ErrorCode.NotEnoughReplicas, response.ErrorCode);
         Assert.Equal(
-            "The transaction coordinator did not confirm this partition (NOT_COORDINATOR). Retry the request.", response.ErrorMessage);
+            "The transaction coordinator did not confirm this partition (NOT_COORDINATOR). Retry the request.",
+            response.ErrorMessage
+        );
     }
 
     [Fact]
@@ -151,8 +154,20 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var producer = _client.Begin("a");
         CreateOffsetsTopic();
         Assert.Equal(expectedError, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17, version));
-        Assert.Equal(ErrorCode.None, _client.Call<AddOffsetsToTxnResponse>(
-            new AddOffsetsToTxnRequest { TransactionalId = "a", GroupId = "g", ProducerId = producer.ProducerId }, 3).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            _client
+                .Call<AddOffsetsToTxnResponse>(
+                    new AddOffsetsToTxnRequest
+                    {
+                        TransactionalId = "a",
+                        GroupId = "g",
+                        ProducerId = producer.ProducerId,
+                    },
+                    3
+                )
+                .ErrorCode
+        );
         Assert.Equal(ErrorCode.None, _client.CommitOffset("a", "g", producer.ProducerId, 0, 17, version));
         Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.CommitOffset("a", "g", producer.ProducerId, 1, 17, version));
         Assert.Equal(ErrorCode.InvalidGroupId, _client.CommitOffset("a", "", producer.ProducerId, 0, 17, version));
@@ -164,24 +179,40 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         var producer = _client.Begin("a");
         Assert.Equal(ErrorCode.UnknownTopicOrPartition, _client.AddPartition("a", producer.ProducerId, 0, partition: 7));
         Assert.Equal(ErrorCode.TopicAuthorizationFailed, _client.AddPartition("a", producer.ProducerId, 0, "__transaction_state"));
-        var response = _client.Call<AddPartitionsToTxnResponse>(
-            new AddPartitionsToTxnRequest
-            {
-                Transactions =
-                [
-                    new() { TransactionalId = "a", ProducerId = producer.ProducerId, Topics = [new() { Name = "t", Partitions = [0, 7] }] },
-                    new() { TransactionalId = "", ProducerId = producer.ProducerId, Topics = [new() { Name = "t", Partitions = [0] }] },
-                    new()
-                    {
-                        TransactionalId = "a", ProducerId = producer.ProducerId, VerifyOnly = true,
-                        Topics = [new() { Name = "t", Partitions = [1] }],
-                    },
-                ],
-            },
-            5).ResultsByTransaction.SelectMany(entry => entry.TopicResults.SelectMany(topic => topic.ResultsByPartition));
+        var response = _client
+            .Call<AddPartitionsToTxnResponse>(
+                new AddPartitionsToTxnRequest
+                {
+                    Transactions =
+                    [
+                        new()
+                        {
+                            TransactionalId = "a",
+                            ProducerId = producer.ProducerId,
+                            Topics = [new() { Name = "t", Partitions = [0, 7] }],
+                        },
+                        new()
+                        {
+                            TransactionalId = "",
+                            ProducerId = producer.ProducerId,
+                            Topics = [new() { Name = "t", Partitions = [0] }],
+                        },
+                        new()
+                        {
+                            TransactionalId = "a",
+                            ProducerId = producer.ProducerId,
+                            VerifyOnly = true,
+                            Topics = [new() { Name = "t", Partitions = [1] }],
+                        },
+                    ],
+                },
+                5
+            )
+            .ResultsByTransaction.SelectMany(entry => entry.TopicResults.SelectMany(topic => topic.ResultsByPartition));
         Assert.Equal(
             [ErrorCode.OperationNotAttempted, ErrorCode.UnknownTopicOrPartition, ErrorCode.InvalidRequest, ErrorCode.TransactionAbortable],
-            response.Select(entry => entry.PartitionErrorCode));
+            response.Select(entry => entry.PartitionErrorCode)
+        );
         Assert.Equal("Empty", _client.Describe("a").TransactionState);
     }
 
@@ -225,7 +256,10 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         _client.AwaitMarkers("a");
         var retry = new InitProducerIdRequest
         {
-            TransactionalId = "a", TransactionTimeoutMs = 1000, ProducerId = producer.ProducerId, ProducerEpoch = 0,
+            TransactionalId = "a",
+            TransactionTimeoutMs = 1000,
+            ProducerId = producer.ProducerId,
+            ProducerEpoch = 0,
         };
         Assert.Equal(ErrorCode.ProducerFenced, _client.Call<InitProducerIdResponse>(retry, 5).ErrorCode);
         Assert.Equal(ErrorCode.InvalidProducerEpoch, _client.Call<InitProducerIdResponse>(retry, 3).ErrorCode);
@@ -237,23 +271,45 @@ public sealed class TransactionHandlerTests : IAsyncLifetime
         Assert.Equal(ErrorCode.None, _client.ProduceTransactional("b", producer.ProducerId, 0, 0).ErrorCode);
     }
 
-    private void Set(short level, sbyte upgradeType) => Assert.Equal(ErrorCode.None, _client.Call<UpdateFeaturesResponse>(
-        new UpdateFeaturesRequest
+    private void Set(short level, sbyte upgradeType) =>
+        Assert.Equal(
+            ErrorCode.None,
+            _client
+                .Call<UpdateFeaturesResponse>(
+                    new UpdateFeaturesRequest
+                    {
+                        TimeoutMs = 30_000,
+                        FeatureUpdates =
+                        [
+                            new()
+                            {
+                                Feature = "transaction.version",
+                                MaxVersionLevel = level,
+                                UpgradeType = upgradeType,
+                            },
+                        ],
+                    },
+                    2
+                )
+                .ErrorCode
+        );
+
+    private int Level() =>
+        _client
+            .Call<ApiVersionsResponse>(new ApiVersionsRequest { ClientSoftwareName = "t", ClientSoftwareVersion = "1" }, 4)
+            .FinalizedFeatures.Find(feature => feature.Name == "transaction.version")
+            ?.MaxVersionLevel
+        ?? 0;
+
+    private void CreateOffsetsTopic() =>
+        Polling.Until(() =>
         {
-            TimeoutMs = 30_000,
-            FeatureUpdates = [new() { Feature = "transaction.version", MaxVersionLevel = level, UpgradeType = upgradeType }],
-        },
-        2).ErrorCode);
-
-    private int Level() => _client.Call<ApiVersionsResponse>(
-        new ApiVersionsRequest { ClientSoftwareName = "t", ClientSoftwareVersion = "1" }, 4)
-        .FinalizedFeatures.Find(feature => feature.Name == "transaction.version")?.MaxVersionLevel ?? 0;
-
-    private void CreateOffsetsTopic() => Polling.Until(() =>
-    {
-        _client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] }, 4);
-        return _client.Call<OffsetFetchResponse>(
-            new OffsetFetchRequest { GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }] }, 7)
-            .ErrorCode == ErrorCode.None;
-    });
+            _client.Call<FindCoordinatorResponse>(new FindCoordinatorRequest { KeyType = 0, CoordinatorKeys = ["g"] }, 4);
+            return _client
+                    .Call<OffsetFetchResponse>(
+                        new OffsetFetchRequest { GroupId = "g", Topics = [new() { Name = "t", PartitionIndexes = [0] }] },
+                        7
+                    )
+                    .ErrorCode == ErrorCode.None;
+        });
 }

@@ -56,10 +56,13 @@ public sealed class TransactionVerifierTests
     {
         AddPartitions? request = null;
         new TransactionVerifier((_, operation) => request = operation.Request, () => true, 100).Verify(
-            "x", new(5, 4, [Partition]), version, _ => { });
+            "x",
+            new(5, 4, [Partition]),
+            version,
+            _ => { }
+        );
         Assert.Equal((!addsPartition, addsPartition ? 2 : 0, 100), (request!.VerifyOnly, (int)request.ClientVersion, request.WaitMs));
     }
 
-    private static TransactionVerifier Verifier(ErrorCode error) => new(
-        (_, operation) => operation.Finish(error), () => true, 100);
+    private static TransactionVerifier Verifier(ErrorCode error) => new((_, operation) => operation.Finish(error), () => true, 100);
 }

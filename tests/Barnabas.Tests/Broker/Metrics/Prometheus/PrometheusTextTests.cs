@@ -19,7 +19,8 @@ public sealed class PrometheusTextTests
         text.Begin("c", MetricKind.Summary, "Help");
         text.Add(MetricLabels.Create(("quantile", "0.5")), -1);
         text.AddTotals(MetricLabels.None, 1.5, 2);
-        Assert.Equal("""
+        Assert.Equal(
+            """
             # HELP a_total With a \\ and\na second line
             # TYPE a_total counter
             a_total 12345678901
@@ -35,7 +36,9 @@ public sealed class PrometheusTextTests
             c_sum 1.5
             c_count 2
 
-            """, Encoding.UTF8.GetString(text.Written.Span));
+            """,
+            Encoding.UTF8.GetString(text.Written.Span)
+        );
         text.Clear();
         Assert.Equal(0, text.Written.Length);
     }

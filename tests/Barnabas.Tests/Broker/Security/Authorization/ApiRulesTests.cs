@@ -14,19 +14,31 @@ public sealed class ApiRulesTests
     {
         // These APIs need no ACL, or apply only to the caller.
         ApiKey[] exempt =
-            [ApiKey.ApiVersions, ApiKey.SaslHandshake, ApiKey.SaslAuthenticate, ApiKey.GetTelemetrySubscriptions, ApiKey.PushTelemetry,
-            ApiKey.CreateDelegationToken, ApiKey.RenewDelegationToken, ApiKey.ExpireDelegationToken, ApiKey.UnregisterController];
+        [
+            ApiKey.ApiVersions,
+            ApiKey.SaslHandshake,
+            ApiKey.SaslAuthenticate,
+            ApiKey.GetTelemetrySubscriptions,
+            ApiKey.PushTelemetry,
+            ApiKey.CreateDelegationToken,
+            ApiKey.RenewDelegationToken,
+            ApiKey.ExpireDelegationToken,
+            ApiKey.UnregisterController,
+        ];
         var recorded = AuthorizationReplay.ReadLines().Select(line => Enum.Parse<ApiKey>((string)line["api"]!)).ToHashSet();
         var missing = Enum.GetValues<ApiKey>()
             .Where(api => ApiTable.Get(api).Listeners.HasFlag(ApiListeners.Broker))
-            .Where(api => !ApiTable.Get(api).IsPrivate).Except(recorded).Except(exempt);
+            .Where(api => !ApiTable.Get(api).IsPrivate)
+            .Except(recorded)
+            .Except(exempt);
         Assert.Empty(missing);
     }
 
     [Fact]
     public void Every_request_has_a_recorded_response_for_each_user()
     {
-        Assert.All(AuthorizationReplay.ReadLines(),
-            line => Assert.True(AuthorizationReplay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response"));
+        Assert.All(AuthorizationReplay.ReadLines(), line =>
+            Assert.True(AuthorizationReplay.Users.All(line.ContainsKey), $"{line["api"]}: record Kafka's response")
+        );
     }
 }

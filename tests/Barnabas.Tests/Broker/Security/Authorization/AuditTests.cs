@@ -15,9 +15,18 @@ public sealed class AuditTests
         using var bob = broker.Connect("bob\n\"x\"");
         GetMetadataError(bob, "orders");
         var line = ReadAuditLines(broker).Single();
-        Assert.Equal(("denied", "User:bob\n\"x\"", "127.0.0.1", "Metadata", "Describe", "Topic", "orders"), (
-            Text(line, "outcome"), Text(line, "principal"), Text(line, "host"), Text(line, "api"), Text(line, "operation"),
-            Text(line, "resource"), Text(line, "name")));
+        Assert.Equal(
+            ("denied", "User:bob\n\"x\"", "127.0.0.1", "Metadata", "Describe", "Topic", "orders"),
+            (
+                Text(line, "outcome"),
+                Text(line, "principal"),
+                Text(line, "host"),
+                Text(line, "api"),
+                Text(line, "operation"),
+                Text(line, "resource"),
+                Text(line, "name")
+            )
+        );
     }
 
     [Fact]
@@ -46,9 +55,13 @@ public sealed class AuditTests
         await using (broker)
         {
             using var bob = broker.Connect("bob");
-            bob.Send("Metadata", 12,
+            bob.Send(
+                "Metadata",
+                12,
                 Json(
-                    $$"""{"topics":[{{string.Join(',', Enumerable.Range(0, AuditLog.MaxEvents + 77).Select(i => $$"""{"name":"t{{i}}"}"""))}}]}"""));
+                    $$"""{"topics":[{{string.Join(',', Enumerable.Range(0, AuditLog.MaxEvents + 77).Select(i => $$"""{"name":"t{{i}}"}"""))}}]}"""
+                )
+            );
             await broker.Stop();
             Assert.Equal(AuditLog.MaxEvents, ReadAuditLines(broker, AuditLog.MaxEvents).Count);
             Assert.Contains("77 audit events were dropped", broker.Log);
@@ -86,9 +99,15 @@ public sealed class AuditTests
     {
         foreach (var resource in (string?[])["Topic", null])
         {
-            var line = new AuditEvent("denied", "User:bob\n\u001b[2Jx", "127.0.0.1", "Metadata", resource is null
-                ? "a\r\nb"
-                : "Read", resource, "t\nu").ToString();
+            var line = new AuditEvent(
+                "denied",
+                "User:bob\n\u001b[2Jx",
+                "127.0.0.1",
+                "Metadata",
+                resource is null ? "a\r\nb" : "Read",
+                resource,
+                "t\nu"
+            ).ToString();
             Assert.DoesNotContain(line, char.IsControl);
         }
     }
@@ -98,9 +117,13 @@ public sealed class AuditTests
     {
         await using var broker = await ClientIdPrincipalBroker.Start("barnabas.audit.file=AUDIT");
         using var admin = broker.Connect("admin");
-        admin.Send("CreateTopics", 7,
+        admin.Send(
+            "CreateTopics",
+            7,
             Json(
-                """{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1},{"name":"b","numPartitions":1,"replicationFactor":1}]}"""));
+                """{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1},{"name":"b","numPartitions":1,"replicationFactor":1}]}"""
+            )
+        );
         using var bob = broker.Connect("bob");
         Assert.Equal(0, bob.Send("Metadata", 12, Json("""{"topics":null}""")).GetProperty("topics").GetArrayLength());
         bob.Send("ListGroups", 4, Json("{}"));
@@ -115,8 +138,11 @@ public sealed class AuditTests
     {
         await using var broker = await ClientIdPrincipalBroker.Start("barnabas.audit.file=AUDIT", "barnabas.authorizer.shadow=true");
         using var bob = broker.Connect("bob");
-        var created =
-            bob.Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1}]}"""));
+        var created = bob.Send(
+            "CreateTopics",
+            7,
+            Json("""{"timeoutMs":30000,"topics":[{"name":"a","numPartitions":1,"replicationFactor":1}]}""")
+        );
         Assert.Equal(0, created.GetProperty("topics")[0].GetProperty("errorCode").GetInt32());
         Assert.Equal(0, GetMetadataError(bob, "a"));
         Assert.Contains(ReadAuditLines(broker), line => Text(line, "outcome") == "would be denied" && Text(line, "name") == "a");
@@ -129,28 +155,38 @@ public sealed class AuditTests
         await using var broker = await ClientIdPrincipalBroker.Start("barnabas.audit=all");
         using var admin = broker.Connect("admin");
         GetMetadataError(admin, "orders");
-        Polling.Until(
-            () => broker.Log.Contains("User:admin from 127.0.0.1: Describe on Topic orders allowed (Metadata)", StringComparison.Ordinal));
+        Polling.Until(() =>
+            broker.Log.Contains("User:admin from 127.0.0.1: Describe on Topic orders allowed (Metadata)", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
     [ConfigKey("allow.everyone.if.no.acl.found")]
     public async Task Allow_everyone_applies_only_to_resources_without_ACLs()
     {
-        await using var broker =
-            await ClientIdPrincipalBroker.Start("allow.everyone.if.no.acl.found=true", "auto.create.topics.enable=false");
+        await using var broker = await ClientIdPrincipalBroker.Start(
+            "allow.everyone.if.no.acl.found=true",
+            "auto.create.topics.enable=false"
+        );
         using var bob = broker.Connect("bob");
         Assert.Equal(3, GetMetadataError(bob, "free"));
         using var admin = broker.Connect("admin");
-        admin.Send("CreateAcls", 3,
+        admin.Send(
+            "CreateAcls",
+            3,
             Json(
-                """{"creations":[{"resourceType":2,"resourceName":"fr","resourcePatternType":4,"principal":"User:x","host":"*","operation":3,"permissionType":3}]}"""));
+                """{"creations":[{"resourceType":2,"resourceName":"fr","resourcePatternType":4,"principal":"User:x","host":"*","operation":3,"permissionType":3}]}"""
+            )
+        );
         Assert.Equal(29, GetMetadataError(bob, "free"));
     }
 
     private static int GetMetadataError(JsonKafkaConnection connection, string topic) =>
-        connection.Send("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
-        .GetProperty("topics")[0].GetProperty("errorCode").GetInt32();
+        connection
+            .Send("Metadata", 12, Json($$"""{"topics":[{"name":"{{topic}}"}]}"""))
+            .GetProperty("topics")[0]
+            .GetProperty("errorCode")
+            .GetInt32();
 
     private static JsonElement Json(string text) => JsonDocument.Parse(text).RootElement;
 

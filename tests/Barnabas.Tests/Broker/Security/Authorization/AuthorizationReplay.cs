@@ -34,19 +34,46 @@ public static class AuthorizationReplay
     // The fields that authorization affects. Other tests cover offsets, epochs and addresses.
     private static readonly HashSet<string> ComparedFields =
     [
-        "errorCode", "acknowledgeErrorCode", "partitionErrorCode", "topicConfigErrorCode", "errorMessage", "name", "topic", "topicName",
+        "errorCode",
+        "acknowledgeErrorCode",
+        "partitionErrorCode",
+        "topicConfigErrorCode",
+        "errorMessage",
+        "name",
+        "topic",
+        "topicName",
         "groupId",
-        "transactionalId", "key", "resourceName",
-        "resourceType", "principal", "user", "partitionIndex", "partition", "index", "authorizedOperations", "topicAuthorizedOperations",
-        "clusterAuthorizedOperations", "operation", "subscribedTopicNames",
+        "transactionalId",
+        "key",
+        "resourceName",
+        "resourceType",
+        "principal",
+        "user",
+        "partitionIndex",
+        "partition",
+        "index",
+        "authorizedOperations",
+        "topicAuthorizedOperations",
+        "clusterAuthorizedOperations",
+        "operation",
+        "subscribedTopicNames",
     ];
 
     private static readonly HashSet<string> IgnoredFields =
-        ["configs", "replicaNodes", "isrNodes", "offlineReplicas", "replicas", "brokers"];
+    [
+        "configs",
+        "replicaNodes",
+        "isrNodes",
+        "offlineReplicas",
+        "replicas",
+        "brokers",
+    ];
 
     /// <summary>Returns a user's SASL mechanism: SCRAM for the users that the setup creates, and PLAIN for the others.</summary>
-    public static ISaslMechanism CreateMechanism(string user) => user is "none" or "some"
-        ? new ScramMechanism(GetScramHash(user), user, Password, () => Guid.NewGuid().ToString("N")) : new PlainMechanism(user, Password);
+    public static ISaslMechanism CreateMechanism(string user) =>
+        user is "none" or "some"
+            ? new ScramMechanism(GetScramHash(user), user, Password, () => Guid.NewGuid().ToString("N"))
+            : new PlainMechanism(user, Password);
 
     /// <summary>
     /// Returns the lines of the file. Each has <c>api</c>, <c>version</c>, <c>request</c>, and the response for each user.
@@ -62,19 +89,24 @@ public static class AuthorizationReplay
         var ids = SetUp(admin);
         var replayed = new List<string>();
         var connections = Users.ToDictionary(user => user, connect);
-        var served = admin.Send("ApiVersions", 0, ParseJson("{}")).GetProperty("apiKeys").EnumerateArray()
-            .Select(api => (ApiKey)api.GetProperty("apiKey").GetInt16()).ToHashSet();
+        var served = admin
+            .Send("ApiVersions", 0, ParseJson("{}"))
+            .GetProperty("apiKeys")
+            .EnumerateArray()
+            .Select(api => (ApiKey)api.GetProperty("apiKey").GetInt16())
+            .ToHashSet();
         foreach (var line in ReadLines())
         {
             var (api, version) = ((string)line["api"]!, (short)(int)line["version"]!);
 
             // Delegation tokens are described only to authenticated clients.
-            var isServed = served.Contains(Enum.Parse<ApiKey>(api))
-                && (api != "DescribeDelegationToken" || served.Contains(ApiKey.SaslAuthenticate));
+            var isServed =
+                served.Contains(Enum.Parse<ApiKey>(api)) && (api != "DescribeDelegationToken" || served.Contains(ApiKey.SaslAuthenticate));
             foreach (var user in isServed ? Users : [])
             {
-                var request =
-                    ids.Aggregate(line["request"]!.ToJsonString(), (text, id) => text.Replace(id.Key, id.Value, StringComparison.Ordinal))
+                var request = ids.Aggregate(line["request"]!.ToJsonString(), (text, id) =>
+                        text.Replace(id.Key, id.Value, StringComparison.Ordinal)
+                    )
                     .Replace("$user", user, StringComparison.Ordinal);
                 var response = connections[user].Send(api, version, JsonDocument.Parse(request).RootElement);
                 line[user] = Normalize(JsonNode.Parse(response.GetRawText()))?.DeepClone();
@@ -85,8 +117,11 @@ public static class AuthorizationReplay
                 }
             }
 
-            replayed.Add(line.ToJsonString(
-                new JsonSerializerOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }));
+            replayed.Add(
+                line.ToJsonString(
+                    new JsonSerializerOptions { Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping }
+                )
+            );
         }
 
         foreach (var connection in connections.Values)
@@ -105,48 +140,101 @@ public static class AuthorizationReplay
             File.WriteAllLines(Checkout.At(Path), replayed);
         }
 
-        var differences = File.ReadAllLines(Checkout.At(Path)).Zip(replayed).Where(pair => Mask(pair.First) != Mask(pair.Second))
-            .Select(pair => $"expected {pair.First}\nactual   {pair.Second}").ToList();
+        var differences = File.ReadAllLines(Checkout.At(Path))
+            .Zip(replayed)
+            .Where(pair => Mask(pair.First) != Mask(pair.Second))
+            .Select(pair => $"expected {pair.First}\nactual   {pair.Second}")
+            .ToList();
         Xunit.Assert.True(differences.Count == 0, $"{differences.Count} responses differ:\n{string.Join("\n\n", differences)}");
     }
 
     // Only this message is worded differently. Barnabas's text must match in full, so that it cannot name a hidden topic unnoticed.
-    private static string Mask(string line) => Regex.Replace(line, "The group has described [^\"]+",
-        "Access to a topic of this group is denied. Obtain the Describe permission on all of its topics.");
+    private static string Mask(string line) =>
+        Regex.Replace(
+            line,
+            "The group has described [^\"]+",
+            "Access to a topic of this group is denied. Obtain the Describe permission on all of its topics."
+        );
 
     private static Dictionary<string, string> SetUp(JsonKafkaConnection admin)
     {
-        admin.Send("AlterUserScramCredentials", 0,
-            ParseJson($$"""{"deletions":[],"upsertions":[{{string.Join(',', Users[..2].Select(ScramUser))}}]}"""));
+        admin.Send(
+            "AlterUserScramCredentials",
+            0,
+            ParseJson($$"""{"deletions":[],"upsertions":[{{string.Join(',', Users[..2].Select(ScramUser))}}]}""")
+        );
         string[] topics = ["seen", "hidden", "old", "extended", "made-all", "new-all"];
-        admin.Send("CreateTopics", 7, ParseJson($$"""{"timeoutMs":30000,"topics":[{{string.Join(',', topics.Select(topic =>
-            $$"""{"name":"{{topic}}","numPartitions":1,"replicationFactor":1}"""))}}]}"""));
+        admin.Send(
+            "CreateTopics",
+            7,
+            ParseJson(
+                $$"""{"timeoutMs":30000,"topics":[{{string.Join(',', topics.Select(topic =>
+            $$"""{"name":"{{topic}}","numPartitions":1,"replicationFactor":1}"""))}}]}"""
+            )
+        );
         admin.Send("FindCoordinator", 4, ParseJson("""{"keyType":0,"coordinatorKeys":["seen"]}"""));
         admin.Send("FindCoordinator", 4, ParseJson("""{"keyType":1,"coordinatorKeys":["seen"]}"""));
 
         // The resource type, pattern type, resource name, user and operation, as Kafka's numeric codes.
         (int, int, string, string, int)[] acls =
         [
-            (2, 3, "seen", "some", 3), (2, 3, "seen", "some", 4), (2, 3, "old", "some", 6), (2, 3, "extended", "some", 7),
+            (2, 3, "seen", "some", 3),
+            (2, 3, "seen", "some", 4),
+            (2, 3, "old", "some", 6),
+            (2, 3, "extended", "some", 7),
             (2, 3, "extended", "some", 11),
-            (2, 4, "new-", "some", 5), (2, 4, "new-", "some", 10), (3, 3, "seen", "some", 3), (3, 3, "old", "some", 6),
-            (5, 3, "seen", "some", 4), (3, 4, "team-", "some", 3), (3, 4, "team-", "some", 6),
-            (2, 3, "*", "all", 2), (3, 3, "*", "all", 2), (4, 3, "kafka-cluster", "all", 2), (5, 3, "*", "all", 2),
+            (2, 4, "new-", "some", 5),
+            (2, 4, "new-", "some", 10),
+            (3, 3, "seen", "some", 3),
+            (3, 3, "old", "some", 6),
+            (5, 3, "seen", "some", 4),
+            (3, 4, "team-", "some", 3),
+            (3, 4, "team-", "some", 6),
+            (2, 3, "*", "all", 2),
+            (3, 3, "*", "all", 2),
+            (4, 3, "kafka-cluster", "all", 2),
+            (5, 3, "*", "all", 2),
         ];
-        admin.Send("CreateAcls", 3, ParseJson($$"""{"creations":[{{string.Join(',', acls.Select(acl =>
-            $$"""{"resourceType":{{acl.Item1}},"resourcePatternType":{{acl.Item2}},"resourceName":"{{acl.Item3}}","principal":"User:{{acl.Item4}}","host":"*","operation":{{acl.Item5}},"permissionType":3}"""))}}]}"""));
+        admin.Send(
+            "CreateAcls",
+            3,
+            ParseJson(
+                $$"""{"creations":[{{string.Join(',', acls.Select(acl =>
+            $$"""{"resourceType":{{acl.Item1}},"resourcePatternType":{{acl.Item2}},"resourceName":"{{acl.Item3}}","principal":"User:{{acl.Item4}}","host":"*","operation":{{acl.Item5}},"permissionType":3}"""))}}]}"""
+            )
+        );
         foreach (var group in (string[])["seen", "hidden"])
         {
-            Polling.Until(() => admin.Send("OffsetCommit", 9, ParseJson($$"""
-                {"groupId":"{{group}}","generationIdOrMemberEpoch":-1,"memberId":"","topics":[
-                {"name":"seen","partitions":[{"partitionIndex":0,"committedOffset":0,"committedMetadata":""}]},
-                {"name":"hidden","partitions":[{"partitionIndex":0,"committedOffset":0,"committedMetadata":""}]}]}
-                """)).GetProperty("topics")[0].GetProperty("partitions")[0].GetProperty("errorCode").GetInt32() == 0,
-                $"offsets of {group}");
+            Polling.Until(
+                () =>
+                    admin
+                        .Send(
+                            "OffsetCommit",
+                            9,
+                            ParseJson(
+                                $$"""
+                                {"groupId":"{{group}}","generationIdOrMemberEpoch":-1,"memberId":"","topics":[
+                                {"name":"seen","partitions":[{"partitionIndex":0,"committedOffset":0,"committedMetadata":""}]},
+                                {"name":"hidden","partitions":[{"partitionIndex":0,"committedOffset":0,"committedMetadata":""}]}]}
+                                """
+                            )
+                        )
+                        .GetProperty("topics")[0]
+                        .GetProperty("partitions")[0]
+                        .GetProperty("errorCode")
+                        .GetInt32() == 0,
+                $"offsets of {group}"
+            );
         }
 
-        Polling.Until(() => admin.Send("InitProducerId", 4, ParseJson("""{"transactionalId":null,"transactionTimeoutMs":1000}"""))
-            .GetProperty("errorCode").GetInt32() == 0, "producer ids");
+        Polling.Until(
+            () =>
+                admin
+                    .Send("InitProducerId", 4, ParseJson("""{"transactionalId":null,"transactionTimeoutMs":1000}"""))
+                    .GetProperty("errorCode")
+                    .GetInt32() == 0,
+            "producer ids"
+        );
         foreach (var id in (string[])["seen", "hidden"])
         {
             // Both transactions stay open during the replay.
@@ -155,9 +243,14 @@ public static class AuthorizationReplay
 
         JoinShareAndStreamsGroups(admin);
         var described = admin.Send(
-            "Metadata", 12, ParseJson($$"""{"topics":[{{string.Join(',', topics.Select(topic => $$"""{"name":"{{topic}}"}"""))}}]}"""));
-        var ids = described.GetProperty("topics").EnumerateArray().ToDictionary(
-            topic => $"${topic.GetProperty("name").GetString()}Id", topic => topic.GetProperty("topicId").GetString()!);
+            "Metadata",
+            12,
+            ParseJson($$"""{"topics":[{{string.Join(',', topics.Select(topic => $$"""{"name":"{{topic}}"}"""))}}]}""")
+        );
+        var ids = described
+            .GetProperty("topics")
+            .EnumerateArray()
+            .ToDictionary(topic => $"${topic.GetProperty("name").GetString()}Id", topic => topic.GetProperty("topicId").GetString()!);
         ids.Add("$batch", Convert.ToBase64String(CreateBatch()));
         return ids;
     }
@@ -166,28 +259,65 @@ public static class AuthorizationReplay
     private static void JoinShareAndStreamsGroups(JsonKafkaConnection admin)
     {
         Polling.Until(
-            () => admin.Send("ShareGroupHeartbeat", 1, ParseJson("""
-                {"groupId":"team-share","memberId":"m","subscribedTopicNames":["seen","hidden"]}
-                """)).GetProperty("assignment") is { ValueKind: JsonValueKind.Object } assignment
+            () =>
+                admin
+                    .Send(
+                        "ShareGroupHeartbeat",
+                        1,
+                        ParseJson(
+                            """
+                            {"groupId":"team-share","memberId":"m","subscribedTopicNames":["seen","hidden"]}
+                            """
+                        )
+                    )
+                    .GetProperty("assignment")
+                    is { ValueKind: JsonValueKind.Object } assignment
                 && assignment.GetProperty("topicPartitions").GetArrayLength() == 2,
-            "the share group's assignment");
+            "the share group's assignment"
+        );
         Polling.Until(
-            () => admin.Send("StreamsGroupHeartbeat", 0, ParseJson("""
-                {"groupId":"team-streams","memberId":"m","processId":"p","rebalanceTimeoutMs":1000,"activeTasks":[],"standbyTasks":[],
-                "warmupTasks":[],"topology":{"subtopologies":[{"subtopologyId":"0","sourceTopics":["absent"]}]}}
-                """)).GetProperty("errorCode").GetInt32() == 0,
-            "the streams group");
+            () =>
+                admin
+                    .Send(
+                        "StreamsGroupHeartbeat",
+                        0,
+                        ParseJson(
+                            """
+                            {"groupId":"team-streams","memberId":"m","processId":"p","rebalanceTimeoutMs":1000,"activeTasks":[],"standbyTasks":[],
+                            "warmupTasks":[],"topology":{"subtopologies":[{"subtopologyId":"0","sourceTopics":["absent"]}]}}
+                            """
+                        )
+                    )
+                    .GetProperty("errorCode")
+                    .GetInt32() == 0,
+            "the streams group"
+        );
     }
 
     private static bool BeginTransaction(JsonKafkaConnection admin, string id)
     {
-        var producer = admin.Send("InitProducerId", 4,
-            ParseJson($$"""{"transactionalId":"{{id}}","transactionTimeoutMs":600000,"producerId":-1,"producerEpoch":-1}"""));
-        return producer.GetProperty("errorCode").GetInt32() == 0 && admin.Send("AddPartitionsToTxn", 3, ParseJson($$"""
-            {"v3AndBelowTransactionalId":"{{id}}","v3AndBelowProducerId":{{producer.GetProperty("producerId")}},"v3AndBelowProducerEpoch":{{producer.GetProperty("producerEpoch")}},
-            "v3AndBelowTopics":[{"name":"seen","partitions":[0]},{"name":"hidden","partitions":[0]}]}
-            """)).GetProperty("resultsByTopicV3AndBelow").EnumerateArray().All(topic =>
-                topic.GetProperty("resultsByPartition")[0].GetProperty("partitionErrorCode").GetInt32() == 0);
+        var producer = admin.Send(
+            "InitProducerId",
+            4,
+            ParseJson($$"""{"transactionalId":"{{id}}","transactionTimeoutMs":600000,"producerId":-1,"producerEpoch":-1}""")
+        );
+        return producer.GetProperty("errorCode").GetInt32() == 0
+            && admin
+                .Send(
+                    "AddPartitionsToTxn",
+                    3,
+                    ParseJson(
+                        $$"""
+                        {"v3AndBelowTransactionalId":"{{id}}","v3AndBelowProducerId":{{producer.GetProperty(
+                            "producerId"
+                        )}},"v3AndBelowProducerEpoch":{{producer.GetProperty("producerEpoch")}},
+                        "v3AndBelowTopics":[{"name":"seen","partitions":[0]},{"name":"hidden","partitions":[0]}]}
+                        """
+                    )
+                )
+                .GetProperty("resultsByTopicV3AndBelow")
+                .EnumerateArray()
+                .All(topic => topic.GetProperty("resultsByPartition")[0].GetProperty("partitionErrorCode").GetInt32() == 0);
     }
 
     private static ScramHash GetScramHash(string user) => user == "none" ? ScramHash.Sha256 : ScramHash.Sha512;
@@ -217,17 +347,29 @@ public static class AuthorizationReplay
         switch (node)
         {
             case JsonArray array:
-                var items = array.Select(Normalize).OfType<JsonNode>().OrderBy(item => item.ToJsonString(), StringComparer.Ordinal)
+                var items = array
+                    .Select(Normalize)
+                    .OfType<JsonNode>()
+                    .OrderBy(item => item.ToJsonString(), StringComparer.Ordinal)
                     .Select(item => item.DeepClone());
                 return items.ToArray() is { Length: > 0 } remaining ? new JsonArray(remaining) : null;
             case JsonObject fields:
                 var kept = new JsonObject();
                 foreach (var (name, value) in fields)
                 {
-                    if ((value is JsonValue
-                        ? ComparedFields.Contains(name) ? value : null
-                        : IgnoredFields.Contains(name) ? null : Normalize(value)) is { } normalized
-                        && !IsIrrelevant(name, normalized, fields))
+                    if (
+                        (
+                            value is JsonValue
+                                ? ComparedFields.Contains(name)
+                                    ? value
+                                    : null
+                                : IgnoredFields.Contains(name)
+                                    ? null
+                                    : Normalize(value)
+                        )
+                            is { } normalized
+                        && !IsIrrelevant(name, normalized, fields)
+                    )
                     {
                         kept[name] = normalized.DeepClone();
                     }
@@ -241,16 +383,20 @@ public static class AuthorizationReplay
 
     // Only authorization error messages are compared. Messages for cluster authorization are not, because they include Kafka's internal
     // representation of the request.
-    private static bool IsIrrelevant(string name, JsonNode value, JsonObject parent) => name.EndsWith("rrorCode", StringComparison.Ordinal)
-        ? value.ToJsonString() == "0"
-        : name == "errorMessage" && ((int?)parent["errorCode"] is not (29 or 30 or 53) || value.GetValue<string>().Length == 0);
+    private static bool IsIrrelevant(string name, JsonNode value, JsonObject parent) =>
+        name.EndsWith("rrorCode", StringComparison.Ordinal)
+            ? value.ToJsonString() == "0"
+            : name == "errorMessage" && ((int?)parent["errorCode"] is not (29 or 30 or 53) || value.GetValue<string>().Length == 0);
 }
 
 /// <summary>One user's connection, which takes requests and returns responses as JSON. Not thread-safe.</summary>
 public sealed class JsonKafkaConnection : IDisposable
 {
-    private readonly Socket _socket =
-        new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 30_000 };
+    private readonly Socket _socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp)
+    {
+        NoDelay = true,
+        ReceiveTimeout = 30_000,
+    };
     private readonly string _clientId;
     private int _correlationId;
 
@@ -270,8 +416,11 @@ public sealed class JsonKafkaConnection : IDisposable
         var (conversation, challenge) = (mechanism.Begin(), Array.Empty<byte>());
         while (conversation.Next(challenge) is { } token)
         {
-            var response =
-                Send("SaslAuthenticate", 2, JsonDocument.Parse($$"""{"authBytes":"{{Convert.ToBase64String(token)}}"}""").RootElement);
+            var response = Send(
+                "SaslAuthenticate",
+                2,
+                JsonDocument.Parse($$"""{"authBytes":"{{Convert.ToBase64String(token)}}"}""").RootElement
+            );
             Xunit.Assert.True(response.GetProperty("errorCode").GetInt32() == 0, $"{_clientId}: {response}");
             challenge = response.GetProperty("authBytes").GetBytesFromBase64();
         }
@@ -297,7 +446,7 @@ public sealed class JsonKafkaConnection : IDisposable
 
         MessageJson.Encode(frame, MessageTable.Find($"{api}Request")!, request, version);
         BinaryPrimitives.WriteInt32BigEndian(frame.At(0, 4), frame.Length - 4);
-        for (var left = frame.Written; !left.IsEmpty;)
+        for (var left = frame.Written; !left.IsEmpty; )
         {
             left = left[_socket.Send(left)..];
         }
@@ -324,7 +473,7 @@ public sealed class JsonKafkaConnection : IDisposable
     private byte[] Receive(int count, string api)
     {
         var bytes = new byte[count];
-        for (var at = 0; at < count;)
+        for (var at = 0; at < count; )
         {
             try
             {

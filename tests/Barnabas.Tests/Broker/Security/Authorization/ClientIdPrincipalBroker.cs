@@ -39,20 +39,30 @@ internal sealed class ClientIdPrincipalBroker : IAsyncDisposable
         var broker = new ClientIdPrincipalBroker();
         string[] all =
         [
-            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "advertised.listeners=PLAINTEXT://127.0.0.1:0",
+            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+            "advertised.listeners=PLAINTEXT://127.0.0.1:0",
             $"log.dirs={broker._folder.At("data")}",
-            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin",
-            "offsets.topic.num.partitions=5", "share.coordinator.state.topic.num.partitions=1",
-            "transaction.state.log.num.partitions=5", .. settings,
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:admin",
+            "offsets.topic.num.partitions=5",
+            "share.coordinator.state.topic.num.partitions=1",
+            "transaction.state.log.num.partitions=5",
+            .. settings,
         ];
-        broker._node = await BrokerNode.StartAsync(new BrokerNodeOptions
-        {
-            Config = BrokerConfig.FromSettings(all.Select(setting => setting.Split('=', 2)).GroupBy(parts => parts[0])
-                .Select(same =>
-                    KeyValuePair.Create(same.Key, same.Last()[1].Replace("AUDIT", broker.AuditFile, StringComparison.Ordinal)))),
-            Log = new OperatorLog(Stream.Synchronized(new LockedStream(broker._log)), isJson: true, LogLevel.Info),
-            WrapHandler = handler => new PrincipalFromClientIdHandler(handler),
-        });
+        broker._node = await BrokerNode.StartAsync(
+            new BrokerNodeOptions
+            {
+                Config = BrokerConfig.FromSettings(
+                    all.Select(setting => setting.Split('=', 2))
+                        .GroupBy(parts => parts[0])
+                        .Select(same =>
+                            KeyValuePair.Create(same.Key, same.Last()[1].Replace("AUDIT", broker.AuditFile, StringComparison.Ordinal))
+                        )
+                ),
+                Log = new OperatorLog(Stream.Synchronized(new LockedStream(broker._log)), isJson: true, LogLevel.Info),
+                WrapHandler = handler => new PrincipalFromClientIdHandler(handler),
+            }
+        );
         return broker;
     }
 
@@ -93,7 +103,11 @@ internal sealed class ClientIdPrincipalBroker : IAsyncDisposable
 
         public override long Length => inner.Length;
 
-        public override long Position { get => inner.Position; set => throw new NotSupportedException(); }
+        public override long Position
+        {
+            get => inner.Position;
+            set => throw new NotSupportedException();
+        }
 
         public override void Write(byte[] buffer, int offset, int count)
         {
@@ -103,9 +117,7 @@ internal sealed class ClientIdPrincipalBroker : IAsyncDisposable
             }
         }
 
-        public override void Flush()
-        {
-        }
+        public override void Flush() { }
 
         public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

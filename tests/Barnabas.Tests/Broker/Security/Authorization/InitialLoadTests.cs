@@ -48,7 +48,9 @@ public sealed class InitialLoadTests : IDisposable
     public void Controller_missing_from_super_users_is_reported_although_ACLs_allow_it(string superUsers, bool isReported)
     {
         var problem = Barnabas.Broker.Security.Authorization.NodeAuthorizationCheck.CheckControllerIsSuperUser(
-            Configure(1, superUsers), new Barnabas.Cluster.Security.Principal("User", "node"));
+            Configure(1, superUsers),
+            new Barnabas.Cluster.Security.Principal("User", "node")
+        );
         Assert.Equal(isReported, problem?.Contains("Add User:node to super.users") == true);
     }
 
@@ -79,25 +81,29 @@ public sealed class InitialLoadTests : IDisposable
     private Task<BrokerNode> StartAsync(int id) =>
         Task.Run(() => BrokerNode.StartAsync(new BrokerNodeOptions { Config = Configure(id, "User:node") }));
 
-    private BrokerConfig Configure(int id, string superUsers) => ConfigLoader.Load(new ConfigInputs
-    {
-        Environment = [new("CLUSTER_ID", ClusterId)],
-        Flags = new Dictionary<string, string>
-        {
-            ["process.roles"] = "controller",
-            ["node.id"] = $"{id}",
-            ["log.dirs"] = _folder.At($"data-{id}"),
-            ["listeners"] = $"CONTROLLER://127.0.0.1:{_ports[id - 1]}",
-            ["controller.listener.names"] = "CONTROLLER",
-            ["listener.security.protocol.map"] = "CONTROLLER:SASL_PLAINTEXT",
-            ["controller.quorum.voters"] = $"1@127.0.0.1:{_ports[0]},2@127.0.0.1:{_ports[1]}",
-            ["sasl.enabled.mechanisms"] = "PLAIN",
-            ["sasl.mechanism.controller.protocol"] = "PLAIN",
-            ["listener.name.controller.plain.sasl.jaas.config"] = "org.apache.kafka.common.security.plain.PlainLoginModule required "
-                + "username=node password=secret user_node=secret user_alice=secret;",
-            ["authorizer.class.name"] = AuthorizationConfig.StandardAuthorizer,
-            ["allow.everyone.if.no.acl.found"] = "true",
-            ["super.users"] = superUsers,
-        },
-    });
+    private BrokerConfig Configure(int id, string superUsers) =>
+        ConfigLoader.Load(
+            new ConfigInputs
+            {
+                Environment = [new("CLUSTER_ID", ClusterId)],
+                Flags = new Dictionary<string, string>
+                {
+                    ["process.roles"] = "controller",
+                    ["node.id"] = $"{id}",
+                    ["log.dirs"] = _folder.At($"data-{id}"),
+                    ["listeners"] = $"CONTROLLER://127.0.0.1:{_ports[id - 1]}",
+                    ["controller.listener.names"] = "CONTROLLER",
+                    ["listener.security.protocol.map"] = "CONTROLLER:SASL_PLAINTEXT",
+                    ["controller.quorum.voters"] = $"1@127.0.0.1:{_ports[0]},2@127.0.0.1:{_ports[1]}",
+                    ["sasl.enabled.mechanisms"] = "PLAIN",
+                    ["sasl.mechanism.controller.protocol"] = "PLAIN",
+                    ["listener.name.controller.plain.sasl.jaas.config"] =
+                        "org.apache.kafka.common.security.plain.PlainLoginModule required "
+                        + "username=node password=secret user_node=secret user_alice=secret;",
+                    ["authorizer.class.name"] = AuthorizationConfig.StandardAuthorizer,
+                    ["allow.everyone.if.no.acl.found"] = "true",
+                    ["super.users"] = superUsers,
+                },
+            }
+        );
 }

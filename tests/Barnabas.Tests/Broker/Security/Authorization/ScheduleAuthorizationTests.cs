@@ -72,9 +72,18 @@ public sealed class ScheduleAuthorizationTests : IAsyncLifetime
         Allow("orders", AclOperationCode.Alter);
         Assert.Equal(ErrorCode.None, Grow());
 
-        ErrorCode Grow() => GetError(Send("alice", "CreatePartitions", 3, """
-            {"timeoutMs":30000,"topics":[{"name":"later","count":2,"assignments":null}]}
-            """).GetProperty("results")[0]);
+        ErrorCode Grow() =>
+            GetError(
+                Send(
+                        "alice",
+                        "CreatePartitions",
+                        3,
+                        """
+                        {"timeoutMs":30000,"topics":[{"name":"later","count":2,"assignments":null}]}
+                        """
+                    )
+                    .GetProperty("results")[0]
+            );
     }
 
     private static ErrorCode GetError(JsonElement result) => (ErrorCode)result.GetProperty("errorCode").GetInt32();
@@ -85,23 +94,48 @@ public sealed class ScheduleAuthorizationTests : IAsyncLifetime
         return connection.Send(api, version, JsonDocument.Parse(json).RootElement);
     }
 
-    private void Allow(string topic, params AclOperationCode[] operations) => Assert.All(operations, operation =>
-        Assert.Equal(ErrorCode.None, GetError(Send("admin", "CreateAcls", 3, $$"""
-            {"creations":[{"resourceType":2,"resourceName":"{{topic}}","principal":"User:alice","host":"*",
-            "operation":{{(int)operation}},"permissionType":3}]}
-            """).GetProperty("results")[0])));
+    private void Allow(string topic, params AclOperationCode[] operations) => Assert.All(operations, operation => Assert.Equal(
+                ErrorCode.None,
+                GetError(
+                    Send(
+                            "admin",
+                            "CreateAcls",
+                            3,
+                            $$"""
+                            {"creations":[{"resourceType":2,"resourceName":"{{topic}}","principal":"User:alice","host":"*",
+                            "operation":{{(int)operation}},"permissionType":3}]}
+                            """
+                        )
+                        .GetProperty("results")[0]
+                )
+            ));
 
-    private ErrorCode Create(string user, string topic, string key, string value) => GetError(Send(user, "CreateTopics", 7, $$"""
-        {"timeoutMs":30000,"topics":[{"name":"{{topic}}","numPartitions":1,"replicationFactor":1,
-        "configs":[{"name":"{{key}}","value":"{{value}}"}]}]}
-        """).GetProperty("topics")[0]);
+    private ErrorCode Create(string user, string topic, string key, string value) =>
+        GetError(
+            Send(
+                    user,
+                    "CreateTopics",
+                    7,
+                    $$"""
+                    {"timeoutMs":30000,"topics":[{"name":"{{topic}}","numPartitions":1,"replicationFactor":1,
+                    "configs":[{"name":"{{key}}","value":"{{value}}"}]}]}
+                    """
+                )
+                .GetProperty("topics")[0]
+        );
 
     // Returns the message of a denial, or null on success.
     private string? Alter(string api, string key, string value, string user = "alice")
     {
-        var result = Send(user, api, 1, $$"""
-            {"resources":[{"resourceType":2,"resourceName":"existing","configs":[{"name":"{{key}}","value":"{{value}}"}]}]}
-            """).GetProperty("responses")[0];
+        var result = Send(
+                user,
+                api,
+                1,
+                $$"""
+                {"resources":[{"resourceType":2,"resourceName":"existing","configs":[{"name":"{{key}}","value":"{{value}}"}]}]}
+                """
+            )
+            .GetProperty("responses")[0];
         Assert.Contains(GetError(result), (ErrorCode[])[ErrorCode.None, Denied]);
         return GetError(result) == Denied ? result.GetProperty("errorMessage").GetString() : null;
     }

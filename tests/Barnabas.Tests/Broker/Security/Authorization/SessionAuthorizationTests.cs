@@ -30,14 +30,22 @@ public sealed class SessionAuthorizationTests
         using var alice = broker.Connect("alice");
         admin.Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""));
         admin.Send("CreateAcls", 3, Json(ReadAcl));
-        var first = alice.Send("Fetch", 12, Json("""
-            {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":0,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
-            """));
+        var first = alice.Send(
+            "Fetch",
+            12,
+            Json(
+                """
+                {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":0,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
+                """
+            )
+        );
         Assert.Equal(0, GetPartitionError(first));
         var session = first.GetProperty("sessionId").GetInt32();
         Assert.NotEqual(0, session);
         Assert.Equal(
-            1, admin.Send("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength());
+            1,
+            admin.Send("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength()
+        );
         Assert.Equal(29, GetPartitionError(ContinueSession(alice, session, 1)));
         admin.Send("CreateAcls", 3, Json(ReadAcl));
         ContinueSession(alice, session, 2);
@@ -56,18 +64,27 @@ public sealed class SessionAuthorizationTests
         using var admin = broker.Connect("admin");
         using var alice = broker.Connect("alice");
         using var bob = broker.Connect("bob");
-        var id = admin.Send(
-            "CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
-            .GetProperty("topics")[0].GetProperty("topicId").GetString();
+        var id = admin
+            .Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
+            .GetProperty("topics")[0]
+            .GetProperty("topicId")
+            .GetString();
         admin.Send("CreateAcls", 3, Json(ReadAcl));
         foreach (var _ in Enumerable.Range(0, 5))
         {
             Assert.Equal((0, 29), (GetPartitionError(Read(alice)), GetPartitionError(Read(bob))));
         }
 
-        JsonElement Read(JsonKafkaConnection connection) => connection.Send("Fetch", version, Json($$"""
-            {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","topicId":"{{id}}","partitions":[{"partitionMaxBytes":1000}]}]}
-            """));
+        JsonElement Read(JsonKafkaConnection connection) =>
+            connection.Send(
+                "Fetch",
+                version,
+                Json(
+                    $$"""
+                    {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","topicId":"{{id}}","partitions":[{"partitionMaxBytes":1000}]}]}
+                    """
+                )
+            );
     }
 
     [Fact]
@@ -77,18 +94,33 @@ public sealed class SessionAuthorizationTests
         using var admin = broker.Connect("admin");
         using var alice = broker.Connect("alice");
         using var bob = broker.Connect("bob");
-        admin.Send("CreateAcls", 3, Json("""
-            {"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":8,"permissionType":3},
-            {"resourceType":2,"resourceName":"t","principal":"User:bob","host":"*","operation":5,"permissionType":3}]}
-            """));
+        admin.Send(
+            "CreateAcls",
+            3,
+            Json(
+                """
+                {"creations":[{"resourceType":2,"resourceName":"t","principal":"User:alice","host":"*","operation":8,"permissionType":3},
+                {"resourceType":2,"resourceName":"t","principal":"User:bob","host":"*","operation":5,"permissionType":3}]}
+                """
+            )
+        );
         var request = Json("""{"topics":[{"name":"t"}],"allowAutoTopicCreation":true}""");
         Assert.Equal(29, alice.Send("Metadata", 12, request).GetProperty("topics")[0].GetProperty("errorCode").GetInt32());
         Assert.Equal(0, admin.Send("Metadata", 12, Json("""{"topics":null}""")).GetProperty("topics").GetArrayLength());
-        var created = bob.Send("CreateTopics", 7,
-            Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}""")).GetProperty("topics")[0];
-        Assert.Equal((0, 29, 0), (
-            created.GetProperty("errorCode").GetInt32(), created.GetProperty("topicConfigErrorCode").GetInt32(),
-            created.GetProperty("configs").GetArrayLength()));
+        var created = bob.Send(
+                "CreateTopics",
+                7,
+                Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}""")
+            )
+            .GetProperty("topics")[0];
+        Assert.Equal(
+            (0, 29, 0),
+            (
+                created.GetProperty("errorCode").GetInt32(),
+                created.GetProperty("topicConfigErrorCode").GetInt32(),
+                created.GetProperty("configs").GetArrayLength()
+            )
+        );
     }
 
     /// <summary>CVE-2018-1288: a client could fetch as a replica.</summary>
@@ -100,15 +132,32 @@ public sealed class SessionAuthorizationTests
         using var alice = broker.Connect("alice");
         admin.Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""));
         admin.Send("CreateAcls", 3, Json(ReadAcl));
-        Assert.Equal(29, GetPartitionError(alice.Send("Fetch", 12, Json("""
-            {"replicaId":5,"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
-            """))));
+        Assert.Equal(
+            29,
+            GetPartitionError(
+                alice.Send(
+                    "Fetch",
+                    12,
+                    Json(
+                        """
+                        {"replicaId":5,"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionEpoch":-1,"topics":[{"topic":"t","partitions":[{"partitionMaxBytes":1000}]}]}
+                        """
+                    )
+                )
+            )
+        );
     }
 
     private static JsonElement ContinueSession(JsonKafkaConnection connection, int session, int epoch) =>
-        connection.Send("Fetch", 12, Json($$"""
-        {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionId":{{session}},"sessionEpoch":{{epoch}},"topics":[]}
-        """));
+        connection.Send(
+            "Fetch",
+            12,
+            Json(
+                $$"""
+                {"maxWaitMs":0,"minBytes":1,"maxBytes":1000,"sessionId":{{session}},"sessionEpoch":{{epoch}},"topics":[]}
+                """
+            )
+        );
 
     private static int GetPartitionError(JsonElement fetched) =>
         fetched.GetProperty("responses")[0].GetProperty("partitions")[0].GetProperty("errorCode").GetInt32();

@@ -28,10 +28,18 @@ public sealed class BearerServerTests : IDisposable
     }
 
     [Theory]
-    [InlineData("old", "has expired"), InlineData("issuer", "issuer is not"), InlineData("audience", "audience is not kafka"), InlineData(
-        "user", "has no principal")]
-    [InlineData("none", "signature is invalid"), InlineData("HS256", "signature is invalid"), InlineData(
-        "changed", "signature is invalid"), InlineData("crit", "unsupported crit header")]
+    [
+        InlineData("old", "has expired"),
+        InlineData("issuer", "issuer is not"),
+        InlineData("audience", "audience is not kafka"),
+        InlineData("user", "has no principal")
+    ]
+    [
+        InlineData("none", "signature is invalid"),
+        InlineData("HS256", "signature is invalid"),
+        InlineData("changed", "signature is invalid"),
+        InlineData("crit", "unsupported crit header")
+    ]
     [InlineData("confused", "signature is invalid"), InlineData("garbage", "is malformed"), InlineData("unsigned", "signature is invalid")]
     [InlineData("endless", "no exp claim"), InlineData("ageless", "no iat claim"), InlineData("early", "is not valid yet")]
     [InlineData("later", "is not valid yet"), InlineData("enc", "an unknown key"), InlineData("slash", "audience is not kafka")]
@@ -74,15 +82,19 @@ public sealed class BearerServerTests : IDisposable
         var message = Encoding.UTF8.GetString(new BearerMechanism(() => _issuer.Token()).Begin().Next([])!);
         SaslResult AuthenticateAs(string user)
         {
-            var (server, input) =
-                (new BearerServer(Rules, CreateKeys()), Encoding.UTF8.GetBytes($"n,a={user},{message[message.IndexOf('\u0001')..]}"));
+            var (server, input) = (
+                new BearerServer(Rules, CreateKeys()),
+                Encoding.UTF8.GetBytes($"n,a={user},{message[message.IndexOf('\u0001')..]}")
+            );
             ((SaslResult.Deferred)server.Evaluate(input, TestUsers.NowMs)).Work(() => { });
             return server.Evaluate(input, TestUsers.NowMs);
         }
 
         ScramServerTests.AssertAccepted(AuthenticateAs("alice"));
         Assert.Equal(
-            "the client requested the authorization ID of another user", ScramServerTests.AssertRejected(AuthenticateAs("admin")).Reason);
+            "the client requested the authorization ID of another user",
+            ScramServerTests.AssertRejected(AuthenticateAs("admin")).Reason
+        );
     }
 
     [Fact]
@@ -99,10 +111,18 @@ public sealed class BearerServerTests : IDisposable
     public void Short_RSA_keys_are_ignored(int bits, int count)
     {
         using var rsa = System.Security.Cryptography.RSA.Create(bits);
-        var (key, encode) =
-            (rsa.ExportParameters(false), (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes)));
-        Assert.Equal(count, SigningKeys.ReadAll(
-            Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")).Count);
+        var (key, encode) = (
+            rsa.ExportParameters(false),
+            (Func<byte[], string>)(bytes => System.Buffers.Text.Base64Url.EncodeToString(bytes))
+        );
+        Assert.Equal(
+            count,
+            SigningKeys
+                .ReadAll(
+                    Encoding.UTF8.GetBytes($$"""{"keys":[{"kty":"RSA","n":"{{encode(key.Modulus!)}}","e":"{{encode(key.Exponent!)}}"}]}""")
+                )
+                .Count
+        );
     }
 
     [Fact]
@@ -190,17 +210,21 @@ public sealed class BearerServerTests : IDisposable
     {
         var nowMs = (NowS * 1000) + 600;
         var token = UnsignedToken.Create(new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = "dave" }, nowMs);
-        ScramServerTests.AssertAccepted(new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Evaluate(
-            new BearerMechanism(() => token).Begin().Next([])!, nowMs));
+        ScramServerTests.AssertAccepted(
+            new BearerServer(new BearerRules { SkewMs = 0 }, keys: null).Evaluate(new BearerMechanism(() => token).Begin().Next([])!, nowMs)
+        );
     }
 
     public void Dispose() => _issuer.Dispose();
 
     private static long NowS => TestUsers.NowMs / 1000;
 
-    private string SignWithClaims(string times) => _issuer.Sign(
-        $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""",
-        $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""", "ES256");
+    private string SignWithClaims(string times) =>
+        _issuer.Sign(
+            $$"""{"alg":"ES256","kid":"ec-{{_issuer.KeyId}}"}""",
+            $$"""{"sub":"alice","iss":"https://id.example.org","aud":"kafka",{{times}}}""",
+            "ES256"
+        );
 
     private static SaslResult Exchange(BearerServer server, string token)
     {
@@ -221,11 +245,17 @@ public sealed class BearerServerTests : IDisposable
         return result;
     }
 
-    private SigningKeys CreateKeys(long refreshMs = 3_600_000) => new(
-        done =>
-        {
-            _fetchCount++;
-            done(_isDown ? null : _document ?? _issuer.Keys, _isDown ? "it is away" : null);
-        },
-        new Loop("keys", _clock, _clock), _clock, refreshMs, retryMs: 10_000, _reports.Add);
+    private SigningKeys CreateKeys(long refreshMs = 3_600_000) =>
+        new(
+            done =>
+            {
+                _fetchCount++;
+                done(_isDown ? null : _document ?? _issuer.Keys, _isDown ? "it is away" : null);
+            },
+            new Loop("keys", _clock, _clock),
+            _clock,
+            refreshMs,
+            retryMs: 10_000,
+            _reports.Add
+        );
 }

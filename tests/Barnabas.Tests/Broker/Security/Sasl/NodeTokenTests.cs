@@ -44,8 +44,10 @@ public sealed class NodeTokenTests
     [Fact]
     public void Token_is_renewed_at_80_percent_of_its_lifetime_or_five_minutes_before_expiry()
     {
-        foreach (var (lifeMs, fromMs, toMs) in ((long, long, long)[])[(HourMs, HourMs * 80 / 100, HourMs * 85 / 100),
-            (10 * 60_000, 5 * 60_000, 5 * 60_000), (60_000, 48_000, 51_000)])
+        foreach (
+            var (lifeMs, fromMs, toMs) in ((long, long, long)[])
+                [(HourMs, HourMs * 80 / 100, HourMs * 85 / 100), (10 * 60_000, 5 * 60_000, 5 * 60_000), (60_000, 48_000, 51_000)]
+        )
         {
             if (_token.User is null)
             {
@@ -90,13 +92,17 @@ public sealed class NodeTokenTests
         Assert.True(HasToken());
         Assert.NotEqual(first, _token.Text);
         Assert.Contains("obtained a new token", _reports[2]);
-        Assert.DoesNotContain(
-            _reports, report => report.Contains("s3cret", StringComparison.Ordinal) || report.Contains(first, StringComparison.Ordinal));
+        Assert.DoesNotContain(_reports, report =>
+            report.Contains("s3cret", StringComparison.Ordinal) || report.Contains(first, StringComparison.Ordinal)
+        );
     }
 
     [Theory]
-    [InlineData("opaque", "did not return a valid token"), InlineData("", "has no principal in its claim sub"), InlineData(
-        "old", "has expired")]
+    [
+        InlineData("opaque", "did not return a valid token"),
+        InlineData("", "has no principal in its claim sub"),
+        InlineData("old", "has expired")
+    ]
     public void Invalid_token_from_the_provider_is_not_used(string flaw, string reason)
     {
         var hasToken = true;
@@ -134,7 +140,13 @@ public sealed class NodeTokenTests
         _host.Pump();
     }
 
-    private string Token(string user, long lifeMs) => UnsignedToken.Create(
-        new Dictionary<string, string> { ["unsecuredLoginStringClaim_sub"] = user, ["unsecuredLoginLifetimeSeconds"] = $"{lifeMs / 1000}" },
-        _host.WallMs);
+    private string Token(string user, long lifeMs) =>
+        UnsignedToken.Create(
+            new Dictionary<string, string>
+            {
+                ["unsecuredLoginStringClaim_sub"] = user,
+                ["unsecuredLoginLifetimeSeconds"] = $"{lifeMs / 1000}",
+            },
+            _host.WallMs
+        );
 }

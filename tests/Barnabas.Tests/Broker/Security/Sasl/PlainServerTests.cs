@@ -5,7 +5,12 @@ namespace Barnabas.Tests.Broker.Security.Sasl;
 
 public sealed class PlainServerTests
 {
-    private static readonly Dictionary<string, string> Passwords = new() { ["alice"] = "s3cret", ["ä,="] = "€", ["empty"] = "" };
+    private static readonly Dictionary<string, string> Passwords = new()
+    {
+        ["alice"] = "s3cret",
+        ["ä,="] = "€",
+        ["empty"] = "",
+    };
 
     [Theory]
     [InlineData("\0alice\0s3cret", "alice"), InlineData("alice\0alice\0s3cret", "alice"), InlineData("\0ä,=\0€", "ä,=")]

@@ -16,7 +16,8 @@ public sealed class SaslAuthenticationTests
 
     private static readonly string[] Settings =
     [
-        "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
+        "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+        "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
         $"listener.name.sasl_plaintext.plain.sasl.jaas.config={Module} required user_alice=\"s3cret\" user_bob=\"other\";",
     ];
 
@@ -35,9 +36,13 @@ public sealed class SaslAuthenticationTests
         using (var guesser = node.Connect())
         {
             var rejected = guesser.Authenticate(SaslClient.Plain("alice", "wrong"));
-            Assert.Equal((ErrorCode.SaslAuthenticationFailed, "Authentication failed: invalid credentials with SASL mechanism PLAIN. "
-                + "Check them and retry."),
-                (rejected.ErrorCode, rejected.ErrorMessage));
+            Assert.Equal(
+                (
+                    ErrorCode.SaslAuthenticationFailed,
+                    "Authentication failed: invalid credentials with SASL mechanism PLAIN. " + "Check them and retry."
+                ),
+                (rejected.ErrorCode, rejected.ErrorMessage)
+            );
             Assert.Null(guesser.Receive());
         }
 
@@ -61,8 +66,10 @@ public sealed class SaslAuthenticationTests
         {
             using var client = node.Connect();
             client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1);
-            var response =
-                client.Call<SaslAuthenticateResponse>(new SaslAuthenticateRequest { AuthBytes = "n,,n=nobody,r=abcdef"u8.ToArray() }, 2);
+            var response = client.Call<SaslAuthenticateResponse>(
+                new SaslAuthenticateRequest { AuthBytes = "n,,n=nobody,r=abcdef"u8.ToArray() },
+                2
+            );
             return Encoding.UTF8.GetString(response.AuthBytes).Split(",s=")[1];
         }
     }
@@ -72,14 +79,25 @@ public sealed class SaslAuthenticationTests
     {
         using var folder = new TempFolder();
         File.WriteAllText(folder.At("jaas"), $"KafkaServer {{ {Module} required user_alice=\"s3cret\"; }};");
-        await using var node =
-            await TestNode.Start(Settings[0], "sasl.enabled.mechanisms=PLAIN", $"barnabas.jaas.file={folder.At("jaas")}");
+        await using var node = await TestNode.Start(
+            Settings[0],
+            "sasl.enabled.mechanisms=PLAIN",
+            $"barnabas.jaas.file={folder.At("jaas")}"
+        );
         File.Delete(folder.At("jaas"));
         using var first = node.Connect();
         first.Authenticate(SaslClient.Plain("alice", "s3cret"));
         var change = new IncrementalAlterConfigsRequest
         {
-            Resources = [new() { ResourceType = 4, ResourceName = "", Configs = [new() { Name = "max.connections", Value = "99" }] }],
+            Resources =
+            [
+                new()
+                {
+                    ResourceType = 4,
+                    ResourceName = "",
+                    Configs = [new() { Name = "max.connections", Value = "99" }],
+                },
+            ],
         };
         Assert.Equal(ErrorCode.None, first.Call<IncrementalAlterConfigsResponse>(change, 1).Responses[0].ErrorCode);
         await TestServer.Until(() => node.Log.Contains("keeping the previous SASL settings", StringComparison.Ordinal));
@@ -113,8 +131,10 @@ public sealed class SaslAuthenticationTests
         await using var node = await TestNode.Start(Settings);
         using var client = node.Connect();
         client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
-        Assert.Equal(ErrorCode.IllegalSaslState,
-            client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode);
+        Assert.Equal(
+            ErrorCode.IllegalSaslState,
+            client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode
+        );
         Assert.Null(client.Receive());
     }
 
@@ -150,8 +170,13 @@ public sealed class SaslAuthenticationTests
     {
         var time = new ManualTime();
         await using var node = TestNode.With(
-            ["data"], [.. Settings, "listener.name.sasl_plaintext.plain.connections.max.reauth.ms=10000",
-                "connection.failed.authentication.delay.ms=0"]);
+            ["data"],
+            [
+                .. Settings,
+                "listener.name.sasl_plaintext.plain.connections.max.reauth.ms=10000",
+                "connection.failed.authentication.delay.ms=0",
+            ]
+        );
         node.Time = time;
         await node.Start();
         using var alice = node.Connect();
@@ -167,8 +192,10 @@ public sealed class SaslAuthenticationTests
         // Reauthentication cannot change the mechanism.
         using var moving = node.Connect();
         moving.Authenticate(SaslClient.Plain("alice", "s3cret"));
-        Assert.Equal(ErrorCode.UnsupportedSaslMechanism,
-            moving.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode);
+        Assert.Equal(
+            ErrorCode.UnsupportedSaslMechanism,
+            moving.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "SCRAM-SHA-256" }, 1).ErrorCode
+        );
         Assert.Null(moving.Receive());
 
         // Reauthentication cannot change the principal.
@@ -187,13 +214,41 @@ public sealed class SaslAuthenticationTests
         await node.Start();
         using var alice = node.Connect();
         alice.Authenticate(SaslClient.Plain("alice", "s3cret"));
-        var creation =
-            new CreateTopicsRequest { TimeoutMs = 30_000, Topics = [new() { Name = "t", NumPartitions = 1, ReplicationFactor = 1 }] };
+        var creation = new CreateTopicsRequest
+        {
+            TimeoutMs = 30_000,
+            Topics =
+            [
+                new()
+                {
+                    Name = "t",
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                },
+            ],
+        };
         Assert.Equal(ErrorCode.None, alice.Call<CreateTopicsResponse>(creation, 7).Topics[0].ErrorCode);
         var fetch = new FetchRequest
         {
-            MaxWaitMs = 8000, MinBytes = 1, MaxBytes = 1000,
-            Topics = [new() { Topic = "t", Partitions = [new() { Partition = 0, CurrentLeaderEpoch = -1, PartitionMaxBytes = 1000 }] }],
+            MaxWaitMs = 8000,
+            MinBytes = 1,
+            MaxBytes = 1000,
+            Topics =
+            [
+                new()
+                {
+                    Topic = "t",
+                    Partitions =
+                    [
+                        new()
+                        {
+                            Partition = 0,
+                            CurrentLeaderEpoch = -1,
+                            PartitionMaxBytes = 1000,
+                        },
+                    ],
+                },
+            ],
         };
         alice.Send([
             .. TestClient.Frame(ApiKey.Fetch, 12, 1, MessageCodec.Encode(fetch, 12)),
@@ -266,7 +321,8 @@ public sealed class SaslAuthenticationTests
                 Thread.Sleep(1);
                 time.Advance(TimeSpan.FromMilliseconds(10));
             },
-            "a response");
+            "a response"
+        );
         Assert.Equal(ErrorCode.SaslAuthenticationFailed, (await response).ErrorCode);
         Assert.True(time.GetUtcNow() - from >= TimeSpan.FromMilliseconds(700));
     }
@@ -281,11 +337,24 @@ public sealed class SaslAuthenticationTests
         using var guesser = node.Connect();
         guesser.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = "PLAIN" }, 1);
         guesser.Send([
-            .. new[] { "wrong", "s3cret" }.SelectMany((password, i) => TestClient.Frame(
-                ApiKey.SaslAuthenticate, 2, i, MessageCodec.Encode(
-                    new SaslAuthenticateRequest { AuthBytes = System.Text.Encoding.UTF8.GetBytes($"\0alice\0{password}") }, 2))),
-            .. TestClient.Frame(ApiKey.Metadata, 12, 3,
-                MessageCodec.Encode(new MetadataRequest { Topics = [new() { Name = "guessed" }], AllowAutoTopicCreation = true }, 12)),
+            .. new[] { "wrong", "s3cret" }.SelectMany(
+                (password, i) =>
+                    TestClient.Frame(
+                        ApiKey.SaslAuthenticate,
+                        2,
+                        i,
+                        MessageCodec.Encode(
+                            new SaslAuthenticateRequest { AuthBytes = System.Text.Encoding.UTF8.GetBytes($"\0alice\0{password}") },
+                            2
+                        )
+                    )
+            ),
+            .. TestClient.Frame(
+                ApiKey.Metadata,
+                12,
+                3,
+                MessageCodec.Encode(new MetadataRequest { Topics = [new() { Name = "guessed" }], AllowAutoTopicCreation = true }, 12)
+            ),
         ]);
         Assert.Equal(0, TestClient.GetCorrelationId(guesser.Receive()));
         Assert.Null(guesser.Receive());
@@ -307,7 +376,8 @@ public sealed class SaslAuthenticationTests
         string? Text(string name) => line.GetProperty(name).GetString();
         Assert.Equal(
             ("login failed", "eve\n{\"outcome\":\"allowed\"}", "127.0.0.1", "PLAIN", "the user does not exist"),
-            (Text("outcome"), Text("principal"), Text("host"), Text("mechanism"), Text("reason")));
+            (Text("outcome"), Text("principal"), Text("host"), Text("mechanism"), Text("reason"))
+        );
     }
 
     [Fact]
@@ -315,11 +385,16 @@ public sealed class SaslAuthenticationTests
     {
         const string Scram = "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"node\" password=\"s3cret\";";
         var node = TestNode.With(
-            ["data"], "process.roles=broker,controller", "node.id=1", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:19093",
+            ["data"],
+            "process.roles=broker,controller",
+            "node.id=1",
+            "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:19093",
             "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
             "controller.quorum.voters=1@127.0.0.1:19093,2@127.0.0.1:19094",
-            "sasl.mechanism.controller.protocol=SCRAM-SHA-512", "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
-            $"listener.name.controller.scram-sha-512.sasl.jaas.config={Scram}");
+            "sasl.mechanism.controller.protocol=SCRAM-SHA-512",
+            "listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512",
+            $"listener.name.controller.scram-sha-512.sasl.jaas.config={Scram}"
+        );
         var startupError = await node.AssertStartupFails();
         Assert.Contains("controllers cannot use to authenticate to each other", startupError);
         Assert.Contains("use PLAIN with SASL_SSL, or SSL with client certificates", startupError);
@@ -331,17 +406,30 @@ public sealed class SaslAuthenticationTests
     public async Task Delegation_token_is_created_used_renewed_and_expired()
     {
         await using var node = await TestNode.Start([
-            .. Settings, "delegation.token.secret.key=k", "delegation.token.max.lifetime.ms=100000",
+            .. Settings,
+            "delegation.token.secret.key=k",
+            "delegation.token.max.lifetime.ms=100000",
             "delegation.token.expiry.time.ms=50000",
         ]);
         using var alice = node.Connect();
         alice.Authenticate(SaslClient.Plain("alice", "s3cret"));
         var created = alice.Call<CreateDelegationTokenResponse>(
-            new CreateDelegationTokenRequest { Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }],
-                MaxLifetimeMs = long.MaxValue }, 3);
-        Assert.Equal((ErrorCode.None, "alice", 100_000, 50_000), (
-            created.ErrorCode, created.PrincipalName, created.MaxTimestampMs - created.IssueTimestampMs,
-            created.ExpiryTimestampMs - created.IssueTimestampMs));
+            new CreateDelegationTokenRequest
+            {
+                Renewers = [new() { PrincipalType = "User", PrincipalName = "bob" }],
+                MaxLifetimeMs = long.MaxValue,
+            },
+            3
+        );
+        Assert.Equal(
+            (ErrorCode.None, "alice", 100_000, 50_000),
+            (
+                created.ErrorCode,
+                created.PrincipalName,
+                created.MaxTimestampMs - created.IssueTimestampMs,
+                created.ExpiryTimestampMs - created.IssueTimestampMs
+            )
+        );
         using (var program = node.Connect())
         {
             var token = SaslClient.Scram(created.TokenId, Convert.ToBase64String(created.Hmac), isToken: true);
@@ -351,34 +439,45 @@ public sealed class SaslAuthenticationTests
             Assert.True(program.IsServed());
 
             // A token that could create tokens would never expire.
-            Assert.Equal(ErrorCode.DelegationTokenRequestNotAllowed,
-                program.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [] }, 3).ErrorCode);
+            Assert.Equal(
+                ErrorCode.DelegationTokenRequestNotAllowed,
+                program.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [] }, 3).ErrorCode
+            );
         }
 
         using (var bob = node.Connect())
         {
             bob.Authenticate(SaslClient.Plain("bob", "other"));
-            var renewed =
-                bob.Call<RenewDelegationTokenResponse>(new RenewDelegationTokenRequest { Hmac = created.Hmac, RenewPeriodMs = 5000 }, 2);
+            var renewed = bob.Call<RenewDelegationTokenResponse>(
+                new RenewDelegationTokenRequest { Hmac = created.Hmac, RenewPeriodMs = 5000 },
+                2
+            );
             Assert.Equal(ErrorCode.None, renewed.ErrorCode);
             Assert.True(renewed.ExpiryTimestampMs < created.ExpiryTimestampMs);
         }
 
         var seen = alice.Call<DescribeDelegationTokenResponse>(new DescribeDelegationTokenRequest { Owners = null }, 3);
         Assert.Equal(created.Hmac, Assert.Single(seen.Tokens).Hmac);
-        Assert.Equal(ErrorCode.None, alice.Call<ExpireDelegationTokenResponse>(
-            new ExpireDelegationTokenRequest { Hmac = created.Hmac, ExpiryTimePeriodMs = -1 }, 2).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            alice
+                .Call<ExpireDelegationTokenResponse>(new ExpireDelegationTokenRequest { Hmac = created.Hmac, ExpiryTimePeriodMs = -1 }, 2)
+                .ErrorCode
+        );
         using var late = node.Connect();
         Assert.Equal(
             ErrorCode.SaslAuthenticationFailed,
-            late.Authenticate(SaslClient.Scram(created.TokenId, Convert.ToBase64String(created.Hmac), isToken: true)).ErrorCode);
+            late.Authenticate(SaslClient.Scram(created.TokenId, Convert.ToBase64String(created.Hmac), isToken: true)).ErrorCode
+        );
     }
 
     [Fact]
     public async Task Tokens_of_other_users_require_permission()
     {
         await using var node = await TestNode.Start([
-            .. Settings, "delegation.token.secret.key=k", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            .. Settings,
+            "delegation.token.secret.key=k",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "super.users=User:alice",
         ]);
         using var alice = node.Connect();
@@ -387,15 +486,24 @@ public sealed class SaslAuthenticationTests
         bob.Authenticate(SaslClient.Plain("bob", "other"));
         var forAlice = new CreateDelegationTokenRequest
         {
-            OwnerPrincipalType = "User", OwnerPrincipalName = "alice", Renewers = [], MaxLifetimeMs = -1,
+            OwnerPrincipalType = "User",
+            OwnerPrincipalName = "alice",
+            Renewers = [],
+            MaxLifetimeMs = -1,
         };
         Assert.Equal(ErrorCode.DelegationTokenAuthorizationFailed, bob.Call<CreateDelegationTokenResponse>(forAlice, 3).ErrorCode);
         Assert.Equal(ErrorCode.None, alice.Call<CreateDelegationTokenResponse>(forAlice, 3).ErrorCode);
-        Assert.Equal(ErrorCode.None,
-            bob.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [], MaxLifetimeMs = -1 }, 3).ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            bob.Call<CreateDelegationTokenResponse>(new CreateDelegationTokenRequest { Renewers = [], MaxLifetimeMs = -1 }, 3).ErrorCode
+        );
         string[] GetVisibleTokens(TestClient client) =>
-            [.. client.Call<DescribeDelegationTokenResponse>(new DescribeDelegationTokenRequest { Owners = null }, 3).Tokens.Select(
-                token => token.PrincipalName).Order()];
+            [
+                .. client
+                    .Call<DescribeDelegationTokenResponse>(new DescribeDelegationTokenRequest { Owners = null }, 3)
+                    .Tokens.Select(token => token.PrincipalName)
+                    .Order(),
+            ];
         Assert.Equal(["bob"], GetVisibleTokens(bob));
         Assert.Equal(["alice", "bob"], GetVisibleTokens(alice));
     }
@@ -408,10 +516,25 @@ public sealed class SaslAuthenticationTests
         using var alice = node.Connect();
         alice.Authenticate(SaslClient.Plain("alice", "s3cret"));
         var response = alice.Call<DescribeConfigsResponse>(
-            new DescribeConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = null }],
-                IncludeSynonyms = true, IncludeDocumentation = true }, 4);
-        Assert.Contains(response.Results[0].Configs,
-            config => config.Name == "listener.name.sasl_plaintext.plain.sasl.jaas.config" && config.IsSensitive);
+            new DescribeConfigsRequest
+            {
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 4,
+                        ResourceName = "1",
+                        ConfigurationKeys = null,
+                    },
+                ],
+                IncludeSynonyms = true,
+                IncludeDocumentation = true,
+            },
+            4
+        );
+        Assert.Contains(response.Results[0].Configs, config =>
+            config.Name == "listener.name.sasl_plaintext.plain.sasl.jaas.config" && config.IsSensitive
+        );
         Assert.DoesNotContain("s3cret", System.Text.Encoding.UTF8.GetString(MessageCodec.Encode(response, 4)));
     }
 
@@ -424,9 +547,18 @@ public sealed class SaslAuthenticationTests
         var described = alice.Call<DescribeConfigsResponse>(
             new DescribeConfigsRequest
             {
-                Resources = [new() { ResourceType = 4, ResourceName = "1", ConfigurationKeys = ["sasl.server.max.receive.size"] }],
+                Resources =
+                [
+                    new()
+                    {
+                        ResourceType = 4,
+                        ResourceName = "1",
+                        ConfigurationKeys = ["sasl.server.max.receive.size"],
+                    },
+                ],
             },
-            4);
+            4
+        );
         Assert.Equal("65536", Assert.Single(described.Results[0].Configs).Value);
         using var large = node.Connect();
         large.Send([0, 1, 0, 1]);
@@ -449,9 +581,24 @@ public sealed class SaslAuthenticationTests
         Assert.DoesNotContain("n3w", node.Log);
         Assert.Contains($"{Key} was set dynamically, so it is readable in the metadata log", node.Log);
 
-        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Change(string value) => alice.Call<IncrementalAlterConfigsResponse>(
-            new IncrementalAlterConfigsRequest { Resources = [new() { ResourceType = 4, ResourceName = "1",
-                Configs = [new() { Name = Key, Value = value }] }] }, 1).Responses[0];
+        IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Change(string value) =>
+            alice
+                .Call<IncrementalAlterConfigsResponse>(
+                    new IncrementalAlterConfigsRequest
+                    {
+                        Resources =
+                        [
+                            new()
+                            {
+                                ResourceType = 4,
+                                ResourceName = "1",
+                                Configs = [new() { Name = Key, Value = value }],
+                            },
+                        ],
+                    },
+                    1
+                )
+                .Responses[0];
 
         ErrorCode Authenticate(string password)
         {
@@ -473,13 +620,20 @@ public sealed class SaslAuthenticationTests
         var response = alice.Call<AlterUserScramCredentialsResponse>(
             new AlterUserScramCredentialsRequest
             {
-                Upsertions = [new()
-                {
-                    Name = name, Mechanism = hash.Type, Iterations = 4096, Salt = salt,
-                    SaltedPassword = hash.SaltPassword(password, salt, 4096),
-                }],
+                Upsertions =
+                [
+                    new()
+                    {
+                        Name = name,
+                        Mechanism = hash.Type,
+                        Iterations = 4096,
+                        Salt = salt,
+                        SaltedPassword = hash.SaltPassword(password, salt, 4096),
+                    },
+                ],
             },
-            0);
+            0
+        );
         Assert.Equal(ErrorCode.None, Assert.Single(response.Results).ErrorCode);
     }
 }

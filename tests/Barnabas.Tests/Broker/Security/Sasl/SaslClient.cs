@@ -19,7 +19,9 @@ internal static class SaslClient
     public static SaslAuthenticateResponse Authenticate(this TestClient client, ISaslMechanism mechanism, short version = 2)
     {
         Assert.Equal(
-            ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode);
+            ErrorCode.None,
+            client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 1).ErrorCode
+        );
         var (conversation, response) = (mechanism.Begin(), new SaslAuthenticateResponse());
         while (response.ErrorCode == ErrorCode.None && conversation.Next(response.AuthBytes) is { } token)
         {
@@ -36,7 +38,9 @@ internal static class SaslClient
     public static bool AuthenticateWithRawTokens(this TestClient client, ISaslMechanism mechanism)
     {
         Assert.Equal(
-            ErrorCode.None, client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode);
+            ErrorCode.None,
+            client.Call<SaslHandshakeResponse>(new SaslHandshakeRequest { Mechanism = mechanism.Name }, 0).ErrorCode
+        );
         var conversation = mechanism.Begin();
         byte[]? response = [];
         while (response is not null && conversation.Next(response) is { } token)

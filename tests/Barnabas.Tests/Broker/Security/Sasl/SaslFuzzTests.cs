@@ -12,8 +12,12 @@ public sealed class SaslFuzzTests
 {
     private static readonly string[] Seeds =
     [
-        "n,,n=alice,r=mine", "n,,n=t1,r=mine,tokenauth=true", "c=biws,r=minetheirs,p=AAAA", "\0alice\0s3cret",
-        "n,a=alice,\u0001auth=Bearer eyJhbGciOiJub25lIn0.eyJzdWIiOiJhIiwiZXhwIjoxZTEyfQ.\u0001\u0001", "",
+        "n,,n=alice,r=mine",
+        "n,,n=t1,r=mine,tokenauth=true",
+        "c=biws,r=minetheirs,p=AAAA",
+        "\0alice\0s3cret",
+        "n,a=alice,\u0001auth=Bearer eyJhbGciOiJub25lIn0.eyJzdWIiOiJhIiwiZXhwIjoxZTEyfQ.\u0001\u0001",
+        "",
     ];
 
     [Fact]
@@ -56,7 +60,11 @@ public sealed class SaslFuzzTests
         var keys = LoadKeys(issuer.Keys);
         var fuzzer = new InputFuzzer();
         string[] headers =
-            [$$"""{"alg":"ES256","kid":"ec-{{issuer.KeyId}}"}""", """{"alg":"ES256"}""", """{"alg":"none","crit":["exp"]}"""];
+        [
+            $$"""{"alg":"ES256","kid":"ec-{{issuer.KeyId}}"}""",
+            """{"alg":"ES256"}""",
+            """{"alg":"none","crit":["exp"]}""",
+        ];
         var (now, accepted) = (TestUsers.NowMs / 1000, 0);
         string[] claims =
         [
@@ -66,8 +74,10 @@ public sealed class SaslFuzzTests
         for (var round = 0; round < InputFuzzer.Rounds(3_000); round++)
         {
             var token = issuer.Sign(round % 3 == 0 ? fuzzer.Mutate(headers, Marks) : headers[0], fuzzer.Mutate(claims, Marks), "ES256");
-            var result =
-                new BearerServer(new BearerRules(), keys).Evaluate(new BearerMechanism(() => token).Begin().Next([])!, TestUsers.NowMs);
+            var result = new BearerServer(new BearerRules(), keys).Evaluate(
+                new BearerMechanism(() => token).Begin().Next([])!,
+                TestUsers.NowMs
+            );
             accepted += result is SaslResult.Accepted ? 1 : 0;
             Assert.True(result is not SaslResult.Accepted { Principal.Name: "" }, token);
         }
@@ -81,16 +91,20 @@ public sealed class SaslFuzzTests
     {
         using var issuer = new TokenIssuer();
         var fuzzer = new InputFuzzer();
-        var messages = ((string[])["ES256", "PS512"]).Select(
-            algorithm => new BearerMechanism(() => issuer.Token(algorithm)).Begin().Next([])!).ToList();
+        var messages = ((string[])["ES256", "PS512"])
+            .Select(algorithm => new BearerMechanism(() => issuer.Token(algorithm)).Begin().Next([])!)
+            .ToList();
         var results = new HashSet<bool>();
         string[] documents = [Encoding.UTF8.GetString(issuer.Keys)];
         for (var round = 0; round < InputFuzzer.Rounds(3_000); round++)
         {
             var document = Encoding.UTF8.GetBytes(fuzzer.Mutate(documents, "\"{}[]:,A-_"));
             var keys = LoadKeys(document);
-            results.UnionWith(messages.Select(
-                message => new BearerServer(new BearerRules(), keys).Evaluate(message, TestUsers.NowMs) is SaslResult.Accepted));
+            results.UnionWith(
+                messages.Select(message =>
+                    new BearerServer(new BearerRules(), keys).Evaluate(message, TestUsers.NowMs) is SaslResult.Accepted
+                )
+            );
         }
 
         Assert.Equal(2, results.Count);

@@ -17,7 +17,9 @@ public sealed class ScramServerTests
     {
         var users = new TestUsers(("alice", "s3cret"), ("a,b=c", "pä€ssword"));
         Assert.Equal(
-            new Principal("User", "alice"), AssertAccepted(users.Exchange(Server(users, kind), Client(kind, "alice", "s3cret"))).Principal);
+            new Principal("User", "alice"),
+            AssertAccepted(users.Exchange(Server(users, kind), Client(kind, "alice", "s3cret"))).Principal
+        );
         Assert.Equal("a,b=c", AssertAccepted(users.Exchange(Server(users, kind), Client(kind, "a,b=c", "pä€ssword"))).Principal.Name);
         Assert.Equal("the password is wrong", AssertRejected(users.Exchange(Server(users, kind), Client(kind, "alice", "S3cret"))).Reason);
         Assert.Equal("the user does not exist", AssertRejected(users.Exchange(Server(users, kind), Client(kind, "bob", "s3cret"))).Reason);
@@ -39,7 +41,8 @@ public sealed class ScramServerTests
         foreach (var name in new[] { "alice", "bob" })
         {
             Assert.Null(
-                AssertRejected(users.Exchange(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", name, "guess"))).ClientMessage);
+                AssertRejected(users.Exchange(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", name, "guess"))).ClientMessage
+            );
         }
     }
 
@@ -53,7 +56,8 @@ public sealed class ScramServerTests
         var seen = Enumerable.Range(0, 40).Select(i => users.Users.Find(ScramHash.Sha256, $"nobody{i}")).ToList();
         Assert.Equal([(4096, 64), (8192, 26)], seen.Select(secret => (secret.Iterations, secret.Salt.Length)).Distinct().Order());
         Assert.All(seen, secret =>
-            Assert.True(secret.Salt.Length == 26 ? secret.Salt[0] == '1' : !secret.Salt.Take(32).SequenceEqual(secret.Salt.Skip(32))));
+            Assert.True(secret.Salt.Length == 26 ? secret.Salt[0] == '1' : !secret.Salt.Take(32).SequenceEqual(secret.Salt.Skip(32)))
+        );
         Set(users, "admin", ScramHash.Sha512, BootstrapUser.NewSalt(), 6000);
         Assert.Equal(6000, users.Users.Find(ScramHash.Sha512, "alice").Iterations);
     }
@@ -74,7 +78,8 @@ public sealed class ScramServerTests
         Set(users, "alice", hash, new byte[16], 8192);
         var unknown = users.Users.FindToken(hash, "t1", 0)!;
         AssertAccepted(
-            users.Exchange(Server(users, hash.Name), Client(hash.Name, "t1", users.AddToken("t1", "alice", long.MaxValue), isToken: true)));
+            users.Exchange(Server(users, hash.Name), Client(hash.Name, "t1", users.AddToken("t1", "alice", long.MaxValue), isToken: true))
+        );
         var known = users.Users.FindToken(hash, "t1", 0)!;
         Assert.Equal(known.Salt, unknown.Salt);
         Assert.Equal(known.Iterations, unknown.Iterations);
@@ -92,8 +97,10 @@ public sealed class ScramServerTests
         var salted = hash.SaltPassword("s3cret", Convert.FromBase64String(ScramText.Field(challenge, "s")!), 4096);
         var last = $"c=biws,r=mine{ScramText.Field(challenge, "r")}";
         var proof = ScramHash.Xor(hash.ClientKey(salted), hash.Sign(hash.StoredKey(hash.ClientKey(salted)), $"{first},{challenge},{last}"));
-        Assert.Equal("alice",
-            AssertAccepted(server.Evaluate(Encoding.UTF8.GetBytes($"{last},p={Convert.ToBase64String(proof)}"), 0)).Principal.Name);
+        Assert.Equal(
+            "alice",
+            AssertAccepted(server.Evaluate(Encoding.UTF8.GetBytes($"{last},p={Convert.ToBase64String(proof)}"), 0)).Principal.Name
+        );
     }
 
     /// <summary>CVE-2024-56128: the nonce was not verified. CVE-2017-12610: a user could impersonate another.</summary>
@@ -110,11 +117,11 @@ public sealed class ScramServerTests
     {
         var users = new TestUsers(("alice", "s3cret"), ("admin", "other"));
         var isFirst = part.StartsWith('n');
-        var result = users.Exchange(
-            Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "alice", "s3cret"),
-            message => message.StartsWith("n,", StringComparison.Ordinal) == isFirst
+        var result = users.Exchange(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "alice", "s3cret"), message =>
+            message.StartsWith("n,", StringComparison.Ordinal) == isFirst
                 ? message.Replace(part, changed, StringComparison.Ordinal)
-                : message);
+                : message
+        );
         Assert.Contains(reason, AssertRejected(result).Reason);
     }
 
@@ -124,15 +131,19 @@ public sealed class ScramServerTests
         var users = new TestUsers(("alice", "s3cret"));
         var (good, old) = (users.AddToken("t1", "alice", TestUsers.NowMs + 5000), users.AddToken("t2", "alice", TestUsers.NowMs - 1));
         var accepted = AssertAccepted(users.Exchange(Server(users, "SCRAM-SHA-512"), Client("SCRAM-SHA-512", "t1", good, isToken: true)));
-        Assert.Equal((new Principal("User", "alice"), true, TestUsers.NowMs + 5000),
-            (accepted.Principal, accepted.IsDelegationToken, accepted.ExpiresAtMs));
+        Assert.Equal(
+            (new Principal("User", "alice"), true, TestUsers.NowMs + 5000),
+            (accepted.Principal, accepted.IsDelegationToken, accepted.ExpiresAtMs)
+        );
         Assert.Equal("the token has expired", Reason("t2", old));
         Assert.Equal("the token does not exist", Reason("t3", good));
         Assert.Equal("the password is wrong", Reason("t1", old));
 
         // Token IDs and user names are separate namespaces.
-        Assert.Equal("the user does not exist",
-            AssertRejected(users.Exchange(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "t1", good))).Reason);
+        Assert.Equal(
+            "the user does not exist",
+            AssertRejected(users.Exchange(Server(users, "SCRAM-SHA-256"), Client("SCRAM-SHA-256", "t1", good))).Reason
+        );
         Assert.Equal("the token does not exist", Reason("alice", "s3cret"));
 
         string Reason(string id, string key) =>
@@ -149,13 +160,15 @@ public sealed class ScramServerTests
         new(ScramHash.Find(kind)!, name, password, () => "mine", isToken);
 
     private static void Set(TestUsers users, string name, ScramHash hash, byte[] salt, int iterations) =>
-        users.Image =
-            users.Image.With((UserScramCredentialRecord)BootstrapUser.CreateRecord(hash, name, "s3cret", salt, iterations).Message);
+        users.Image = users.Image.With(
+            (UserScramCredentialRecord)BootstrapUser.CreateRecord(hash, name, "s3cret", salt, iterations).Message
+        );
 
     private static Dictionary<string, string> GetChallenge(TestUsers users, string name)
     {
         var more = Assert.IsType<SaslResult.Challenge>(
-            Server(users, "SCRAM-SHA-256").Evaluate(Encoding.UTF8.GetBytes($"n,,n={name},r=mine"), 0));
+            Server(users, "SCRAM-SHA-256").Evaluate(Encoding.UTF8.GetBytes($"n,,n={name},r=mine"), 0)
+        );
         return Encoding.UTF8.GetString(more.Message).Split(',').ToDictionary(field => field[..1], field => field[2..]);
     }
 }

@@ -41,11 +41,18 @@ internal sealed class TestUsers
     /// <summary>Adds a token with the given expiry time, and returns its HMAC in base64.</summary>
     public string AddToken(string id, string owner, long endMs)
     {
-        Image = Image.With(new DelegationTokenRecord
-        {
-            TokenId = id, Owner = $"User:{owner}", Requester = $"User:{owner}", Renewers = [], IssueTimestamp = 1, MaxTimestamp = endMs,
-            ExpirationTimestamp = endMs,
-        });
+        Image = Image.With(
+            new DelegationTokenRecord
+            {
+                TokenId = id,
+                Owner = $"User:{owner}",
+                Requester = $"User:{owner}",
+                Renewers = [],
+                IssueTimestamp = 1,
+                MaxTimestamp = endMs,
+                ExpirationTimestamp = endMs,
+            }
+        );
         return Convert.ToBase64String(Keys.ComputeHmac(id));
     }
 

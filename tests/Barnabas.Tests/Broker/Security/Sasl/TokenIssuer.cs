@@ -21,31 +21,72 @@ internal sealed class TokenIssuer : IDisposable
         get
         {
             var (rsa, curve) = (_rsa.ExportParameters(false), _curve.ExportParameters(false));
-            return JsonSerializer.SerializeToUtf8Bytes(new
-            {
-                keys = new object[]
+            return JsonSerializer.SerializeToUtf8Bytes(
+                new
                 {
-                    new { kty = "oct", kid = "no", k = "AAAA" },
-                    new { kty = "RSA", kid = 7, n = "?" },
-                    new { kty = "RSA", use = "enc", kid = "enc", n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!) },
-                    new { kty = "RSA", use = "sig", kid = KeyId, n = Encode(rsa.Modulus!), e = Encode(rsa.Exponent!),
-                        x5c = (string[])[Certificate()] },
-                    new { kty = "EC", crv = "P-256", kid = "ec-" + KeyId, x = Encode(curve.Q.X!), y = Encode(curve.Q.Y!) },
-                },
-            });
+                    keys = new object[]
+                    {
+                        new
+                        {
+                            kty = "oct",
+                            kid = "no",
+                            k = "AAAA",
+                        },
+                        new
+                        {
+                            kty = "RSA",
+                            kid = 7,
+                            n = "?",
+                        },
+                        new
+                        {
+                            kty = "RSA",
+                            use = "enc",
+                            kid = "enc",
+                            n = Encode(rsa.Modulus!),
+                            e = Encode(rsa.Exponent!),
+                        },
+                        new
+                        {
+                            kty = "RSA",
+                            use = "sig",
+                            kid = KeyId,
+                            n = Encode(rsa.Modulus!),
+                            e = Encode(rsa.Exponent!),
+                            x5c = (string[])[Certificate()],
+                        },
+                        new
+                        {
+                            kty = "EC",
+                            crv = "P-256",
+                            kid = "ec-" + KeyId,
+                            x = Encode(curve.Q.X!),
+                            y = Encode(curve.Q.Y!),
+                        },
+                    },
+                }
+            );
         }
     }
 
     /// <summary>Creates a token with the given claims. The expiry is in seconds from the tests' fixed time.</summary>
-    public string Token(string algorithm = "RS256", long expiresInSeconds = 600, string user = "alice",
-        string issuer = "https://id.example.org", string audience = "kafka",
-        string? keyId = null, string extraHeader = "")
+    public string Token(
+        string algorithm = "RS256",
+        long expiresInSeconds = 600,
+        string user = "alice",
+        string issuer = "https://id.example.org",
+        string audience = "kafka",
+        string? keyId = null,
+        string extraHeader = ""
+    )
     {
         var nowS = TestUsers.NowMs / 1000;
         keyId ??= algorithm[0] == 'E' ? "ec-" + KeyId : KeyId;
         return Sign(
             $$"""{"alg":"{{algorithm}}","kid":"{{keyId}}"{{(extraHeader.StartsWith("\"crit", StringComparison.Ordinal) ? "," + extraHeader : "")}}}""",
-            $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + expiresInSeconds}}}""", algorithm);
+            $$"""{"sub":"{{user}}","iss":"{{issuer}}","aud":["other","{{audience}}"],"scope":"read write","iat":{{nowS - 5}},"exp":{{nowS + expiresInSeconds}}}""",
+            algorithm
+        );
     }
 
     /// <summary>Signs a header and claims without validating them.</summary>
@@ -77,7 +118,11 @@ internal sealed class TokenIssuer : IDisposable
     {
         var now = DateTimeOffset.UtcNow;
         using var certificate = new CertificateRequest(
-            "CN=issuer", _rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1).CreateSelfSigned(now, now.AddDays(1));
+            "CN=issuer",
+            _rsa,
+            HashAlgorithmName.SHA256,
+            RSASignaturePadding.Pkcs1
+        ).CreateSelfSigned(now, now.AddDays(1));
         return Convert.ToBase64String(certificate.RawData);
     }
 

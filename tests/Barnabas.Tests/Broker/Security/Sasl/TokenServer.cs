@@ -14,7 +14,9 @@ namespace Barnabas.Tests.Broker.Security.Sasl;
 /// </summary>
 internal sealed class TokenServer : IDisposable
 {
-    public const string Secret = "s3cret+/&", Issuer = "https://id.example.org", Audience = "kafka";
+    public const string Secret = "s3cret+/&",
+        Issuer = "https://id.example.org",
+        Audience = "kafka";
 
     /// <summary>The client assertion that the server accepts instead of the secret.</summary>
     public const string Assertion = "eyJhbGciOiJub25lIn0.eyJzdWIiOiJub2RlIiwiZXhwIjo0MTAyNDQ0ODAwfQ.c2lnbmF0dXJl";
@@ -55,19 +57,22 @@ internal sealed class TokenServer : IDisposable
 
     /// <summary>The settings of a node that validates this server's tokens.</summary>
     public string[] ValidationSettings =>
-    [
-        "sasl.enabled.mechanisms=OAUTHBEARER", $"sasl.oauthbearer.jwks.endpoint.url={JwksUrl}",
-        $"sasl.oauthbearer.expected.issuer={Issuer}",
-        $"sasl.oauthbearer.expected.audience={Audience}",
-    ];
+        [
+            "sasl.enabled.mechanisms=OAUTHBEARER",
+            $"sasl.oauthbearer.jwks.endpoint.url={JwksUrl}",
+            $"sasl.oauthbearer.expected.issuer={Issuer}",
+            $"sasl.oauthbearer.expected.audience={Audience}",
+        ];
 
     /// <summary>Returns the settings of a node that authenticates with this server's tokens.</summary>
     public string[] GetClientSettings(string client) =>
-    [
-        "sasl.mechanism.inter.broker.protocol=OAUTHBEARER", "sasl.mechanism.controller.protocol=OAUTHBEARER",
-        $"sasl.oauthbearer.token.endpoint.url={TokenUrl}",
-        $"sasl.oauthbearer.client.credentials.client.id={client}", $"sasl.oauthbearer.client.credentials.client.secret={Secret}",
-    ];
+        [
+            "sasl.mechanism.inter.broker.protocol=OAUTHBEARER",
+            "sasl.mechanism.controller.protocol=OAUTHBEARER",
+            $"sasl.oauthbearer.token.endpoint.url={TokenUrl}",
+            $"sasl.oauthbearer.client.credentials.client.id={client}",
+            $"sasl.oauthbearer.client.credentials.client.secret={Secret}",
+        ];
 
     public void Dispose()
     {
@@ -94,16 +99,15 @@ internal sealed class TokenServer : IDisposable
         using var reader = new StreamReader(request.Body);
         var form = await reader.ReadToEndAsync();
         string? header = request.Headers.Authorization;
-        var credentials = header is not null
-            ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..]))
-            : ":";
+        var credentials = header is not null ? Encoding.UTF8.GetString(Convert.FromBase64String(header["Basic ".Length..])) : ":";
         lock (_requests)
         {
             _requests.Add($"{request.Method} {request.ContentType} {credentials} {form}");
         }
 
         var (colon, fields) = (credentials.IndexOf(':'), HttpUtility.ParseQueryString(form));
-        var (client, isKnown) = header is null ? (fields["client_id"], fields["client_assertion"] == Assertion)
+        var (client, isKnown) = header is null
+            ? (fields["client_id"], fields["client_assertion"] == Assertion)
             : (credentials[..colon], credentials[(colon + 1)..] == Secret);
         if (!isKnown)
         {
@@ -114,7 +118,8 @@ internal sealed class TokenServer : IDisposable
         var token = _issuer.Sign(
             $$"""{"alg":"RS256","kid":"{{_issuer.KeyId}}"}""",
             $$"""{"sub":"{{client}}","iss":"{{Issuer}}","aud":"{{Audience}}","scope":"nodes","iat":{{nowS}},"exp":{{nowS + 3600}}}""",
-            "RS256");
+            "RS256"
+        );
         return (200, Encoding.UTF8.GetBytes($$"""{"token_type":"Bearer","expires_in":3600,"access_token":"{{token}}"}"""));
     }
 }

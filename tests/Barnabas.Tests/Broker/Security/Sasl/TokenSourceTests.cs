@@ -17,7 +17,10 @@ public sealed class TokenSourceTests : IDisposable
     {
         var config = new NodeTokenConfig
         {
-            Endpoint = new Uri(_provider.TokenUrl), ClientId = "node", ClientSecret = TokenServer.Secret, Scope = "a b",
+            Endpoint = new Uri(_provider.TokenUrl),
+            ClientId = "node",
+            ClientSecret = TokenServer.Secret,
+            Scope = "a b",
         };
         var (text, problem) = await Fetch(config);
         Assert.Null(problem);
@@ -25,9 +28,13 @@ public sealed class TokenSourceTests : IDisposable
         Assert.Equal("node", token.GetString("sub"));
         Assert.EndsWith("grant_type=client_credentials&scope=a+b", Assert.Single(_provider.Requests));
         Assert.Equal(
-            (null, $"{_provider.TokenUrl} returned HTTP 401: invalid_client"), await Fetch(config with { ClientSecret = "wrong" }));
-        Assert.Equal((null, $"the response of {_provider.JwksUrl} contains no token"),
-            await Fetch(config with { Endpoint = new Uri(_provider.JwksUrl) }));
+            (null, $"{_provider.TokenUrl} returned HTTP 401: invalid_client"),
+            await Fetch(config with { ClientSecret = "wrong" })
+        );
+        Assert.Equal(
+            (null, $"the response of {_provider.JwksUrl} contains no token"),
+            await Fetch(config with { Endpoint = new Uri(_provider.JwksUrl) })
+        );
     }
 
     /// <summary>Kubernetes rewrites token files, and editors add a trailing newline.</summary>

@@ -7,7 +7,8 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 /// </summary>
 public sealed class CaUsageTests
 {
-    private static readonly TrustedAuthority Old = new("CN=old", "2026-12-31"), New = new("CN=new", "2036-12-31");
+    private static readonly TrustedAuthority Old = new("CN=old", "2026-12-31"),
+        New = new("CN=new", "2036-12-31");
 
     [Fact]
     public void Most_recently_used_subjects_are_retained()

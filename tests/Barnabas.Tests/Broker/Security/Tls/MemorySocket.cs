@@ -46,7 +46,5 @@ internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[]
 
     public int SendFile(IByteSource file, long position, int length) => throw new NotSupportedException();
 
-    public void Close()
-    {
-    }
+    public void Close() { }
 }

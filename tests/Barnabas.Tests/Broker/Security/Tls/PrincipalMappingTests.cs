@@ -15,9 +15,11 @@ public sealed class PrincipalMappingTests
     public void Rules_map_subjects_as_Kafka_does()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/kafka-rules.tsv"))
-            .Select(line => line.Split('\t')).ToList();
+            .Select(line => line.Split('\t'))
+            .ToList();
         var wrong = rows.Where(row => MapSubject(row[0], row[1]) != row[2])
-            .Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {MapSubject(row[0], row[1])}").ToList();
+            .Select(row => $"{row[0]} of {row[1]}: Kafka {row[2]}, ours {MapSubject(row[0], row[1])}")
+            .ToList();
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
         Assert.True(rows.Count > 20);
     }

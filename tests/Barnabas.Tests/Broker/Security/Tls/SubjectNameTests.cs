@@ -15,20 +15,27 @@ public sealed class SubjectNameTests
     public void Subjects_are_formatted_as_Java_formats_them()
     {
         var rows = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv"))
-            .Select(line => line.Split('\t')).ToList();
+            .Select(line => line.Split('\t'))
+            .ToList();
         var wrong = rows.Select(row =>
-            (Java: Encoding.UTF8.GetString(Convert.FromBase64String(row[1])), Ours: SubjectName.Format(Convert.FromHexString(row[0]))))
-            .Where(pair => pair.Java != pair.Ours).ToList();
-        Assert.True(wrong.Count == 0,
-            $"{wrong.Count} of {rows.Count}:\n{string.Join('\n', wrong.Select(pair => $"Java '{pair.Java}' ours '{pair.Ours}'"))}");
+                (Java: Encoding.UTF8.GetString(Convert.FromBase64String(row[1])), Ours: SubjectName.Format(Convert.FromHexString(row[0])))
+            )
+            .Where(pair => pair.Java != pair.Ours)
+            .ToList();
+        Assert.True(
+            wrong.Count == 0,
+            $"{wrong.Count} of {rows.Count}:\n{string.Join('\n', wrong.Select(pair => $"Java '{pair.Java}' ours '{pair.Ours}'"))}"
+        );
         Assert.True(rows.Count > 200);
     }
+
     [Fact]
     public void Malformed_subject_throws_only_AsnContentException()
     {
         var fuzzer = new InputFuzzer();
         var names = File.ReadAllLines(Checkout.At("tests/Barnabas.Tests/Broker/Security/Tls/java-subjects.tsv"))
-            .Select(line => Convert.FromHexString(line.Split('\t')[0])).ToList();
+            .Select(line => Convert.FromHexString(line.Split('\t')[0]))
+            .ToList();
         var read = 0;
         for (var round = 0; round < InputFuzzer.Rounds(50_000); round++)
         {

@@ -13,8 +13,12 @@ internal sealed class TlsClient : IDisposable
 {
     private readonly SslStream _stream;
 
-    public TlsClient(IPEndPoint endPoint, X509Certificate2? certificate = null, Func<Stream, Stream>? through = null,
-        Action<SslClientAuthenticationOptions>? configure = null)
+    public TlsClient(
+        IPEndPoint endPoint,
+        X509Certificate2? certificate = null,
+        Func<Stream, Stream>? through = null,
+        Action<SslClientAuthenticationOptions>? configure = null
+    )
     {
         Socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true, ReceiveTimeout = 30_000 };
         Socket.Connect(endPoint);

@@ -14,7 +14,10 @@ internal sealed class TlsFiles : IDisposable
     private readonly MemoryStream _log = new();
 
     public TlsFiles(
-        TestCertificateAuthority authority, TestCertificateOptions? options = null, params (string Key, string Value)[] settings)
+        TestCertificateAuthority authority,
+        TestCertificateOptions? options = null,
+        params (string Key, string Value)[] settings
+    )
     {
         File.WriteAllText(KeyStore, authority.IssueKeystore(options));
         File.WriteAllText(TrustStore, authority.Pem);

@@ -22,11 +22,16 @@ public sealed class TlsHandshakeFuzzTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
         var keystore = CertificateStore.Read(
-            Encoding.UTF8.GetBytes(authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=alice" })), null);
+            Encoding.UTF8.GetBytes(authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=alice" })),
+            null
+        );
         var trusted = CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null);
         using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), keystore, trusted);
         var outcomes = new Dictionary<(TlsStep Client, TlsStep Server), int>();
-        List<byte[]> seen = [[0x16, 3, 1]];
+        List<byte[]> seen =
+        [
+            [0x16, 3, 1],
+        ];
         for (var round = 0; round < InputFuzzer.Rounds(400); round++)
         {
             // Each side sends two or three flights.
@@ -42,9 +47,13 @@ public sealed class TlsHandshakeFuzzTests
             }
 
             Assert.True(
-                round > 0 || (clientStep, serverStep) == (TlsStep.Done, TlsStep.Done), $"{client.FailureReason} {server.FailureReason}");
-            Assert.True(serverStep != TlsStep.Done
-                || files.Listener.GetPrincipal(SubjectName.FromCertificate(server.PeerCertificate()!)).Name == "CN=alice");
+                round > 0 || (clientStep, serverStep) == (TlsStep.Done, TlsStep.Done),
+                $"{client.FailureReason} {server.FailureReason}"
+            );
+            Assert.True(
+                serverStep != TlsStep.Done
+                    || files.Listener.GetPrincipal(SubjectName.FromCertificate(server.PeerCertificate()!)).Name == "CN=alice"
+            );
             Assert.True(clientStep != TlsStep.Done || SubjectName.FromCertificate(client.PeerCertificate()!) == "CN=node");
             outcomes[(clientStep, serverStep)] = outcomes.GetValueOrDefault((clientStep, serverStep)) + 1;
             client.Close(sendCloseNotify: false);
@@ -58,7 +67,8 @@ public sealed class TlsHandshakeFuzzTests
         }
 
         // At least one side detects many of the mutations.
-        var failed = outcomes.Where(outcome => outcome.Key.Client == TlsStep.Failed || outcome.Key.Server == TlsStep.Failed)
+        var failed = outcomes
+            .Where(outcome => outcome.Key.Client == TlsStep.Failed || outcome.Key.Server == TlsStep.Failed)
             .Sum(outcome => outcome.Value);
         Assert.True(failed > InputFuzzer.Rounds(400) / 4, string.Join(", ", outcomes));
     }

@@ -19,7 +19,8 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 /// <summary>Tests TLS authentication, the resulting principals, and the cost of incomplete handshakes.</summary>
 public sealed class TlsHandshakeTests
 {
-    private const string ForServers = "1.3.6.1.5.5.7.3.1", ForClients = "1.3.6.1.5.5.7.3.2";
+    private const string ForServers = "1.3.6.1.5.5.7.3.1",
+        ForClients = "1.3.6.1.5.5.7.3.2";
 
     public static TheoryData<TransportKind> Kinds => Transports.Kinds;
 
@@ -33,8 +34,10 @@ public sealed class TlsHandshakeTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", clientAuth));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        using var alice = new TlsClient(server.Listener.EndPoint,
-            authority.Issue(new TestCertificateOptions { Subject = "CN=alice, O=Example", Usages = [ForClients] }));
+        using var alice = new TlsClient(
+            server.Listener.EndPoint,
+            authority.Issue(new TestCertificateOptions { Subject = "CN=alice, O=Example", Usages = [ForClients] })
+        );
         Assert.Equal(with, GetPrincipal(alice));
         if (without is not null)
         {
@@ -112,8 +115,14 @@ public sealed class TlsHandshakeTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.principal.mapping.rules", rules));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        Assert.ThrowsAny<IOException>(() => GetPrincipal(new TlsClient(
-            server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = $"CN={new string('a', 60)}!" }))));
+        Assert.ThrowsAny<IOException>(() =>
+            GetPrincipal(
+                new TlsClient(
+                    server.Listener.EndPoint,
+                    authority.Issue(new TestCertificateOptions { Subject = $"CN={new string('a', 60)}!" })
+                )
+            )
+        );
         await WaitForWarning(server, cause);
         using var alice = new TlsClient(server.Listener.EndPoint, authority.Issue(new TestCertificateOptions { Subject = "CN=a" }));
         Assert.Equal("User:a", GetPrincipal(alice));
@@ -126,10 +135,14 @@ public sealed class TlsHandshakeTests
         var (old, next) = (new TestCertificateAuthority("old"), new TestCertificateAuthority("next"));
         using var files = new TlsFiles(old, null, ("ssl.client.auth", "required"));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
-        foreach (var (trusted, isOldAccepted, isNextAccepted) in new[]
-        {
-            (old.Pem, true, false), (old.Pem + next.Pem, true, true), (next.Pem, false, true),
-        })
+        foreach (
+            var (trusted, isOldAccepted, isNextAccepted) in new[]
+            {
+                (old.Pem, true, false),
+                (old.Pem + next.Pem, true, true),
+                (next.Pem, false, true),
+            }
+        )
         {
             File.WriteAllText(files.TrustStore, trusted);
             files.Source.Reload(files.Config, DateTimeOffset.UtcNow);
@@ -170,7 +183,9 @@ public sealed class TlsHandshakeTests
         await TestServer.Until(() => Uses().SequenceEqual([("CN=next", "CN=alice", true), ("CN=old", "CN=bob", false)]));
 
         IEnumerable<(string, string, bool)> Uses() =>
-            files.Listener.CaUsage.GetAll(long.MaxValue).Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue))
+            files
+                .Listener.CaUsage.GetAll(long.MaxValue)
+                .Select(use => (use.Authority.Subject, use.Subject, use.LastMs == long.MaxValue))
                 .Order();
     }
 
@@ -186,9 +201,13 @@ public sealed class TlsHandshakeTests
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
         var chain = new System.Security.Cryptography.X509Certificates.X509Certificate2Collection();
         chain.ImportFromPem(issuer.Chain);
-        using var client = new TlsClient(server.Listener.EndPoint, configure: options => options.ClientCertificateContext =
-            System.Net.Security.SslStreamCertificateContext.Create(
-                issuer.Issue(new TestCertificateOptions { Subject = "CN=bob" }), chain, offline: true));
+        using var client = new TlsClient(server.Listener.EndPoint, configure: options =>
+            options.ClientCertificateContext = System.Net.Security.SslStreamCertificateContext.Create(
+                issuer.Issue(new TestCertificateOptions { Subject = "CN=bob" }),
+                chain,
+                offline: true
+            )
+        );
         Assert.Equal("User:CN=bob", GetPrincipal(client));
         Assert.Contains("CN=issuer", client.ChainSubjects);
         Assert.Contains("CN=between", client.ChainSubjects);
@@ -207,8 +226,9 @@ public sealed class TlsHandshakeTests
         using var files = new TlsFiles(root, null, ("ssl.client.auth", "required"));
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()), tls: files.Listener);
         var at = new Uri($"http://{elsewhere.LocalEndpoint}/issuer.crt");
-        Assert.ThrowsAny<IOException>(
-            () => GetPrincipal(new TlsClient(server.Listener.EndPoint, issuer.Issue(new TestCertificateOptions { IssuerUrl = at }))));
+        Assert.ThrowsAny<IOException>(() =>
+            GetPrincipal(new TlsClient(server.Listener.EndPoint, issuer.Issue(new TestCertificateOptions { IssuerUrl = at })))
+        );
         await WaitForWarning(server, "unable to");
         Assert.False(elsewhere.Pending());
     }
@@ -266,8 +286,11 @@ public sealed class TlsHandshakeTests
     {
         await using var server = new TestServer(Transports.Any, TestServer.Table(new WhoAmI()));
         Assert.ThrowsAny<IOException>(() => new TlsClient(server.Listener.EndPoint));
-        Assert.Equal("listener PLAINTEXT closed the connection from 127.0.0.1: the client uses TLS; "
-            + "set security.protocol=PLAINTEXT on the client", Assert.Single(server.Warnings));
+        Assert.Equal(
+            "listener PLAINTEXT closed the connection from 127.0.0.1: the client uses TLS; "
+                + "set security.protocol=PLAINTEXT on the client",
+            Assert.Single(server.Warnings)
+        );
     }
 
     [Theory]
@@ -275,17 +298,24 @@ public sealed class TlsHandshakeTests
     [Trait("Category", "Slow")]
     public async Task Idle_connections_time_out_and_do_not_block_others(TransportKind kind)
     {
-        const int EachLoop = 50, Many = (2 * EachLoop) + 20;
+        const int EachLoop = 50,
+            Many = (2 * EachLoop) + 20;
         var time = new ManualTime();
         using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(
-            kind, TestServer.Table(new WhoAmI()), new NetworkLimits { MaxPendingHandshakes = EachLoop }, time, tls: files.Listener);
+            kind,
+            TestServer.Table(new WhoAmI()),
+            new NetworkLimits { MaxPendingHandshakes = EachLoop },
+            time,
+            tls: files.Listener
+        );
         using var known = new TlsClient(server.Listener.EndPoint);
         var silent = Enumerable.Range(0, Many).Select(_ => server.Connect()).ToList();
 
         // The oldest idle connections have been evicted, and real clients can still connect.
-        await TestServer.Until(
-            () => (server.Server.FailedHandshakeCounts.Silent, server.Server.PendingHandshakeCount) == (20, 2 * EachLoop));
+        await TestServer.Until(() =>
+            (server.Server.FailedHandshakeCounts.Silent, server.Server.PendingHandshakeCount) == (20, 2 * EachLoop)
+        );
         using (var client = new TlsClient(server.Listener.EndPoint))
         {
             Assert.Equal("User:ANONYMOUS", GetPrincipal(client));
@@ -308,7 +338,11 @@ public sealed class TlsHandshakeTests
     {
         using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(
-            kind, TestServer.Table(new WhoAmI()), new NetworkLimits { MaxActiveHandshakes = 2 }, tls: files.Listener);
+            kind,
+            TestServer.Table(new WhoAmI()),
+            new NetworkLimits { MaxActiveHandshakes = 2 },
+            tls: files.Listener
+        );
         var clientHello = TlsClient.CreateClientHello();
         var halves = Enumerable.Range(0, 10).Select(_ => server.Connect()).ToList();
         foreach (var piece in (byte[][])[clientHello[..3], clientHello[3..100]])
@@ -384,7 +418,8 @@ public sealed class TlsHandshakeTests
     [Trait("Category", "Slow")]
     public async Task Thousands_of_slow_and_aborted_handshakes_do_not_block_or_leak(TransportKind kind)
     {
-        const int Each = 1000, BatchSize = 20;
+        const int Each = 1000,
+            BatchSize = 20;
         var time = new ManualTime();
         using var files = new TlsFiles(new TestCertificateAuthority());
         await using var server = new TestServer(kind, TestServer.Table(new WhoAmI()), time: time, tls: files.Listener);
@@ -436,19 +471,32 @@ public sealed class TlsHandshakeTests
     /// Simulates one poll that finds a ClientHello on many connections. Returns the host and a function that counts the responses.
     /// </summary>
     private static (PumpHost Host, Func<int> CountResponses) SendConcurrentClientHellos(
-        ListenerTls tls, int count, NetworkLimits limits, ClientQuotas? quotas = null)
+        ListenerTls tls,
+        int count,
+        NetworkLimits limits,
+        ClientQuotas? quotas = null
+    )
     {
         var host = new PumpHost();
         var loop = new Loop("net", host, host);
-        ITransportAcceptor listener = new NetworkServer(new IdleTransport(), [loop], limits) { Quotas = quotas }
-            .Listen("SSL", new IPEndPoint(IPAddress.Loopback, 1), TestServer.Table(new WhoAmI()), paused: false, tls);
+        ITransportAcceptor listener = new NetworkServer(new IdleTransport(), [loop], limits) { Quotas = quotas }.Listen(
+            "SSL",
+            new IPEndPoint(IPAddress.Loopback, 1),
+            TestServer.Table(new WhoAmI()),
+            paused: false,
+            tls
+        );
         var (clientHello, responses) = (TlsClient.CreateClientHello(), Enumerable.Range(0, count).Select(_ => new Queue<byte>()).ToList());
-        loop.Post(new ActionTask(() => responses.ForEach(response =>
-        {
-            var socket = new MemorySocket(new Queue<byte>(clientHello), response, change: null);
-            Assert.True(listener.Admit(socket.RemoteEndPoint));
-            listener.OnAccepted(socket, loop)?.OnReadable();
-        })));
+        loop.Post(
+            new ActionTask(() =>
+                responses.ForEach(response =>
+                {
+                    var socket = new MemorySocket(new Queue<byte>(clientHello), response, change: null);
+                    Assert.True(listener.Admit(socket.RemoteEndPoint));
+                    listener.OnAccepted(socket, loop)?.OnReadable();
+                })
+            )
+        );
         host.Pump();
         return (host, () => responses.Count(response => response.Count > 0));
     }
@@ -470,16 +518,19 @@ public sealed class TlsHandshakeTests
         public bool Paused { get; set; }
 
         public ITransportListener Listen(
-            IPEndPoint endPoint, int maxBacklog, IReadOnlyList<Loop> loops, ITransportAcceptor acceptor, bool paused) => this;
+            IPEndPoint endPoint,
+            int maxBacklog,
+            IReadOnlyList<Loop> loops,
+            ITransportAcceptor acceptor,
+            bool paused
+        ) => this;
 
         public ITransportSocket Connect(string host, IPEndPoint endPoint, Loop loop, ITransportEvents events) =>
             throw new NotSupportedException();
 
         public void Resolve(string host, Loop loop, Action<IReadOnlyList<IPAddress>> done) => throw new NotSupportedException();
 
-        public void Close()
-        {
-        }
+        public void Close() { }
     }
 
     /// <summary>Responds with the connection's principal. Stateless.</summary>

@@ -11,7 +11,9 @@ namespace Barnabas.Tests.Broker.Security.Tls;
 /// </summary>
 public sealed class TlsResumptionTests
 {
-    private const int Handshake = 22, SessionIdAt = 43, Ticket = 4;
+    private const int Handshake = 22,
+        SessionIdAt = 43,
+        Ticket = 4;
 
     [Theory]
     [InlineData("TLSv1.2")]
@@ -20,16 +22,18 @@ public sealed class TlsResumptionTests
     {
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.client.auth", "required"), ("ssl.enabled.protocols", version));
-        var (keystore, trusted) = (CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore()), null),
-            CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+        var (keystore, trusted) = (
+            CertificateStore.Read(Encoding.UTF8.GetBytes(authority.IssueKeystore()), null),
+            CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null)
+        );
         using var clientContext = TlsContext.ForClient(new TlsSettings(null, null, version, ""), keystore, trusted);
         var (toServer, toClient, sent) = (new Queue<byte>(), new Queue<byte>(), new List<byte>());
         var client = new TlsSession(clientContext, new MemorySocket(toClient, toServer, null), "localhost");
         var server = new TlsSession(files.Source.Context, new MemorySocket(toServer, toClient, bytes =>
-        {
-            sent.AddRange(bytes);
-            return bytes;
-        }), null);
+            {
+                sent.AddRange(bytes);
+                return bytes;
+            }), null);
         for (var turns = 0; client.Handshake() != TlsStep.Done; turns++)
         {
             Assert.True(turns < 10 && server.Handshake() != TlsStep.Failed, server.FailureReason);
@@ -39,7 +43,9 @@ public sealed class TlsResumptionTests
         var sentDuringHandshake = sent.Count;
         Assert.Equal(TlsStep.Done, server.Handshake());
         Assert.True(
-            version != "TLSv1.3" || sent.Count == sentDuringHandshake, $"{sent.Count - sentDuringHandshake} bytes after the handshake");
+            version != "TLSv1.3" || sent.Count == sentDuringHandshake,
+            $"{sent.Count - sentDuringHandshake} bytes after the handshake"
+        );
         if (version == "TLSv1.2")
         {
             Assert.Equal(0, sent[SessionIdAt]);

@@ -79,8 +79,9 @@ public sealed class TlsSocketTests
         });
 
         // Wait until the socket buffers are full in both directions. Their size depends on the system.
-        await TestServer.Until(
-            () => sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite)));
+        await TestServer.Until(() =>
+            sending.IsCompleted || (client.Socket.Available > 0 && !client.Socket.Poll(0, SelectMode.SelectWrite))
+        );
         for (var i = 0; i < Frames; i++)
         {
             var reply = client.Receive();
@@ -150,12 +151,17 @@ public sealed class TlsSocketTests
         var authority = new TestCertificateAuthority();
         using var files = new TlsFiles(authority, null, ("ssl.enabled.protocols", version));
         using var clientContext = TlsContext.ForClient(
-            new TlsSettings(null, null, version, ""), null, CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null));
+            new TlsSettings(null, null, version, ""),
+            null,
+            CertificateStore.Read(Encoding.UTF8.GetBytes(authority.Pem), null)
+        );
         var (toServer, toClient) = (new Queue<byte>(), new Queue<byte>());
         var socket = new MemorySocket(toServer, toClient, change: null);
-        var (client, server) = (new TlsSession(clientContext, new MemorySocket(toClient, toServer, change: null), "localhost"),
-            new TlsSession(files.Source.Context, socket, null));
-        for (var steps = (TlsStep.Pending, TlsStep.Pending); steps != (TlsStep.Done, TlsStep.Done);)
+        var (client, server) = (
+            new TlsSession(clientContext, new MemorySocket(toClient, toServer, change: null), "localhost"),
+            new TlsSession(files.Source.Context, socket, null)
+        );
+        for (var steps = (TlsStep.Pending, TlsStep.Pending); steps != (TlsStep.Done, TlsStep.Done); )
         {
             steps = (client.Handshake(), server.Handshake());
             Assert.DoesNotContain(TlsStep.Failed, (TlsStep[])[steps.Item1, steps.Item2]);
@@ -206,13 +212,9 @@ public sealed class TlsSocketTests
     /// <summary>A lease for a file that the test keeps open. Stateless.</summary>
     private sealed class NoLease : IFileLease
     {
-        public void Retain()
-        {
-        }
+        public void Retain() { }
 
-        public void Release()
-        {
-        }
+        public void Release() { }
     }
 
     /// <summary>Writes one byte at a time. Owned by its connection.</summary>

@@ -22,12 +22,16 @@ public sealed class TlsSourceTests
 
         // Some tools write the key first and the certificate later.
         var (old, next) = (File.ReadAllText(files.KeyStore), authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=new" }));
-        File.WriteAllText(files.KeyStore, next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)]
-            + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]);
+        File.WriteAllText(
+            files.KeyStore,
+            next[..next.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)]
+                + old[old.IndexOf("-----BEGIN CERT", StringComparison.Ordinal)..]
+        );
         files.Source.Reload(files.Config, Now);
         files.Source.Reload(files.Config, Now);
-        Assert.Single(files.Log.Split("keeping the previous certificates"),
-            line => line.Contains("does not match the first certificate", StringComparison.Ordinal));
+        Assert.Single(files.Log.Split("keeping the previous certificates"), line =>
+            line.Contains("does not match the first certificate", StringComparison.Ordinal)
+        );
         Assert.Equal("CN=old", GetServerSubject(server));
 
         File.WriteAllText(files.KeyStore, next);
@@ -44,8 +48,10 @@ public sealed class TlsSourceTests
     public void Names_of_a_rejected_keystore_are_checked_until_it_is_loaded(string subject, string host, string hint)
     {
         var authority = new TestCertificateAuthority();
-        var (sameNames, otherNames) = (new TestCertificateOptions { Subject = "CN=node", Host = "localhost" },
-            new TestCertificateOptions { Subject = subject, Host = host });
+        var (sameNames, otherNames) = (
+            new TestCertificateOptions { Subject = "CN=node", Host = "localhost" },
+            new TestCertificateOptions { Subject = subject, Host = host }
+        );
         using var files = new TlsFiles(authority, sameNames);
         var (original, path) = (files.Source.Context, files.KeyStore + ".next");
         files.Set("ssl.keystore.location", path);
@@ -90,8 +96,10 @@ public sealed class TlsSourceTests
     [InlineData("localhost", "1.3.6.1.5.5.7.3.1", null)]
     public void Certificate_that_clients_would_reject_is_logged_at_startup(string host, string? usage, string? warning)
     {
-        using var files =
-            new TlsFiles(new TestCertificateAuthority(), new TestCertificateOptions { Host = host, Usages = usage is null ? [] : [usage] });
+        using var files = new TlsFiles(
+            new TestCertificateAuthority(),
+            new TestCertificateOptions { Host = host, Usages = usage is null ? [] : [usage] }
+        );
         Assert.Equal(warning is not null, files.Log.Contains("clients will reject it", StringComparison.Ordinal));
         Assert.Contains(warning ?? "", files.Log);
     }
@@ -106,8 +114,11 @@ public sealed class TlsSourceTests
     [ConfigKey("ssl.truststore.location")]
     public void Invalid_TLS_configuration_is_rejected_with_a_one_line_message(string key, string value, string problem)
     {
-        var message = Assert.Throws<StartupException>(
-            () => new TlsFiles(new TestCertificateAuthority(), null, ("ssl.client.auth", "required"), (key, value))).Message;
+        var message = Assert
+            .Throws<StartupException>(() =>
+                new TlsFiles(new TestCertificateAuthority(), null, ("ssl.client.auth", "required"), (key, value))
+            )
+            .Message;
         Assert.Contains(problem, message);
         Assert.DoesNotContain('\n', message);
     }
@@ -122,9 +133,15 @@ public sealed class TlsSourceTests
         var store = authority.IssueKeystore(new TestCertificateOptions { Subject = "CN=inline" });
         var at = store.IndexOf("-----BEGIN CERT", StringComparison.Ordinal);
         using var files = new TlsFiles(
-            authority, null, ("ssl.keystore.location", ""), ("ssl.keystore.key", store[..at]),
+            authority,
+            null,
+            ("ssl.keystore.location", ""),
+            ("ssl.keystore.key", store[..at]),
             ("ssl.keystore.certificate.chain", store[at..].ReplaceLineEndings(" ")),
-            ("ssl.truststore.location", ""), ("ssl.truststore.certificates", authority.Pem), ("ssl.client.auth", "required"));
+            ("ssl.truststore.location", ""),
+            ("ssl.truststore.certificates", authority.Pem),
+            ("ssl.client.auth", "required")
+        );
         await using var server = new TestServer(Transports.Any, TestServer.Table(new EchoHandler(ApiKey.Heartbeat)), tls: files.Listener);
         using var client = new TlsClient(server.Listener.EndPoint, authority.Issue());
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, [1]));

@@ -16,7 +16,9 @@ internal sealed class KafkaController : IScriptedController, IDisposable
     {
         var port = Ports.Take();
         var properties = Path.Join(_root.Path, "controller.properties");
-        File.WriteAllText(properties, $"""
+        File.WriteAllText(
+            properties,
+            $"""
             process.roles=controller
             node.id=100
             listeners=CONTROLLER://127.0.0.1:{port}
@@ -26,9 +28,18 @@ internal sealed class KafkaController : IScriptedController, IDisposable
             log.dirs={Path.Join(_root.Path, "data")}
             broker.session.timeout.ms=600000
             auto.leader.rebalance.enable=false
-            """);
-        KafkaServerProcess.Run(["storage", "format", "--standalone", "-t", QuorumFixture.ClusterId, "-c", properties,
-            .. features.SelectMany(level => new[] { "--feature", level })]);
+            """
+        );
+        KafkaServerProcess.Run([
+            "storage",
+            "format",
+            "--standalone",
+            "-t",
+            QuorumFixture.ClusterId,
+            "-c",
+            properties,
+            .. features.SelectMany(level => new[] { "--feature", level }),
+        ]);
         _server = KafkaServerProcess.Start(properties, port);
         _client = new WireClient(port);
     }
@@ -40,8 +51,11 @@ internal sealed class KafkaController : IScriptedController, IDisposable
         {
             var images = new ImageHistory(new MetadataPublisher());
             using var log = new FileStream(
-                Path.Join(_root.Path, "data", MetadataLog.DirectoryName, "00000000000000000000.log"), FileMode.Open, FileAccess.Read,
-                FileShare.ReadWrite);
+                Path.Join(_root.Path, "data", MetadataLog.DirectoryName, "00000000000000000000.log"),
+                FileMode.Open,
+                FileAccess.Read,
+                FileShare.ReadWrite
+            );
             var bytes = new byte[log.Length];
             log.ReadExactly(bytes);
             new MetadataImageReader(images).Read(bytes);
@@ -51,8 +65,7 @@ internal sealed class KafkaController : IScriptedController, IDisposable
 
     /// <inheritdoc/>
     public TResponse Send<TResponse>(IMessage request)
-        where TResponse : class, IMessage<TResponse> =>
-        _client.Call<TResponse>(request, request.Schema.Versions.Highest);
+        where TResponse : class, IMessage<TResponse> => _client.Call<TResponse>(request, request.Schema.Versions.Highest);
 
     public void Dispose()
     {

@@ -6,6 +6,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Log;
+
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
 /// <summary>Checks that a move ends with the replica in either its destination or its source directory.</summary>
@@ -187,8 +188,9 @@ public sealed class MoveEndTests : IDisposable
         Assert.Equal(ErrorCode.None, _fixture.RequestMove(to, "u"));
         _fixture.Pump();
         _fixture.StopMoves();
-        Assert.Contains(_fixture.ListDirectory(name), log => log.StartsWith("u-0.", StringComparison.Ordinal)
-            && log.EndsWith("-future", StringComparison.Ordinal));
+        Assert.Contains(_fixture.ListDirectory(name), log =>
+            log.StartsWith("u-0.", StringComparison.Ordinal) && log.EndsWith("-future", StringComparison.Ordinal)
+        );
     }
 
     [Fact]
@@ -246,10 +248,15 @@ public sealed class MoveEndTests : IDisposable
         Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 17));
 
         void AppendBatches() => Assert.All(Enumerable.Range(0, 5), sequence =>
-        {
-            var options = new BatchOptions { ProducerId = 9, ProducerEpoch = 0, BaseSequence = sequence };
-            Assert.Equal(ErrorCode.None, _fixture.Append(_fixture.Find()!, LogFixture.Batch(1, options, 10, _fixture.Host.WallMs)));
-        });
+            {
+                var options = new BatchOptions
+                {
+                    ProducerId = 9,
+                    ProducerEpoch = 0,
+                    BaseSequence = sequence,
+                };
+                Assert.Equal(ErrorCode.None, _fixture.Append(_fixture.Find()!, LogFixture.Batch(1, options, 10, _fixture.Host.WallMs)));
+            });
     }
 
     [Fact]
@@ -369,11 +376,12 @@ public sealed class MoveEndTests : IDisposable
         Assert.Equal((0, 0), (_fixture.A.PartitionCount, _fixture.B.PartitionCount));
     }
 
-    private void FailPromotion() => _fixture.Disk.Before = (call, path) =>
-    {
-        if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal))
+    private void FailPromotion() =>
+        _fixture.Disk.Before = (call, path) =>
         {
-            throw new IOException($"{call} {path}: the test fails it");
-        }
-    };
+            if (call == "rename" && path.EndsWith("-future", StringComparison.Ordinal))
+            {
+                throw new IOException($"{call} {path}: the test fails it");
+            }
+        };
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
 /// <summary>Checks which moves start: requested moves, and moves left by the previous run.</summary>

@@ -13,7 +13,10 @@ public sealed class MovedCleaningTests : IDisposable
     {
         Config = LogConfig.Default with
         {
-            Cleanup = CleanupPolicy.Compact, SegmentBytes = 500, IndexIntervalBytes = 100, FileDeleteDelayMs = 0,
+            Cleanup = CleanupPolicy.Compact,
+            SegmentBytes = 500,
+            IndexIntervalBytes = 100,
+            FileDeleteDelayMs = 0,
         },
     };
 
@@ -43,9 +46,7 @@ public sealed class MovedCleaningTests : IDisposable
         Write();
         using var job = Begin()!;
         _fixture.MoveUntilAssigning(_fixture.B);
-        while (job.Step(4096) != CompactionStep.Cleaned)
-        {
-        }
+        while (job.Step(4096) != CompactionStep.Cleaned) { }
 
         Assert.Null(_fixture.Find()!.Log.Compaction.Swap(job));
         Assert.Equal(ErrorCode.None, _fixture.RequestMove(_fixture.A));
@@ -76,8 +77,8 @@ public sealed class MovedCleaningTests : IDisposable
     }
 
     private void Clean() => MovesFixture.OnShard(_fixture.Find()!, () =>
-    {
-        using var job = Begin()!;
-        CompactedLog.Run(_fixture.Find()!.Log, job);
-    });
+        {
+            using var job = Begin()!;
+            CompactedLog.Run(_fixture.Find()!.Log, job);
+        });
 }

@@ -6,6 +6,7 @@ using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Cluster.Metadata;
 using Barnabas.Tests.Log;
+
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
 /// <summary>Checks that a leader's decisions in its current epoch survive a move between log directories.</summary>
@@ -166,10 +167,16 @@ public sealed class MovedLeaderTests : IDisposable
 
     private ErrorCode Append(PartitionAppend part, int sequence, bool isVerified)
     {
-        var batch = LogFixture.Batch(1, new BatchOptions
-        {
-            ProducerId = 5, ProducerEpoch = 0, BaseSequence = sequence, IsTransactional = part.Check != TransactionCheck.None,
-        });
+        var batch = LogFixture.Batch(
+            1,
+            new BatchOptions
+            {
+                ProducerId = 5,
+                ProducerEpoch = 0,
+                BaseSequence = sequence,
+                IsTransactional = part.Check != TransactionCheck.None,
+            }
+        );
         Assert.True(RecordBatchHeader.TryRead(batch, out var header));
         part.Header = header;
         part.ReplaceBatch(batch);

@@ -15,6 +15,7 @@ using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Cluster.Metadata;
 using Barnabas.Tests.Log;
+
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
 
 /// <summary>
@@ -37,8 +38,13 @@ internal sealed class MovesFixture : IDisposable
             LogDirectory.Format(Disk, _folder.At(name), new MetaProperties("a-cluster", 1, new Uuid(1, id)));
         }
 
-        _builder.Apply(new MetadataRecord(
-            FeatureLevelRecord.RecordType, 0, new FeatureLevelRecord { Name = MetadataVersion.FeatureName, FeatureLevel = 29 }));
+        _builder.Apply(
+            new MetadataRecord(
+                FeatureLevelRecord.RecordType,
+                0,
+                new FeatureLevelRecord { Name = MetadataVersion.FeatureName, FeatureLevel = 29 }
+            )
+        );
         Start();
     }
 
@@ -125,10 +131,22 @@ internal sealed class MovesFixture : IDisposable
     public Uuid CreateTopic(string name, ulong id = 7, bool pumps = true)
     {
         var topic = new Uuid(7, id);
-        Publish(Records.Topic(name, topic), new MetadataRecord(PartitionRecord.RecordType, 1, new PartitionRecord
-        {
-            TopicId = topic, PartitionId = 0, Replicas = [1], Isr = [1], Leader = 1, Directories = [DirectoryIds.Unassigned],
-        }));
+        Publish(
+            Records.Topic(name, topic),
+            new MetadataRecord(
+                PartitionRecord.RecordType,
+                1,
+                new PartitionRecord
+                {
+                    TopicId = topic,
+                    PartitionId = 0,
+                    Replicas = [1],
+                    Isr = [1],
+                    Leader = 1,
+                    Directories = [DirectoryIds.Unassigned],
+                }
+            )
+        );
         if (pumps)
         {
             Pump();
@@ -163,8 +181,8 @@ internal sealed class MovesFixture : IDisposable
     }
 
     /// <summary>Appends a record of 300 KB and returns the result.</summary>
-    public ErrorCode Append(string topic = "t") => Append(
-        Find(topic)!, LogFixture.Batch(1, new BatchOptions(), 300_000, Host.WallMs, fill: (byte)Find(topic)!.View.LogEndOffset));
+    public ErrorCode Append(string topic = "t") =>
+        Append(Find(topic)!, LogFixture.Batch(1, new BatchOptions(), 300_000, Host.WallMs, fill: (byte)Find(topic)!.View.LogEndOffset));
 
     /// <summary>Appends a batch on the shard and returns the result.</summary>
     public ErrorCode Append(Replica replica, byte[] batch)
@@ -235,44 +253,53 @@ internal sealed class MovesFixture : IDisposable
         B = Open("b", 1);
         BytesPerSecond = long.MaxValue;
         var directories = new ReplicaDirectories([A, B], [], _ => false);
-        _moves = new ReplicaMoves(new ReplicaMovesDependencies
-        {
-            Loop = new Loop("moves", Host, Host, maxTasksPerTurn: 1),
-            BytesPerSecond = () => BytesPerSecond,
-            Assign = (assignment, done) =>
+        _moves = new ReplicaMoves(
+            new ReplicaMovesDependencies
             {
-                if (WithholdsResponses)
+                Loop = new Loop("moves", Host, Host, maxTasksPerTurn: 1),
+                BytesPerSecond = () => BytesPerSecond,
+                Assign = (assignment, done) =>
                 {
-                    PendingAssignments.Add((assignment, done));
-                }
-                else
-                {
-                    Decide(assignment, done, ErrorCode.None);
-                }
-            },
-            Randomness = new Randomness(1),
-            Report = Reports.Add,
-        });
-        Replicas = new LocalReplicas(new LocalReplicasDependencies
-        {
-            NodeId = 1,
-            Loop = new Loop("replicas", Host, Host),
-            Removals = new Loop("removals", Host, Host),
-            SmallCreations = new Loop("small creations", Host, Host),
-            LargeCreations = new Loop("large creations", Host, Host),
-            Directories = directories,
-            Moves = _moves,
-            Assign = ReportedAssignments.AddRange,
-            GetConfig = (_, _) => Config,
-            Randomness = new Randomness(2),
-            Report = Reports.Add,
-        });
+                    if (WithholdsResponses)
+                    {
+                        PendingAssignments.Add((assignment, done));
+                    }
+                    else
+                    {
+                        Decide(assignment, done, ErrorCode.None);
+                    }
+                },
+                Randomness = new Randomness(1),
+                Report = Reports.Add,
+            }
+        );
+        Replicas = new LocalReplicas(
+            new LocalReplicasDependencies
+            {
+                NodeId = 1,
+                Loop = new Loop("replicas", Host, Host),
+                Removals = new Loop("removals", Host, Host),
+                SmallCreations = new Loop("small creations", Host, Host),
+                LargeCreations = new Loop("large creations", Host, Host),
+                Directories = directories,
+                Moves = _moves,
+                Assign = ReportedAssignments.AddRange,
+                GetConfig = (_, _) => Config,
+                Randomness = new Randomness(2),
+                Report = Reports.Add,
+            }
+        );
         List<FoundLog> found = [];
         foreach (var directory in directories.All)
         {
             directory.Files.ClearCleanShutdown();
-            found.AddRange(directory.Files.Partitions.Select(
-                p => new FoundLog(p.TopicId, directory.Files.OpenLog(p, Config, Host.WallMs).Log, directory)));
+            found.AddRange(
+                directory.Files.Partitions.Select(p => new FoundLog(
+                    p.TopicId,
+                    directory.Files.OpenLog(p, Config, Host.WallMs).Log,
+                    directory
+                ))
+            );
         }
 
         _image = _builder.Build(_image.EndOffset, 1, 1);
@@ -383,8 +410,9 @@ internal sealed class MovesFixture : IDisposable
     {
         var files = LogDirectory.Open(Disk, At(name), new Uuid(9, 9));
         ReplicaDirectory directory = null!;
-        var health = new DirectoryHealth(files.Path, (_, e) => Replicas.FailAll(
-            directory.Health, new ReplicaFailure(ErrorCode.KafkaStorageError, e.Message)));
+        var health = new DirectoryHealth(files.Path, (_, e) =>
+            Replicas.FailAll(directory.Health, new ReplicaFailure(ErrorCode.KafkaStorageError, e.Message))
+        );
         var shards = new ShardSet([Host], Host, health, ordinal);
         directory = new ReplicaDirectory(files, health, shards);
         var maintenance = new Loop($"maintenance {name}", MaintenanceHost, Host);

@@ -271,6 +271,10 @@ public sealed class ReplicaRemovalTests : IDisposable
         Assert.Equal(ErrorCode.KafkaStorageError, _fixture.Find()!.Failure!.Error);
     }
 
-    private void Assign(int broker) => _fixture.Publish(Records.Change(_topic, 0, change =>
-        (change.Replicas, change.Isr, change.Leader, change.Directories) = ([broker], [broker], broker, [DirectoryIds.Unassigned])));
+    private void Assign(int broker) =>
+        _fixture.Publish(
+            Records.Change(_topic, 0, change =>
+                (change.Replicas, change.Isr, change.Leader, change.Directories) = ([broker], [broker], broker, [DirectoryIds.Unassigned])
+            )
+        );
 }

@@ -13,7 +13,9 @@ internal readonly record struct ModelEntry(int Epoch, int Number, VoterSet? Vote
 internal sealed class ModelQuorum
 {
     // Faults end at HealedMs. A stable leader must exist by ElectedMs.
-    private const long HealedMs = 12_000, ElectedMs = HealedMs + 10_000, PartitionEndMs = ElectedMs + 7000;
+    private const long HealedMs = 12_000,
+        ElectedMs = HealedMs + 10_000,
+        PartitionEndMs = ElectedMs + 7000;
     private readonly PriorityQueue<Action, (long, int)> _events = new();
     private readonly Dictionary<int, int> _leaders = [];
     private readonly Dictionary<(int Voter, int Epoch), int> _votes = [];
@@ -21,7 +23,8 @@ internal sealed class ModelQuorum
 
     private readonly List<int> _committedIn = [];
     private readonly long[,] _partitionedUntilMs;
-    private int _eventCount, _entryCount;
+    private int _eventCount,
+        _entryCount;
 
     private ModelQuorum(ulong seed, QuorumBug bug, bool changesVoters)
     {
@@ -111,19 +114,24 @@ internal sealed class ModelQuorum
     public void OnElected(ModelVoter voter)
     {
         var epoch = voter.Raft!.State.Epoch;
-        Require(_leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id,
-            $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}");
+        Require(
+            _leaders.TryAdd(epoch, voter.Id) || _leaders[epoch] == voter.Id,
+            $"both {_leaders[epoch]} and {voter.Id} lead epoch {epoch}"
+        );
 
         // A node that learns of its election late may already have been succeeded, so only earlier epochs count.
         var committed = _committed.Take(_committedIn.FindLastIndex(by => by < epoch) + 1).ToList();
         Require(
             voter.Log.Count >= committed.Count && voter.Log.Take(committed.Count).SequenceEqual(committed),
-            $"{voter.Id} leads epoch {epoch} and lacks committed entries");
+            $"{voter.Id} leads epoch {epoch} and lacks committed entries"
+        );
     }
 
-    public void OnVote(int voter, int epoch, int candidate) => Require(
-        _votes.TryAdd((voter, epoch), candidate) || _votes[(voter, epoch)] == candidate,
-        $"{voter} voted for {_votes[(voter, epoch)]} and {candidate} in epoch {epoch}");
+    public void OnVote(int voter, int epoch, int candidate) =>
+        Require(
+            _votes.TryAdd((voter, epoch), candidate) || _votes[(voter, epoch)] == candidate,
+            $"{voter} voted for {_votes[(voter, epoch)]} and {candidate} in epoch {epoch}"
+        );
 
     public void OnCommit(ModelVoter voter, long before, long highWatermark)
     {
@@ -151,8 +159,11 @@ internal sealed class ModelQuorum
     // A voter that is partitioned only from the leader must not depose it.
     private void PartitionOneVoter()
     {
-        Require(Voters.Count(voter => voter.Leads) == 1, $"there is not exactly one leader after {ElectedMs - HealedMs} ms without faults: "
-            + string.Join(", ", Voters.Select(voter => voter.Description)));
+        Require(
+            Voters.Count(voter => voter.Leads) == 1,
+            $"there is not exactly one leader after {ElectedMs - HealedMs} ms without faults: "
+                + string.Join(", ", Voters.Select(voter => voter.Description))
+        );
         var leader = Voters.Single(voter => voter.Leads);
         var (epoch, committed) = (leader.Raft!.State.Epoch, _committed.Count);
         var other = (leader.Id + 1 + Random.Next(Voters.Length - 1)) % Voters.Length;
@@ -161,9 +172,11 @@ internal sealed class ModelQuorum
         Require(leader.Leads && leader.Raft.State.Epoch == epoch, $"{other} deposed {leader.Id}, the leader of epoch {epoch}");
         Require(_committed.Count > committed, "nothing was committed although the quorum was healthy");
         Require(
-            Voters.All(voter => voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null)
-                && voter.Raft.HighWatermark > committed),
-            "a voter does not follow the leader although the quorum was healthy");
+            Voters.All(voter =>
+                voter.Raft!.State == new Barnabas.Cluster.Raft.QuorumState(epoch, leader.Id, null) && voter.Raft.HighWatermark > committed
+            ),
+            "a voter does not follow the leader although the quorum was healthy"
+        );
     }
 
     // Stops the leader gracefully, to test elections that begin before the followers' fetch timeout.

@@ -11,14 +11,19 @@ namespace Barnabas.Tests.Cluster.Raft.Model;
 /// </summary>
 internal sealed class ModelVoter(ModelQuorum quorum, int id)
 {
-    private const int RetryMs = 50, FetchTimeoutMs = 700;
+    private const int RetryMs = 50,
+        FetchTimeoutMs = 700;
     private readonly Voter _self = CreateVoter(id);
     private QuorumState _stored = QuorumState.Initial;
     private QuorumState? _storing;
-    private long _highWatermark, _dueMs;
-    private int _storedCount, _syncing = -1;
-    private int _incarnation, _fetchId;
-    private bool _wantsSync, _isFetching;
+    private long _highWatermark,
+        _dueMs;
+    private int _storedCount,
+        _syncing = -1;
+    private int _incarnation,
+        _fetchId;
+    private bool _wantsSync,
+        _isFetching;
 
     public int Id => id;
 
@@ -289,21 +294,21 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
 
         var incarnation = _incarnation;
         quorum.Deliver(id, to.Id, () => to.Receive(message, reply =>
-        {
-            if (message is VoteMessage { IsPreVote: false } && reply.IsGranted)
             {
-                quorum.OnVote(to.Id, message.Epoch, id);
-            }
-
-            quorum.Deliver(to.Id, id, () =>
-            {
-                if (incarnation == _incarnation && IsUp)
+                if (message is VoteMessage { IsPreVote: false } && reply.IsGranted)
                 {
-                    Raft!.HandleReply(message, to._self.Key, reply, quorum.NowMs);
-                    Drain();
+                    quorum.OnVote(to.Id, message.Epoch, id);
                 }
-            });
-        }));
+
+                quorum.Deliver(to.Id, id, () =>
+                {
+                    if (incarnation == _incarnation && IsUp)
+                    {
+                        Raft!.HandleReply(message, to._self.Key, reply, quorum.NowMs);
+                        Drain();
+                    }
+                });
+            }));
     }
 
     private void Receive(RaftMessage message, Action<RaftReply> respond)
@@ -385,17 +390,26 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
         }
 
         Drain();
-        return new ModelFetchResult(state.Epoch, id, false, -1, Raft.ReportedHighWatermark,
-            Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset)));
+        return new ModelFetchResult(
+            state.Epoch,
+            id,
+            false,
+            -1,
+            Raft.ReportedHighWatermark,
+            Log.GetRange(offset, Math.Min(1 + quorum.Random.Next(4), Log.Count - offset))
+        );
     }
 
     private void Follow(ModelFetchResult response, int offset)
     {
         _fetchId++;
         var nowMs = quorum.NowMs;
-        if (!Raft!.OnEpochSeen(response.Epoch, response.LeaderId, nowMs) || response.IsRejected
+        if (
+            !Raft!.OnEpochSeen(response.Epoch, response.LeaderId, nowMs)
+            || response.IsRejected
             || !Raft.OnLeaderResponse(response.Epoch, response.LeaderId, nowMs)
-            || offset != Log.Count)
+            || offset != Log.Count
+        )
         {
             ScheduleFetch(RetryMs);
             Drain();
@@ -445,21 +459,21 @@ internal sealed class ModelVoter(ModelQuorum quorum, int id)
     {
         public Dictionary<int, VoterSet> At { get; } = [];
 
-        public void Batch(in RecordBatchHeader header)
-        {
-        }
+        public void Batch(in RecordBatchHeader header) { }
 
-        public void Record(MetadataRecord record, long offset)
-        {
-        }
+        public void Record(MetadataRecord record, long offset) { }
 
         public void Voters(VoterSet voters, long offset) => At.Add((int)offset, voters);
 
-        public void KRaftVersion(short version, long offset)
-        {
-        }
+        public void KRaftVersion(short version, long offset) { }
     }
 
     private sealed record ModelFetchResult(
-        int Epoch, int LeaderId, bool IsRejected, int TruncateTo, long HighWatermark, List<ModelEntry> Entries);
+        int Epoch,
+        int LeaderId,
+        bool IsRejected,
+        int TruncateTo,
+        long HighWatermark,
+        List<ModelEntry> Entries
+    );
 }

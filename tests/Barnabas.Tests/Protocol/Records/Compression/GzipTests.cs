@@ -9,18 +9,29 @@ namespace Barnabas.Tests.Protocol.Records.Compression;
 /// <summary>Covers the gzip framing around the runtime's zlib: truncation, trailers, several members and trailing bytes.</summary>
 public sealed class GzipTests
 {
-    private const int HeaderBytes = 10, TrailerBytes = 8, FlagsAt = 3;
+    private const int HeaderBytes = 10,
+        TrailerBytes = 8,
+        FlagsAt = 3;
 
     /// <summary>The larger sizes span several of the runtime's 8 KiB input reads and several 64 KiB output chunks.</summary>
     public static TheoryData<int, int> SizesAndLevels =>
-        new() { { 1, 6 }, { 300, 0 }, { 300, 6 }, { 20_000, 1 }, { 65_536, 6 }, { 150_000, 0 } };
+        new()
+        {
+            { 1, 6 },
+            { 300, 0 },
+            { 300, 6 },
+            { 20_000, 1 },
+            { 65_536, 6 },
+            { 150_000, 0 },
+        };
 
     [Theory, MemberData(nameof(SizesAndLevels))]
     public void Truncated_body_is_rejected(int size, int level)
     {
         var body = Compress(CreateContent(size), level);
-        foreach (var length in Enumerable.Range(0, body.Length)
-            .Where(length => length < 30 || length > body.Length - 30 || length % 4099 == 0))
+        foreach (
+            var length in Enumerable.Range(0, body.Length).Where(length => length < 30 || length > body.Length - 30 || length % 4099 == 0)
+        )
         {
             Assert.Throws<MalformedException>(() => Decompress(body[..length]));
         }

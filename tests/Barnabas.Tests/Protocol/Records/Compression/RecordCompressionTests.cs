@@ -13,8 +13,7 @@ public sealed class RecordCompressionTests
     private const int MaxOutputBytes = 1 << 24;
     private static readonly byte[] Text = Enumerable.Range(0, 3000).SelectMany(i => BitConverter.GetBytes(i / 7)).ToArray();
 
-    public static TheoryData<CompressionType> Codecs =>
-        new(Enum.GetValues<CompressionType>().Where(c => c != CompressionType.None));
+    public static TheoryData<CompressionType> Codecs => new(Enum.GetValues<CompressionType>().Where(c => c != CompressionType.None));
 
     [Theory]
     [MemberData(nameof(Codecs))]
@@ -26,7 +25,10 @@ public sealed class RecordCompressionTests
             var plain = new byte[size];
             for (var i = 0; i < size; i++)
             {
-                plain[i] = random.Next(4) == 0 ? (byte)random.Next(256) : i > 40 ? plain[i - random.Next(1, 40)] : (byte)7;
+                plain[i] =
+                    random.Next(4) == 0 ? (byte)random.Next(256)
+                    : i > 40 ? plain[i - random.Next(1, 40)]
+                    : (byte)7;
             }
 
             foreach (var level in new[] { CompressionLevels.Default, 1, 3, 9, 17, 22 }.Take(size > 100_000 ? 3 : 6))
@@ -79,9 +81,7 @@ public sealed class RecordCompressionTests
             {
                 RecordCompression.Decompress(codec, mutated, output, 1 << 20);
             }
-            catch (MalformedException)
-            {
-            }
+            catch (MalformedException) { }
         }
 
         Assert.Equal(Text, Decompress(codec, body));

@@ -28,7 +28,12 @@ public sealed unsafe class ZstdLibraryTests
     {
         Assert.Null(NativeZstd.TryLoad("libnone-such.so.1", "none-such.dll"));
         Assert.Null(
-            NativeZstd.TryLoad(OperatingSystem.IsWindows() ? "kernel32.dll" : OperatingSystem.IsMacOS() ? "libSystem.dylib" : "libc.so.6"));
+            NativeZstd.TryLoad(
+                OperatingSystem.IsWindows() ? "kernel32.dll"
+                : OperatingSystem.IsMacOS() ? "libSystem.dylib"
+                : "libc.so.6"
+            )
+        );
     }
 
     private static void AssertWorks(ZstdLibrary writer, ZstdLibrary reader)
@@ -44,9 +49,7 @@ public sealed unsafe class ZstdLibraryTests
             {
                 Read(reader, frame);
             }
-            catch (MalformedException)
-            {
-            }
+            catch (MalformedException) { }
         }
     }
 
@@ -55,7 +58,10 @@ public sealed unsafe class ZstdLibraryTests
         var context = library.CreateCompressor();
         var output = new byte[(int)library.CompressBound((nuint)Text.Length)];
         Assert.False(library.IsError(library.SetLevel(context, level)));
-        fixed (byte* from = Text, into = output)
+        fixed (
+            byte* from = Text,
+                into = output
+        )
         {
             Assert.True(library.IsError(library.Compress(context, into, 10, from, (nuint)Text.Length)));
             var size = library.Compress(context, into, (nuint)output.Length, from, (nuint)Text.Length);
@@ -72,9 +78,7 @@ public sealed unsafe class ZstdLibraryTests
         fixed (byte* input = body)
         {
             inflater.Reset(input, body.Length);
-            while (inflater.Read(output))
-            {
-            }
+            while (inflater.Read(output)) { }
         }
 
         return output.Written.ToArray();
