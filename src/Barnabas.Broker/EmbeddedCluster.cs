@@ -60,7 +60,9 @@ public sealed class EmbeddedCluster : IAsyncDisposable
 
     private EmbeddedCluster(LocalClusterPlan plan, EmbeddedClusterOptions options, string dataDirectory)
     {
-        (ClusterId, DataDirectory, _isTemporary) = (plan.ClusterId, dataDirectory, options.DataDirectory is null);
+        ClusterId = plan.ClusterId;
+        DataDirectory = dataDirectory;
+        _isTemporary = options.DataDirectory is null;
         _partitions = new NetworkPartitions(plan.Nodes);
         _hasCustomClock = !ReferenceEquals(options.TimeProvider, TimeProvider.System);
         var clock = RealTimeTimeouts.CreateClock(options.TimeProvider, options.UseRealTimeTimeouts);

@@ -15,8 +15,13 @@ public readonly struct ConsumeHeaders
     private readonly int _batch,
         _recordAt;
 
-    internal ConsumeHeaders(RecordCursor cursor, int batch, int recordAt, int count) =>
-        (_cursor, _batch, _recordAt, Count) = (cursor, batch, recordAt, count);
+    internal ConsumeHeaders(RecordCursor cursor, int batch, int recordAt, int count)
+    {
+        _cursor = cursor;
+        _batch = batch;
+        _recordAt = recordAt;
+        Count = count;
+    }
 
     /// <summary>Creates headers for a record in a test. They are copied and stay readable.</summary>
     /// <param name="headers">Names and values, in order. A name may repeat, and a value may be null.</param>
@@ -60,7 +65,11 @@ public readonly struct ConsumeHeaders
         Count = count;
     }
 
-    private ConsumeHeaders(int count, ReadOnlyMemory<byte> record) => (_record, Count) = (record, count);
+    private ConsumeHeaders(int count, ReadOnlyMemory<byte> record)
+    {
+        _record = record;
+        Count = count;
+    }
 
     /// <summary>The number of headers.</summary>
     public int Count { get; }

@@ -13,7 +13,12 @@ public readonly record struct ProduceRecord<TKey, TValue>
         _deliverAtUtcTicks;
 
     /// <summary>Creates a record with a topic, a key and a value.</summary>
-    public ProduceRecord(string topic, TKey key, TValue value) => (Topic, Key, Value) = (topic, key, value);
+    public ProduceRecord(string topic, TKey key, TValue value)
+    {
+        Topic = topic;
+        Key = key;
+        Value = value;
+    }
 
     /// <summary>The destination topic.</summary>
     public string Topic { get; init; }

@@ -16,8 +16,12 @@ public sealed class RecordException : BarnabasException
     /// <param name="message">Why the record cannot be read.</param>
     /// <param name="innerException">The cause, or null.</param>
     public RecordException(TopicPartition partition, long offset, long nextOffset, string message, Exception? innerException = null)
-        : base(ErrorCode.CorruptMessage, $"{partition} at offset {offset}: {message}", innerException) =>
-        (Partition, Offset, NextOffset) = (partition, offset, nextOffset);
+        : base(ErrorCode.CorruptMessage, $"{partition} at offset {offset}: {message}", innerException)
+    {
+        Partition = partition;
+        Offset = offset;
+        NextOffset = nextOffset;
+    }
 
     /// <summary>The record's partition.</summary>
     public TopicPartition Partition { get; }

@@ -28,7 +28,8 @@ public sealed class ShareConsumer<TKey, TValue> : IShareConsumer<TKey, TValue>
     /// <exception cref="NotSupportedException">A type has no built-in deserializer.</exception>
     public ShareConsumer(ShareConsumerOptions options, IDeserializer<TKey>? keys = null, IDeserializer<TValue>? values = null)
     {
-        (_keys, _values) = (keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>());
+        _keys = keys ?? Serdes.For<TKey>();
+        _values = values ?? Serdes.For<TValue>();
         var settings = options.ToSettings();
         _core = new ShareConsumerCore(new ClientCore(options.ToConsumerConnectionSettings()), settings);
     }

@@ -12,7 +12,11 @@ public sealed class Transaction : ITransaction
     private readonly TransactionManager _manager;
     private readonly TransactionInput? _input;
 
-    internal Transaction(TransactionManager manager, TransactionInput? input) => (_manager, _input) = (manager, input);
+    internal Transaction(TransactionManager manager, TransactionInput? input)
+    {
+        _manager = manager;
+        _input = input;
+    }
 
     /// <summary>Adds a consumer group's offsets to the transaction.</summary>
     /// <param name="group">The consumer's group metadata.</param>

@@ -17,7 +17,11 @@ public sealed class BarnabasBuilder
     private readonly IServiceCollection _services;
     private readonly HostedClientSettings _settings;
 
-    internal BarnabasBuilder(IServiceCollection services, HostedClientSettings settings) => (_services, _settings) = (services, settings);
+    internal BarnabasBuilder(IServiceCollection services, HostedClientSettings settings)
+    {
+        _services = services;
+        _settings = settings;
+    }
 
     /// <summary>
     /// Registers the serde that all producers and consumers use for a type, such as <c>Serdes.Json(MyContext.Default.Order)</c>. Strings,
@@ -253,7 +257,8 @@ public sealed class BarnabasBuilder
         Func<IServiceProvider, Func<ConsumeRecord<TKey, TValue>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
-            var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
+            var handle = createHandler(services);
+            var deserializer = CreateDeserializer<TKey, TValue>(services);
             return new Handlers((record, cancellationToken) => handle(deserializer.Deserialize(record), cancellationToken));
         });
 
@@ -264,7 +269,8 @@ public sealed class BarnabasBuilder
         Func<IServiceProvider, Func<IReadOnlyList<ConsumeRecord<TKey, TValue>>, CancellationToken, ValueTask>> createHandler
     ) => AddHostedConsumer(groupId, topic, configure, (services, _) =>
         {
-            var (handle, deserializer) = (createHandler(services), CreateDeserializer<TKey, TValue>(services));
+            var handle = createHandler(services);
+            var deserializer = CreateDeserializer<TKey, TValue>(services);
             return new Handlers(
                 (record, cancellationToken) => handle([deserializer.Deserialize(record)], cancellationToken),
                 (records, cancellationToken) => handle(Array.ConvertAll(records, deserializer.Deserialize), cancellationToken)

@@ -374,7 +374,9 @@ public sealed class LogView
     private LogSlice CreateSlice(in Range range, int maxBytes, bool minOneBatch)
     {
         var segment = Segments[range.Index];
-        var (start, end, endOffset) = (range.Start, range.End, range.EndOffset);
+        var start = range.Start;
+        var end = range.End;
+        var endOffset = range.EndOffset;
         if (segment.CorruptRanges is not null && !TryAvoidCorruptRange(segment, start, ref end, ref endOffset))
         {
             return LogSlice.Failed(ErrorCode.CorruptMessage);

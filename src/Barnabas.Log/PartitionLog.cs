@@ -83,7 +83,8 @@ public sealed class PartitionLog
             var promotedEnd = value.Mirror?.GetPromotedEnd(Partition.Partition) ?? -1;
             if (promotedEnd != _promotedEnd)
             {
-                (_promotedEnd, _hasSourceProducers) = (promotedEnd, promotedEnd >= 0);
+                _promotedEnd = promotedEnd;
+                _hasSourceProducers = promotedEnd >= 0;
             }
         }
     }
@@ -175,7 +176,8 @@ public sealed class PartitionLog
             return Rejected(error);
         }
 
-        var (baseOffset, lastOffset) = (_logEnd, _logEnd + header.LastOffsetDelta);
+        var baseOffset = _logEnd;
+        var lastOffset = _logEnd + header.LastOffsetDelta;
         BatchStamp.SetBaseOffset(bytes, baseOffset);
         BatchStamp.SetPartitionLeaderEpoch(bytes, leaderEpoch);
         var isAppendTime = Config.TimestampType == TimestampType.LogAppendTime;
@@ -721,7 +723,8 @@ public sealed class PartitionLog
         _logStart = Math.Min(_logStart, logEnd);
         _highWatermark = Math.Min(_highWatermark, logEnd);
         RecoveryPoint = Math.Min(RecoveryPoint, logEnd);
-        (_durableEntriesStart, _journalSyncedEnd) = (long.MaxValue, Math.Min(_journalSyncedEnd, logEnd));
+        _durableEntriesStart = long.MaxValue;
+        _journalSyncedEnd = Math.Min(_journalSyncedEnd, logEnd);
         _epochs = epochs;
     }
 

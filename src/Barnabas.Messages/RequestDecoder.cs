@@ -15,7 +15,8 @@ public static class RequestDecoder
     public static RequestHeaderView ReadHeader(ReadOnlySpan<byte> frame)
     {
         var reader = new ByteReader(frame);
-        var (key, version) = (reader.ReadInt16(), reader.ReadInt16());
+        var key = reader.ReadInt16();
+        var version = reader.ReadInt16();
         if (ApiTable.Find(key) is not { } api)
         {
             return new RequestHeaderView { Key = key, Version = version };

@@ -53,7 +53,8 @@ internal sealed class ClientSettings
     /// <exception cref="IOException">The file cannot be read.</exception>
     public ClientSettings(string? brokers, string? file, IEnumerable<string> arguments, ClientKinds kinds, bool isServerFile = false)
     {
-        (_kinds, _file) = (kinds, file);
+        _kinds = kinds;
+        _file = file;
         _arguments =
         [
             .. arguments.Select(AdminCommand.ParseSetting).Select(pair => KeyValuePair.Create(pair.Key.Trim(), pair.Value.Trim())),
@@ -168,7 +169,9 @@ internal sealed class ClientSettings
     public T Configure<T>(T options)
         where T : ClientOptions
     {
-        (options.ClientId, options.ConnectTimeoutMs, options.OnWarning) = ("barnabas-tool", DefaultConnectTimeoutMs, Warn);
+        options.ClientId = "barnabas-tool";
+        options.ConnectTimeoutMs = DefaultConnectTimeoutMs;
+        options.OnWarning = Warn;
         PropertiesFile.Apply(_file!, _entries.Where(entry => options.IsKnownKey(entry.Key) && FindArgument(entry.Key) is null), options);
         options.SetAll(_arguments.Where(argument => options.IsKnownKey(argument.Key)));
         options.BootstrapServers = Brokers;

@@ -263,7 +263,8 @@ internal static class AclsTool
 
     private static IEnumerable<AclOperation> GetRoleOperations(ToolOptions arguments, AclResource kind)
     {
-        var (produces, consumes) = (arguments.Has("producer"), arguments.Has("consumer"));
+        var produces = arguments.Has("producer");
+        var consumes = arguments.Has("consumer");
         return kind switch
         {
             AclResource.Topic => (AclOperation[])

@@ -29,7 +29,8 @@ internal static class ClusterTool
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
-        var (action, isController) = (arguments.GetAction(Actions.Split(' ')), arguments.Has("bootstrap-controller"));
+        var action = arguments.GetAction(Actions.Split(' '));
+        var isController = arguments.Has("bootstrap-controller");
         arguments.AllowOnly(
             action,
             action switch

@@ -199,7 +199,9 @@ internal static class ConfigsTool
     // Commas inside brackets are part of a value.
     private static List<string> Split(string text)
     {
-        var (parts, start, isOpen) = (new List<string>(), 0, false);
+        var parts = new List<string>();
+        var start = 0;
+        var isOpen = false;
         for (var i = 0; i <= text.Length; i++)
         {
             if (i == text.Length || (text[i] == ',' && !isOpen))

@@ -42,9 +42,13 @@ internal sealed class ConsoleLineReader
             Encoding.UTF8.GetBytes(properties.GetValueOrDefault(key, defaultValue)) is { Length: > 0 } text
                 ? text
                 : throw new ArgumentException($"--reader-property {key} must not be empty");
-        (_hasKey, _hasHeaders, _ignoresErrors) = (IsEnabled("parse.key"), IsEnabled("parse.headers"), IsEnabled("ignore.error"));
-        (_keySeparator, _headersDelimiter) = (GetSeparator("key.separator", "\t"), GetSeparator("headers.delimiter", "\t"));
-        (_headersSeparator, _headerKeySeparator) = (GetSeparator("headers.separator", ","), GetSeparator("headers.key.separator", ":"));
+        _hasKey = IsEnabled("parse.key");
+        _hasHeaders = IsEnabled("parse.headers");
+        _ignoresErrors = IsEnabled("ignore.error");
+        _keySeparator = GetSeparator("key.separator", "\t");
+        _headersDelimiter = GetSeparator("headers.delimiter", "\t");
+        _headersSeparator = GetSeparator("headers.separator", ",");
+        _headerKeySeparator = GetSeparator("headers.key.separator", ":");
         _nullMarker = properties.TryGetValue("null.marker", out var marker) ? Encoding.UTF8.GetBytes(marker) : null;
     }
 

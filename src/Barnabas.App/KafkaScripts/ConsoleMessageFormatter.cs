@@ -79,10 +79,8 @@ internal sealed class ConsoleMessageFormatter
     /// <exception cref="InvalidDataException">The key or value does not match its deserializer.</exception>
     public void Write(in PlainRecord record, IBufferWriter<byte> output)
     {
-        var (key, value) = (
-            record.Key is null ? _nullLiteral : _key(record.Key),
-            record.Value is null ? _nullLiteral : _value(record.Value)
-        );
+        var key = record.Key is null ? _nullLiteral : _key(record.Key);
+        var value = record.Value is null ? _nullLiteral : _value(record.Value);
         var isFirst = true;
         Write(
             output,

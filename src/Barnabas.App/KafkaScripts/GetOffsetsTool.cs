@@ -28,7 +28,8 @@ internal static class GetOffsetsTool
 
     private static async Task<int> RunAsync(ToolOptions arguments, TextWriter output, CancellationToken token)
     {
-        var (time, filters) = (ParseTime(arguments.GetValue("time") ?? Times[0]), ParseFilters(arguments));
+        var time = ParseTime(arguments.GetValue("time") ?? Times[0]);
+        var filters = ParseFilters(arguments);
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         var partitions = (
@@ -93,7 +94,8 @@ internal static class GetOffsetsTool
     // A rule is TOPIC, TOPIC:N or TOPIC:FIRST-END. The topic and both bounds are optional.
     private static (TopicFilter Topics, int First, long End) ParseRule(string rule)
     {
-        var (parts, context) = (rule.Split(':', 2), $"--topic-partitions {rule}");
+        var parts = rule.Split(':', 2);
+        var context = $"--topic-partitions {rule}";
         var topics = new TopicFilter(parts[0].Length > 0 ? parts[0] : ".*");
         return (parts.ElementAtOrDefault(1) ?? "").Split('-', 2) switch
         {

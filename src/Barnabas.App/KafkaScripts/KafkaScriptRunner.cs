@@ -76,7 +76,8 @@ internal static class KafkaScriptRunner
         );
         void Stop(PosixSignalContext context)
         {
-            (signal, context.Cancel) = (signal ?? context.Signal, true);
+            signal = signal ?? context.Signal;
+            context.Cancel = true;
             deadline.Change(CommandRunner.ShutdownTimeout, Timeout.InfiniteTimeSpan);
             cancellation.Cancel();
         }

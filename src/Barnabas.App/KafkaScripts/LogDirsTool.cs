@@ -21,10 +21,8 @@ internal static class LogDirsTool
         arguments.Require("describe");
         string[] GetList(string name) =>
             (arguments.GetValue(name) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var (topics, requested) = (
-            GetList("topic-list").ToHashSet(),
-            GetList("broker-list").Select(NodeIds.Parse).Distinct().Order().ToList()
-        );
+        var topics = GetList("topic-list").ToHashSet();
+        var requested = GetList("broker-list").Select(NodeIds.Parse).Distinct().Order().ToList();
         var admin = arguments.CreateAdmin();
         await using var _ = admin.ConfigureAwait(false);
         var live = await admin.Calls.GetBrokerIdsAsync(admin.Calls.Begin(token)).ConfigureAwait(false);

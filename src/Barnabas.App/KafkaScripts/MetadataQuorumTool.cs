@@ -61,7 +61,8 @@ internal static class MetadataQuorumTool
             isController ? admin.Cluster.DescribeControllersAsync(token) : admin.Cluster.DescribeBrokersAsync(token)
         ).ConfigureAwait(false);
         var quorum = await admin.Quorum.DescribeAsync(token).ConfigureAwait(false);
-        var (leader, last) = (quorum.Voters.FirstOrDefault(quorum.IsLeader), quorum.Voters.MaxBy(quorum.GetLag)!);
+        var leader = quorum.Voters.FirstOrDefault(quorum.IsLeader);
+        var last = quorum.Voters.MaxBy(quorum.GetLag)!;
         string Format(QuorumNode node) =>
             $"{{\"id\": {node.Id}"
             + (node.DirectoryId == Uuid.Zero ? "" : $", \"directoryId\": \"{node.DirectoryId}\"")
@@ -147,7 +148,8 @@ internal static class MetadataQuorumTool
 
     private static async Task RemoveAsync(Admin admin, ToolOptions arguments, TextWriter output, CancellationToken token)
     {
-        var (id, isDryRun) = (NodeIds.Parse(arguments.GetRequired("controller-id")), arguments.Has("dry-run"));
+        var id = NodeIds.Parse(arguments.GetRequired("controller-id"));
+        var isDryRun = arguments.Has("dry-run");
         var directory = ParseDirectoryId(arguments.GetRequired("controller-directory-id"), "--controller-directory-id");
         await (isDryRun ? Task.CompletedTask : admin.Quorum.RemoveVoterAsync(id, directory, token)).ConfigureAwait(false);
         output.WriteLine($"{(isDryRun ? "DRY RUN of removing" : "Removed")} KRaft controller {id} with directory id {directory}");

@@ -43,7 +43,8 @@ internal static class OffsetFile
     )
     {
         var plans = new Dictionary<string, Dictionary<TopicPartition, (long Offset, long Line)>>();
-        var (separator, hasGroups) = ((char?)null, (bool?)null);
+        var separator = (char?)null;
+        var hasGroups = (bool?)null;
         while (await file.ReadAsync(cancellationToken).ConfigureAwait(false) is { } bytes)
         {
             var line = Encoding.UTF8.GetString(bytes.Span);
@@ -164,7 +165,9 @@ internal static class OffsetFile
     /// <summary>Splits a CSV line into cells, and drops trailing empty cells. Returns null if a quote is not closed.</summary>
     private static List<string>? Split(string line, char separator)
     {
-        var (cells, cell, isQuoted) = (new List<string>(), new StringBuilder(), false);
+        var cells = new List<string>();
+        var cell = new StringBuilder();
+        var isQuoted = false;
 
         // The blanks around a cell are dropped, but not those within its quotes.
         var quotedLength = -1;

@@ -142,7 +142,8 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
 
     private async Task ExecuteAsync(List<Assignment> plan)
     {
-        var (rate, dirRate) = (arguments.GetLong("throttle") ?? -1, arguments.GetLong(DirThrottleOption) ?? -1);
+        var rate = arguments.GetLong("throttle") ?? -1;
+        var dirRate = arguments.GetLong(DirThrottleOption) ?? -1;
         var cluster = await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
         var problem =
             plan.Count == 0 ? "the plan lists no partitions; add at least one"

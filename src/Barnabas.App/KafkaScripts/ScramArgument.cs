@@ -34,11 +34,9 @@ internal static partial class ScramArgument
                 field => field.Groups["name"].Value,
                 field => field.Groups["value"].Value is ['"', .. var quoted, '"'] ? quoted : field.Groups["value"].Value
             );
-        var (name, password, salted) = (
-            fields.GetValueOrDefault("name"),
-            fields.GetValueOrDefault("password"),
-            fields.GetValueOrDefault("saltedpassword")
-        );
+        var name = fields.GetValueOrDefault("name");
+        var password = fields.GetValueOrDefault("password");
+        var salted = fields.GetValueOrDefault("saltedpassword");
         var iterations = ScramHash.MinIterations;
         var saltText = fields.GetValueOrDefault("salt");
         var salt =

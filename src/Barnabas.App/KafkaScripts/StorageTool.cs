@@ -169,7 +169,8 @@ internal static class StorageTool
 
     private static InitialVoter ParseVoter(string text)
     {
-        var (at, directory) = (text.IndexOf('@'), text.LastIndexOf(':'));
+        var at = text.IndexOf('@');
+        var directory = text.LastIndexOf(':');
         return
             at > 0
             && directory > at

@@ -28,7 +28,11 @@ internal sealed class ToolOptions
     private readonly Lazy<ClientSettings> _client;
     private readonly List<KeyValuePair<string, string?>> _given = [];
 
-    private ToolOptions(KafkaTool tool) => (_tool, _client) = (tool.Name, new(() => ReadClientSettings(tool.Clients)));
+    private ToolOptions(KafkaTool tool)
+    {
+        _tool = tool.Name;
+        _client = new(() => ReadClientSettings(tool.Clients));
+    }
 
     /// <summary>The bootstrap servers and the client settings.</summary>
     /// <exception cref="ArgumentException">They are missing or invalid.</exception>

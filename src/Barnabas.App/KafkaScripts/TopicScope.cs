@@ -16,7 +16,8 @@ internal static class TopicScope
         CancellationToken cancellationToken
     )
     {
-        var (known, unknown) = (new List<TopicPartition>(), new List<string>());
+        var known = new List<TopicPartition>();
+        var unknown = new List<string>();
         foreach (var scope in scopes)
         {
             var colon = scope.IndexOf(':');

@@ -156,7 +156,8 @@ internal sealed class NodeProcess(LocalClusterNode node, ProcessStartInfo startI
 
     private void OnLogEntry(JsonElement line)
     {
-        var (source, message) = (line.GetProperty("source").GetString()!, line.GetProperty("message").GetString()!);
+        var source = line.GetProperty("source").GetString()!;
+        var message = line.GetProperty("message").GetString()!;
         if (source == "program" && message == StartupBanner.Ready)
         {
             var metrics = line.TryGetProperty("metrics", out var address)

@@ -90,7 +90,8 @@ internal sealed class BoundedReader(
     {
         try
         {
-            var (open, before) = (ends.ToDictionary(), -1L);
+            var open = ends.ToDictionary();
+            var before = -1L;
             for (var polls = 1; ; polls++)
             {
                 var positions = open.Keys.ToDictionary(partition => partition, consumer.GetPosition);

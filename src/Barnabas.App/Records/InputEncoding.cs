@@ -11,7 +11,11 @@ internal sealed class InputEncoding
 
     private readonly Encoding _encoding;
 
-    private InputEncoding(string name, Encoding encoding) => (Name, _encoding) = (name, encoding);
+    private InputEncoding(string name, Encoding encoding)
+    {
+        Name = name;
+        _encoding = encoding;
+    }
 
     /// <summary>The default for text.</summary>
     public static InputEncoding Utf8 { get; } = new("utf-8", new UTF8Encoding(true, true));

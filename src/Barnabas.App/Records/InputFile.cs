@@ -39,7 +39,10 @@ internal sealed class InputFile : IDisposable
     /// <summary>Reads a stream, and disposes it with this object.</summary>
     public InputFile(string name, Stream stream, InputOptions options)
     {
-        (Name, _stream, _options, _encoding) = (name, stream, options, options.Encoding);
+        Name = name;
+        _stream = stream;
+        _options = options;
+        _encoding = options.Encoding;
         _reader = new LineReader(stream) { MaxBytes = options.MaxLineBytes, Delimiter = options.Delimiter ?? "\n"u8.ToArray() };
     }
 
@@ -116,7 +119,8 @@ internal sealed class InputFile : IDisposable
             }
         }
 
-        (_reader.Delimiter, _reader.UnitBytes) = (_encoding!.Encode(_reader.Delimiter), _encoding.UnitBytes);
+        _reader.Delimiter = _encoding!.Encode(_reader.Delimiter);
+        _reader.UnitBytes = _encoding.UnitBytes;
     }
 
     private ReadOnlyMemory<byte> Decode(ReadOnlyMemory<byte> bytes)

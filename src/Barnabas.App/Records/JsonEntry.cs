@@ -17,11 +17,11 @@ internal sealed class JsonEntry
     private readonly string _location;
     private readonly JsonElement _value;
 
-    private JsonEntry(string location, JsonElement value) =>
-        (_location, _value) = (
-            location,
-            value.ValueKind == JsonValueKind.Object ? value : throw new InvalidDataException($"{location}: expected an object")
-        );
+    private JsonEntry(string location, JsonElement value)
+    {
+        _location = location;
+        _value = value.ValueKind == JsonValueKind.Object ? value : throw new InvalidDataException($"{location}: expected an object");
+    }
 
     /// <summary>Reads the entries of a list, from a file in any encoding with a byte order mark, or in UTF-8.</summary>
     /// <exception cref="InvalidDataException">The file has another form.</exception>

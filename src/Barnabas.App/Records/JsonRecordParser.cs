@@ -52,8 +52,12 @@ internal static class JsonRecordParser
 
     private static (PlainRecord, JsonRecordKind) Parse(JsonElement json)
     {
-        var (record, kind) = (new PlainRecord(null, -1, -1, -1, null, null, []), JsonRecordKind.Record);
-        var (hasKey, hasValue, hasTime, hasHeaders) = (false, false, false, false);
+        var record = new PlainRecord(null, -1, -1, -1, null, null, []);
+        var kind = JsonRecordKind.Record;
+        var hasKey = false;
+        var hasValue = false;
+        var hasTime = false;
+        var hasHeaders = false;
         var isListing = ScheduledRecordJson.IsListing(json);
         foreach (var field in json.EnumerateObject())
         {
@@ -153,7 +157,10 @@ internal static class JsonRecordParser
 
     private static KeyValuePair<string, byte[]?> ReadHeader(JsonElement header)
     {
-        var (name, value, hasName, hasValue) = ((string?)null, (byte[]?)null, false, false);
+        var name = (string?)null;
+        var value = (byte[]?)null;
+        var hasName = false;
+        var hasValue = false;
         foreach (var field in header.ValueKind == JsonValueKind.Object ? header.EnumerateObject() : throw InvalidHeaders())
         {
             if (field is { Name: "name" or "key", Value.ValueKind: JsonValueKind.String })

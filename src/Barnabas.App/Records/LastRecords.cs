@@ -91,10 +91,13 @@ internal static class LastRecords
     // Counting must not commit offsets for the user's group. The options can be restored immediately, because the consumer copies them.
     private static Consumer<byte[]?, byte[]?> CreateConsumer(ConsumerOptions options)
     {
-        var (group, reset) = (options.GroupId, options.OffsetReset);
-        (options.GroupId, options.OffsetReset) = (null, OffsetReset.Earliest);
+        var group = options.GroupId;
+        var reset = options.OffsetReset;
+        options.GroupId = null;
+        options.OffsetReset = OffsetReset.Earliest;
         var consumer = new Consumer<byte[]?, byte[]?>(options);
-        (options.GroupId, options.OffsetReset) = (group, reset);
+        options.GroupId = group;
+        options.OffsetReset = reset;
         return consumer;
     }
 }

@@ -40,7 +40,8 @@ internal sealed class LineReader(Stream input)
     {
         for (var searched = 0; ; )
         {
-            var (index, available) = (FindDelimiter(searched), _end - _start);
+            var index = FindDelimiter(searched);
+            var available = _end - _start;
             var length = index >= 0 ? index : available;
             if (length - (index >= 0 || _isAtEnd ? 0 : Delimiter.Length) > MaxBytes)
             {
@@ -50,7 +51,8 @@ internal sealed class LineReader(Stream input)
             if (index >= 0 || _isAtEnd)
             {
                 var line = new ReadOnlyMemory<byte>(_buffer, _start, length);
-                (_start, IsUnterminated) = (index >= 0 ? _start + index + Delimiter.Length : _end, index < 0);
+                _start = index >= 0 ? _start + index + Delimiter.Length : _end;
+                IsUnterminated = index < 0;
                 return index >= 0 || length > 0 ? line : new ReadOnlyMemory<byte>?();
             }
 
@@ -93,7 +95,8 @@ internal sealed class LineReader(Stream input)
             .AsTask()
             .WaitAsync(cancellationToken)
             .ConfigureAwait(false);
-        (_end, _isAtEnd) = (_end + read, read == 0);
+        _end = _end + read;
+        _isAtEnd = read == 0;
     }
 }
 

@@ -23,8 +23,13 @@ internal sealed class RecordPosition
     private readonly long _number;
     private readonly Kind _kind;
 
-    private RecordPosition(string option, string text, Kind kind, long number) =>
-        (_option, _text, _kind, _number) = (option, text, kind, number);
+    private RecordPosition(string option, string text, Kind kind, long number)
+    {
+        _option = option;
+        _text = text;
+        _kind = kind;
+        _number = number;
+    }
 
     private enum Kind
     {

@@ -109,7 +109,8 @@ internal sealed class RecordSender(Producer<byte[]?, byte[]?> producer, ReadReco
             // is awaited before later records are sent. That costs only a few round trips.
             var bytes = MeasureBytes(record);
             var isNewMaximum = bytes > _largestBytes || record.Partition > _highestPartition;
-            (_largestBytes, _highestPartition) = (Math.Max(bytes, _largestBytes), Math.Max(record.Partition ?? -1, _highestPartition));
+            _largestBytes = Math.Max(bytes, _largestBytes);
+            _highestPartition = Math.Max(record.Partition ?? -1, _highestPartition);
             _pending.Enqueue((Send(record, cancellationToken), file.Name, file.Line));
             await CollectAsync(IsSynchronous || isNewMaximum ? 0 : MaxPending, cancellationToken).ConfigureAwait(false);
         }

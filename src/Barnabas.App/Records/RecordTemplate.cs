@@ -21,7 +21,11 @@ internal sealed class RecordTemplate
     private readonly List<Part> _parts;
     private readonly byte[]? _delimiter;
 
-    private RecordTemplate(List<Part> parts, byte[]? delimiter = null) => (_parts, _delimiter) = (parts, delimiter);
+    private RecordTemplate(List<Part> parts, byte[]? delimiter = null)
+    {
+        _parts = parts;
+        _delimiter = delimiter;
+    }
 
     /// <summary>Parses text with escapes, in which % is an ordinary character.</summary>
     /// <exception cref="ArgumentException">An escape is invalid.</exception>
@@ -45,8 +49,10 @@ internal sealed class RecordTemplate
     /// <summary>Parses a template. Returns false and an error message if it is invalid.</summary>
     public static bool TryParse(string text, out RecordTemplate template, out string problem)
     {
-        var (parts, literal) = (new List<Part>(), new ArrayBufferWriter<byte>());
-        (template, problem) = (new RecordTemplate(parts), "");
+        var parts = new List<Part>();
+        var literal = new ArrayBufferWriter<byte>();
+        template = new RecordTemplate(parts);
+        problem = "";
         for (var i = 0; i < text.Length; i++)
         {
             if (text[i] is '\\' or '%' && i + 1 == text.Length)

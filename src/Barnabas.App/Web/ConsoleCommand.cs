@@ -84,10 +84,8 @@ internal sealed class ConsoleCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (connection, url) = (
-            ConnectionOptions.Shared,
-            parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null
-        );
+        var connection = ConnectionOptions.Shared;
+        var url = parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null;
         var client = await connection.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false);
         var mechanisms = GetSignInMechanisms(client.Security);
         var certificate = parsed.GetValue(_tls) is { } file ? ReadCertificate(file) : null;

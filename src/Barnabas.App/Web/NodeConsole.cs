@@ -71,14 +71,16 @@ internal sealed class NodeConsole(BrokerConfig config, ConsoleConfig settings, U
     {
         var clients = config.Listeners.Where(listener => !listener.IsController).ToList();
         var address = node.ClientAddresses[clients.IndexOf(settings.Listener)].ToString();
-        var (tls, contexts) = (node.FindTls(settings.Listener), new ConditionalWeakTable<CertificateStore, SslStreamCertificateContext>());
+        var tls = node.FindTls(settings.Listener);
+        var contexts = new ConditionalWeakTable<CertificateStore, SslStreamCertificateContext>();
         var enabled = settings.Listener.UsesSasl ? new ListenerKeys(config, settings.Listener.Name).Items("sasl.enabled.mechanisms") : [];
         return new ConsoleOptions
         {
             ConfigureClient = client =>
             {
                 client.BootstrapServers = address;
-                (client.Security.UseTls, client.Security.ConfigureTls) = (tls is not null, options => TrustCluster(options, tls!));
+                client.Security.UseTls = tls is not null;
+                client.Security.ConfigureTls = options => TrustCluster(options, tls!);
             },
             Commands = new ConsoleCommands(),
             OnError = (page, error) => log.Error(LogSource, $"{page} failed", error),

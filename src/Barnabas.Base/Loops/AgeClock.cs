@@ -42,7 +42,9 @@ public sealed class AgeClock
 
     private long Trust(long wallMs, long monotonicUs)
     {
-        (_wallMs, _monotonicUs, _jumpedAtUs) = (wallMs, monotonicUs, -1);
+        _wallMs = wallMs;
+        _monotonicUs = monotonicUs;
+        _jumpedAtUs = -1;
         return wallMs;
     }
 }

@@ -11,7 +11,8 @@ public static class AsyncSteps
     {
         for (var i = steps.Length - 1; i >= 0; i--)
         {
-            var (step, next) = (steps[i], done);
+            var step = steps[i];
+            var next = done;
             done = () => step(next);
         }
 

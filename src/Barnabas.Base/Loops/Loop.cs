@@ -248,7 +248,11 @@ public sealed class Loop
 
     // The wall clock is read last. If time passes between the readings, an AgeClock then ignores this pair. In the other order, it would
     // trust the pair and take the next one for a jump.
-    private void ReadClock() => (NowUs, NowWallMs) = (_clock.MonotonicUs, _clock.WallMs);
+    private void ReadClock()
+    {
+        NowUs = _clock.MonotonicUs;
+        NowWallMs = _clock.WallMs;
+    }
 
     /// <summary>
     /// Returns whether the host must be notified of an earlier due time. The exchange is atomic because the host may tick concurrently.

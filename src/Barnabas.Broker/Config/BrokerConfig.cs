@@ -179,7 +179,8 @@ public sealed class BrokerConfig
         IEnumerable<KeyValuePair<string, string>> forThisBroker
     )
     {
-        var (clusterWide, perBroker) = (FilterValidDynamic(forAllBrokers), FilterValidDynamic(forThisBroker));
+        var clusterWide = FilterValidDynamic(forAllBrokers);
+        var perBroker = FilterValidDynamic(forThisBroker);
         var ignoredConflicts = new List<ConfigConflict>();
         foreach (var (name, value) in forAllBrokers.Concat(forThisBroker))
         {

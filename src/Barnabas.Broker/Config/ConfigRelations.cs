@@ -131,7 +131,8 @@ internal static class ConfigRelations
     {
         foreach (var kind in (ReadOnlySpan<string>)["consumer", "share", "streams"])
         {
-            var (heartbeat, session) = ($"group.{kind}.heartbeat.interval.ms", $"group.{kind}.session.timeout.ms");
+            var heartbeat = $"group.{kind}.heartbeat.interval.ms";
+            var session = $"group.{kind}.session.timeout.ms";
             if (config.Long(heartbeat) >= config.Long(session))
             {
                 return new ConfigConflict(
@@ -144,7 +145,9 @@ internal static class ConfigRelations
 
         foreach (var (kind, name) in Bounded)
         {
-            var (min, value, max) = ($"group.{kind}.min.{name}", $"group.{kind}.{name}", $"group.{kind}.max.{name}");
+            var min = $"group.{kind}.min.{name}";
+            var value = $"group.{kind}.{name}";
+            var max = $"group.{kind}.max.{name}";
             if ((CheckPair(config, min, max) ?? CheckPair(config, min, value) ?? CheckPair(config, value, max)) is { } found)
             {
                 return found;
@@ -169,7 +172,8 @@ internal static class ConfigRelations
 
     private static ConfigConflict? CheckPair(BrokerConfig config, string lesser, string greater)
     {
-        var (low, high) = (config.Long(lesser), config.Long(greater));
+        var low = config.Long(lesser);
+        var high = config.Long(greater);
         return low <= high
             ? null
             : new ConfigConflict(

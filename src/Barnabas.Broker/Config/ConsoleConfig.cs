@@ -29,7 +29,8 @@ internal sealed record ConsoleConfig(IPEndPoint EndPoint, ListenerConfig Listene
             return null;
         }
 
-        var (origin, name) = (config.GetOrigin(ListenKey), config.Text(ListenerKey));
+        var origin = config.GetOrigin(ListenKey);
+        var name = config.Text(ListenerKey);
         var isDefault = origin == SingleNodeProfile.Origin;
         if (
             config.Listeners.FirstOrDefault(each =>

@@ -19,7 +19,8 @@ public sealed class RecentlyDeletedTopics(IClock clock) : IMetadataSubscriber
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
     {
-        var (names, nowUs) = (_deletedUs, clock.MonotonicUs);
+        var names = _deletedUs;
+        var nowUs = clock.MonotonicUs;
         if (nowUs >= _nextExpiryUs)
         {
             names = names.RemoveRange(names.Where(entry => nowUs - entry.Value >= RetentionUs).Select(entry => entry.Key));

@@ -33,7 +33,8 @@ internal sealed class StreamsTopicCreator(ControllerChannel controller, IClock c
         var failures = new List<string>();
         lock (_attempts)
         {
-            var (nowUs, partitions) = (clock.MonotonicUs, 0L);
+            var nowUs = clock.MonotonicUs;
+            var partitions = 0L;
             foreach (var (name, _) in _attempts.Where(attempt => attempt.Value.UntilUs <= nowUs))
             {
                 _attempts.Remove(name);

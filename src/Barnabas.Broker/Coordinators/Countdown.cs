@@ -9,7 +9,8 @@ internal sealed class Countdown
     /// <summary>Creates a countdown. If <paramref name="count"/> is 0, <paramref name="done"/> runs immediately.</summary>
     public Countdown(int count, Action done)
     {
-        (_remaining, _done) = (count, done);
+        _remaining = count;
+        _done = done;
         if (count == 0)
         {
             done();

@@ -43,7 +43,8 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsHttp10
         }
 
         var isHttp10 = version == Http10;
-        var (keepAlive, hasBody) = (!isHttp10, false);
+        var keepAlive = !isHttp10;
+        var hasBody = false;
         foreach (var line in lines.AsSpan(1))
         {
             var colon = line.IndexOf(':');
@@ -52,7 +53,8 @@ internal sealed record HttpRequestHead(string Method, string Path, bool IsHttp10
                 return null;
             }
 
-            var (name, value) = (line[..colon], line[(colon + 1)..].Trim());
+            var name = line[..colon];
+            var value = line[(colon + 1)..].Trim();
             if (name.Equals("Connection", StringComparison.OrdinalIgnoreCase))
             {
                 keepAlive = isHttp10

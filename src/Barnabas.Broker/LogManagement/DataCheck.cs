@@ -138,7 +138,8 @@ public sealed class DataCheck(string path)
 
     private List<DataProblem> CheckMetadata(string root, Predicate<string> isSelected)
     {
-        var (folder, found) = (Path.Join(root, MetadataLog.DirectoryName), new List<DataProblem>());
+        var folder = Path.Join(root, MetadataLog.DirectoryName);
+        var found = new List<DataProblem>();
         if (!_disk.DirectoryExists(folder))
         {
             return found;

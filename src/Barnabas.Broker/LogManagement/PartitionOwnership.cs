@@ -19,7 +19,9 @@ internal static class PartitionOwnership
     /// <param name="current">The cluster's committed metadata.</param>
     public static StartupException? Check(int nodeId, IReadOnlyList<LogDirectory> directories, MetadataImage loaded, MetadataImage current)
     {
-        var (unknown, hasKnown, cleanEpoch) = (new List<PartitionDirectory>(), false, -1L);
+        var unknown = new List<PartitionDirectory>();
+        var hasKnown = false;
+        var cleanEpoch = -1L;
         foreach (var directory in directories)
         {
             cleanEpoch = Math.Max(cleanEpoch, directory.PreviousBrokerEpoch);

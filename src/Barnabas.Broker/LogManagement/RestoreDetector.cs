@@ -47,7 +47,9 @@ internal sealed class RestoreDetector
     /// <exception cref="IOException">The disk failed.</exception>
     public RestoreDetector(IDisk disk, NodeDirectories directories, int nodeId, Uuid incarnation, MetadataImage loaded)
     {
-        (_disk, _directories, _nodeId) = (disk, directories, nodeId);
+        _disk = disk;
+        _directories = directories;
+        _nodeId = nodeId;
         _directory = Path.Join(directories.Metadata.Path, MetadataLog.DirectoryName);
         _path = Path.Join(_directory, "pending-start");
         var lines = disk.FileExists(_path) ? Encoding.UTF8.GetString(SmallFile.Read(disk, _path)).Split('\n') : [];
@@ -61,7 +63,8 @@ internal sealed class RestoreDetector
             // A log directory can also be restored without the metadata directory. Its clean shutdown marker, which Kafka also writes, is
             // compared with the registration's epoch. Without a marker, its broker-epoch file is compared with that of the metadata
             // directory.
-            var (registration, lastStart) = (loaded.Brokers.Find(nodeId), ReadEpoch(directories.Metadata));
+            var registration = loaded.Brokers.Find(nodeId);
+            var lastStart = ReadEpoch(directories.Metadata);
             _knownEpoch = registration?.Epoch ?? -1;
             IsRestored =
                 registration is not null

@@ -34,8 +34,12 @@ internal sealed class StartupDirectoryChecks
         Func<DirectoryReporter> createReports
     )
     {
-        (_dependencies, _nodeId, _directories) = (dependencies, config.NodeId, directories);
-        (_driver, _failure, _createReports) = (driver, failure, createReports);
+        _dependencies = dependencies;
+        _nodeId = config.NodeId;
+        _directories = directories;
+        _driver = driver;
+        _failure = failure;
+        _createReports = createReports;
         _loadedImage = driver.Node.Replica.Images.Latest;
         if (config.HasBroker && config.HasPeers)
         {

@@ -79,7 +79,9 @@ internal sealed class StartupLogLoader(
         _loop.Post(
             new ActionTask(() =>
             {
-                var (logs, beganUs, next) = (_recovering, dependencies.Clock.MonotonicUs, -1);
+                var logs = _recovering;
+                var beganUs = dependencies.Clock.MonotonicUs;
+                var next = -1;
                 _isRecovering = logs.Count > 0 && _stopped is null;
                 if (!_isRecovering)
                 {

@@ -50,7 +50,8 @@ public static class StorageFormatter
     /// <exception cref="IOException">The disk failed. It is safe to retry.</exception>
     public static void Run(BrokerConfig config, string path, string clusterId, IReadOnlyList<InitialVoter> voters)
     {
-        var (disk, nowMs) = (new FileDisk(), SystemClock.Instance.WallMs);
+        var disk = new FileDisk();
+        var nowMs = SystemClock.Instance.WallMs;
         LogDirectory.Inspect(disk, path, entry => QuorumFormat.IsUnfinished(disk, path, entry));
         disk.CreateDirectory(path);
         var id = NewId();

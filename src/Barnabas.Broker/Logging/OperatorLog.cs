@@ -43,14 +43,12 @@ public sealed class OperatorLog
 
     private OperatorLog(OperatorLog parent, int node)
     {
-        (_lock, _output, _isJson, _minLevel, _time, _node) = (
-            parent._lock,
-            parent._output,
-            parent._isJson,
-            parent._minLevel,
-            parent._time,
-            node
-        );
+        _lock = parent._lock;
+        _output = parent._output;
+        _isJson = parent._isJson;
+        _minLevel = parent._minLevel;
+        _time = parent._time;
+        _node = node;
     }
 
     /// <summary>A log that writes nothing.</summary>

@@ -33,7 +33,10 @@ internal sealed class Mirror
 
     public Mirror(MirrorConfig config, TargetCluster local, ITransport transport, SynchronizerElection election)
     {
-        (_config, _local, _transport, _election) = (config, local, transport, election);
+        _config = config;
+        _local = local;
+        _transport = transport;
+        _election = election;
         var hosts = local.Broker.Threads.Io;
         _sourceLoop = new Loop($"mirror-{config.Name}", hosts[config.Name.Sum(character => character) % hosts.Count], local.Broker.Clock);
         _reloadTimer = new LoopTimer(local.Loop, Reload);

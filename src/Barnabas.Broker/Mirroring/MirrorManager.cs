@@ -23,7 +23,8 @@ internal sealed class MirrorManager
 
     public MirrorManager(TargetCluster local, ITransport transport)
     {
-        (_local, _transport) = (local, transport);
+        _local = local;
+        _transport = transport;
         _refreshTimer = new LoopTimer(local.Loop, Reconcile);
         _election = new SynchronizerElection(local, Refresh);
     }

@@ -173,7 +173,9 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     /// <summary>Lists the groups. <paramref name="done"/> also receives whether all coordinators have responded.</summary>
     public void ListGroups(Action<List<ListGroupsResponse.ListedGroup>, bool> done)
     {
-        var (request, found, isComplete) = (new ListGroupsRequest(), new List<ListGroupsResponse.ListedGroup>(), true);
+        var request = new ListGroupsRequest();
+        var found = new List<ListGroupsResponse.ListedGroup>();
+        var isComplete = true;
         var leaders = (Image.Topics.Find(GroupPartition.Topic)?.Partitions ?? []).Select(partition => partition.Leader).ToList();
         var led = groups.GetLeaderReplicas();
         IEnumerable<Action<Action<ListGroupsResponse?>>> calls =

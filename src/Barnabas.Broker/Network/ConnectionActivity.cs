@@ -32,11 +32,11 @@ internal sealed class ConnectionActivity(long connectedMs, long connectedUs)
 
     public void SetClientId(ReadOnlySpan<byte> utf8) => ClientId = Encoding.UTF8.GetString(utf8[..Math.Min(utf8.Length, MaxTextLength)]);
 
-    public void SetSoftware(string name, string version) =>
-        (SoftwareName, SoftwareVersion) = (
-            name[..Math.Min(name.Length, MaxTextLength)],
-            version[..Math.Min(version.Length, MaxTextLength)]
-        );
+    public void SetSoftware(string name, string version)
+    {
+        SoftwareName = name[..Math.Min(name.Length, MaxTextLength)];
+        SoftwareVersion = version[..Math.Min(version.Length, MaxTextLength)];
+    }
 
     /// <summary>Counts a completed request.</summary>
     public void Count(int bytesIn, int bytesOut, long nowUs)

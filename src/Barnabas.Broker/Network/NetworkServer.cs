@@ -300,7 +300,8 @@ public sealed class NetworkServer
     /// <param name="mismatch">What the client did, as a clause.</param>
     internal void OnProtocolMismatch(Connection connection, string mismatch)
     {
-        var (listener, address) = (connection.Listener, connection.RemoteEndPoint.Address);
+        var listener = connection.Listener;
+        var address = connection.RemoteEndPoint.Address;
         var protocol = (listener.Sasl is null ? "" : "SASL_") + (listener.Tls is not null ? "SSL" : "PLAINTEXT");
         _handshakeFailures.Warn(
             address,

@@ -45,7 +45,10 @@ internal sealed class NodeListeners
         SaslManager? sasl = null
     )
     {
-        (_config, _log, _tls, _sasl) = (config, log, tls, sasl);
+        _config = config;
+        _log = log;
+        _tls = tls;
+        _sasl = sasl;
         Loops = threads.Io.Select((host, index) => new Loop($"network-{index}", host, clock) { Failures = failures }).ToArray();
         var networkLog = new NetworkLog(
             (subject, exception) => failures.Report(FailureKind.Request, subject, exception),

@@ -47,8 +47,11 @@ internal sealed class BrokerStage
     /// </summary>
     public BrokerStage(NodeDependencies dependencies, NetworkStage network, MetadataStage metadata, NodeFailure failure)
     {
-        var (config, lifecycle) = (metadata.Config, metadata.Lifecycle);
-        var (threads, clock, random) = (dependencies.Threads, dependencies.Clock, dependencies.Randomness);
+        var config = metadata.Config;
+        var lifecycle = metadata.Lifecycle;
+        var threads = dependencies.Threads;
+        var clock = dependencies.Clock;
+        var random = dependencies.Randomness;
         _metadata = metadata;
         _failures = network.Failures;
         _reports = metadata.CreateDirectoryReports();

@@ -44,8 +44,12 @@ internal sealed class MetadataStage
         bool joinsVoters
     )
     {
-        (_dependencies, _network, _failure, _getLogs) = (dependencies, network, failure, getLogs);
-        (Config, Directories) = (config, directories);
+        _dependencies = dependencies;
+        _network = network;
+        _failure = failure;
+        _getLogs = getLogs;
+        Config = config;
+        Directories = directories;
         Live = new LiveConfig(config, dependencies.LogOverrides) { Changed = OnConfigChanged };
         var settings = ControllerSettingsFactory.Create(
             config,
@@ -237,10 +241,12 @@ internal sealed class MetadataStage
 
     private void SubscribeToMetadata(Authorizer? authorizer)
     {
-        var (publisher, listeners) = (Driver.Publisher, _network.Listeners);
+        var publisher = Driver.Publisher;
+        var listeners = _network.Listeners;
         if (_network.Sasl is { } sasl)
         {
-            (sasl.Metadata, sasl.ClusterId) = (publisher, ClusterId);
+            sasl.Metadata = publisher;
+            sasl.ClusterId = ClusterId;
         }
 
         publisher.Subscribe(Live);
@@ -248,7 +254,8 @@ internal sealed class MetadataStage
         if (authorizer is not null)
         {
             publisher.Subscribe(authorizer);
-            (listeners.BrokerApis.Authorizer, listeners.ControllerApis.Authorizer) = (authorizer, authorizer);
+            listeners.BrokerApis.Authorizer = authorizer;
+            listeners.ControllerApis.Authorizer = authorizer;
         }
     }
 

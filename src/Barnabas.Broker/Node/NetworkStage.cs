@@ -17,7 +17,10 @@ internal sealed class NetworkStage
 {
     public NetworkStage(NodeDependencies dependencies)
     {
-        var (config, threads, clock, log) = (dependencies.Config, dependencies.Threads, dependencies.Clock, dependencies.Log);
+        var config = dependencies.Config;
+        var threads = dependencies.Threads;
+        var clock = dependencies.Clock;
+        var log = dependencies.Log;
         Tls = TlsManager.Open(config, threads.Background, clock, log);
         BrokerTransport = Tls?.ToBrokers(dependencies.Transport) ?? dependencies.Transport;
         ControllerTransport = Tls?.ToControllers(dependencies.Transport) ?? dependencies.Transport;

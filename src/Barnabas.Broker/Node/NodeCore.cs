@@ -37,7 +37,8 @@ internal sealed class NodeCore
 
     public NodeCore(NodeDependencies dependencies)
     {
-        (_dependencies, _config) = (dependencies, dependencies.Config);
+        _dependencies = dependencies;
+        _config = dependencies.Config;
         _failure = new NodeFailure(dependencies.Failed);
         StoredConfigCheck.CheckNewNode(_config, dependencies.Disk);
         _network = new NetworkStage(dependencies);
@@ -121,7 +122,8 @@ internal sealed class NodeCore
     public void Load()
     {
         Network.Bind();
-        var (config, voter) = (_config = _config.WithBoundPorts(Network.BoundListeners), Network.VoterEndpoints);
+        var config = _config = _config.WithBoundPorts(Network.BoundListeners);
+        var voter = Network.VoterEndpoints;
         IReadOnlyList<HostAndPort> otherVoters = [];
         _directories = DataDirectoryOpener.Open(
             new DataDirectoryOptions(config, _dependencies.Disk, _dependencies.Clock, _dependencies.Randomness, voter, _dependencies.Log)
@@ -147,7 +149,8 @@ internal sealed class NodeCore
             () => Broker?.Logs,
             joinsVoters: _cluster?.AutoJoin == true
         );
-        var (warnings, node) = (CreateWarnings(), _metadata.Driver.Node);
+        var warnings = CreateWarnings();
+        var node = _metadata.Driver.Node;
         if (_discovery is null)
         {
             warnings.WarnIfNodeIsUnauthorized(node.Replica.Images.Latest);
@@ -166,7 +169,8 @@ internal sealed class NodeCore
     /// <param name="watcher">Receives every metadata change from the time at which the logs are opened.</param>
     public void Start(Action ended, IMetadataSubscriber? watcher = null)
     {
-        var (metadata, checks) = (Metadata, Metadata.DirectoryChecks);
+        var metadata = Metadata;
+        var checks = Metadata.DirectoryChecks;
         Action<Action>[] steps;
         if (!_config.HasBroker)
         {

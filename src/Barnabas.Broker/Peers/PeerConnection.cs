@@ -311,7 +311,9 @@ internal sealed class PeerConnection : ITransportEvents
     private void Open()
     {
         _setupTimer.Cancel();
-        (_state, _consecutiveFailures, LastFailure) = (ConnectionState.Open, 0, PeerFailure.None);
+        _state = ConnectionState.Open;
+        _consecutiveFailures = 0;
+        LastFailure = PeerFailure.None;
         foreach (var call in _waiting)
         {
             NegotiateAndWrite(call);
@@ -460,7 +462,8 @@ internal sealed class PeerConnection : ITransportEvents
     private void BeginBackoff(PeerFailure failure)
     {
         _addresses.Clear();
-        (_state, LastFailure) = (ConnectionState.BackingOff, failure);
+        _state = ConnectionState.BackingOff;
+        LastFailure = failure;
         _setupTimer.Cancel();
         _backoffTimer.Set(_shared.GetBackoffMs(_consecutiveFailures++));
         FailAll(failure);

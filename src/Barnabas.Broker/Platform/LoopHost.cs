@@ -171,7 +171,8 @@ public sealed class LoopHost : ILoopHost, IDisposable
                 var remainingUs = Volatile.Read(ref _earliestUs) - nowUs;
                 var waitUs = remainingUs <= 0 ? 0 : Math.Clamp(remainingUs, minWaitUs, (long)int.MaxValue * 1000);
                 timer.Change(TimeSpan.FromMicroseconds(waitUs), Timeout.InfiniteTimeSpan);
-                (var beforeUs, nowUs) = (nowUs, _clock.MonotonicUs);
+                var beforeUs = nowUs;
+                nowUs = _clock.MonotonicUs;
                 if (nowUs - beforeUs < MinCustomTimerWaitUs)
                 {
                     return;

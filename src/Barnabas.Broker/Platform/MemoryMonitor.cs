@@ -27,7 +27,8 @@ public static class MemoryMonitor
         var isLow = IsFull();
         if (isLow)
         {
-            var (beganMs, nextMs) = (Environment.TickCount64, Volatile.Read(ref _nextFullMs));
+            var beganMs = Environment.TickCount64;
+            var nextMs = Volatile.Read(ref _nextFullMs);
             if (beganMs < nextMs || Interlocked.CompareExchange(ref _nextFullMs, long.MaxValue, nextMs) != nextMs)
             {
                 return;

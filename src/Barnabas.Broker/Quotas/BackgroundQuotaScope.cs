@@ -16,7 +16,8 @@ internal readonly ref struct BackgroundQuotaScope
 
     public BackgroundQuotaScope(Request request)
     {
-        (_account, _loop) = (request.Allowance?.RequestTime, request.Loop);
+        _account = request.Allowance?.RequestTime;
+        _loop = request.Loop;
         _startUs = _account is null ? 0 : _loop.MeasureUs();
     }
 

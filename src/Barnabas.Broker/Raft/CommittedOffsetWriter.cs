@@ -36,7 +36,8 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
     // A single-node quorum never follows another leader, so it needs no committed offset.
     private void Write()
     {
-        var (image, node) = (context.Publisher.Image, context.Node);
+        var image = context.Publisher.Image;
+        var node = context.Node;
         if (
             image.EndOffset <= _written
             || image.EndOffset > node.Raft.StoredOffset
@@ -47,7 +48,8 @@ internal sealed class CommittedOffsetWriter(QuorumContext context, MetadataExecu
             return;
         }
 
-        (_written, _isWriting) = (image.EndOffset, true);
+        _written = image.EndOffset;
+        _isWriting = true;
         background.Post(
             new ActionTask(() =>
                 executor.RunGuarded(() =>

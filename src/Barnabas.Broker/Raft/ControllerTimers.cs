@@ -28,7 +28,8 @@ internal sealed class ControllerTimers
 
     public ControllerTimers(QuorumContext context, Action<Operation<ControllerStateMachine, MetadataRecord>> decide)
     {
-        (_context, _decide) = (context, decide);
+        _context = context;
+        _decide = decide;
         _sessions = new ActionTimer(CheckSessions);
         _leaders = new ActionTimer(() => Run(LeaderBalance.Decide));
         _replicas = new ActionTimer(() => Run(InternalTopicReplicas.Decide));

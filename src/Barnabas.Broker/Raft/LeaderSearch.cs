@@ -22,7 +22,8 @@ internal sealed class LeaderSearch
 
     public LeaderSearch(QuorumContext context, MetadataExecutor executor, QuorumPeers peers)
     {
-        (_context, _peers) = (context, peers);
+        _context = context;
+        _peers = peers;
         _failTimer = new LoopTimer(context.Loop, () => executor.RunGuarded(() => throw new IOException(_conflict!.Value.Message)));
     }
 
@@ -84,7 +85,10 @@ internal sealed class LeaderSearch
 
         _context.Node.Committed.Conflict.Delete();
         _failTimer.Cancel();
-        (_conflict, _olderEpoch, _lostMs, _hasReportedLoss) = (null, null, null, false);
+        _conflict = null;
+        _olderEpoch = null;
+        _lostMs = null;
+        _hasReportedLoss = false;
     }
 
     /// <summary>

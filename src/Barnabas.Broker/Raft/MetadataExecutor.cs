@@ -19,7 +19,8 @@ internal sealed class MetadataExecutor
     /// <param name="fail">Fails the node. Called on the metadata loop.</param>
     public MetadataExecutor(Loop loop, Loop background, Action<string> report, Action<Exception> fail)
     {
-        (_loop, _fail) = (loop, fail);
+        _loop = loop;
+        _fail = fail;
         _jobs = new MetadataJobQueue(background, report, PostFailure);
     }
 

@@ -60,7 +60,8 @@ internal sealed class MetadataFetchServer(QuorumContext context, MetadataExecuto
 
     private MetadataFetchResult Evaluate(MetadataFetchCall call)
     {
-        var (status, replica) = (context.Status, context.Node.Replica);
+        var status = context.Status;
+        var replica = context.Node.Replica;
         var error = call.Request.IsValid && call.MaxWaitMs >= 0 ? status.CheckLeader(call.Request.Epoch) : ErrorCode.InvalidRequest;
         var validation =
             error == ErrorCode.None ? LogFetchValidation.Validate(call.Request, replica.Log.View, replica.LastSnapshot) : default;

@@ -79,7 +79,10 @@ internal sealed class MetadataFetcher
 
     public MetadataFetcher(QuorumContext context, MetadataExecutor executor, QuorumPeers peers, VoterAddresses voterAddresses, Action drain)
     {
-        (_context, _executor, _voterAddresses, _drain) = (context, executor, voterAddresses, drain);
+        _context = context;
+        _executor = executor;
+        _voterAddresses = voterAddresses;
+        _drain = drain;
         _peers = peers;
         _connections = new PeerConnectionPool(peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}")
         {
@@ -163,7 +166,9 @@ internal sealed class MetadataFetcher
     private FetchRequest CreateComparison(in RecordBatchHeader last)
     {
         var request = CreateFetchRequest();
-        (request.ReplicaState.ReplicaId, request.MaxWaitMs, request.MaxBytes) = (-1, 0, 1);
+        request.ReplicaState.ReplicaId = -1;
+        request.MaxWaitMs = 0;
+        request.MaxBytes = 1;
         var partition = request.Topics[0].Partitions[0];
         (partition.FetchOffset, partition.LastFetchedEpoch, partition.ReplicaDirectoryId) = (
             last.LastOffset,
@@ -296,7 +301,8 @@ internal sealed class MetadataFetcher
         }
         else if (_comparison == Comparison.Inconclusive)
         {
-            (_compared, _comparison) = (null, Comparison.Repeated);
+            _compared = null;
+            _comparison = Comparison.Repeated;
             EndFetch(null);
         }
         else
@@ -315,7 +321,8 @@ internal sealed class MetadataFetcher
             return;
         }
 
-        (_compared, _leader) = (CurrentLeader, _target);
+        _compared = CurrentLeader;
+        _leader = _target;
         _comparison = hasBatch || _comparison == Comparison.Repeated ? Comparison.Done : Comparison.Inconclusive;
         EndFetch(null);
     }
@@ -341,7 +348,8 @@ internal sealed class MetadataFetcher
             replica.Append(bytes[..count], Raft.Quorum, _context.Loop.NowWallMs);
         }
 
-        (_compared, _leader) = (CurrentLeader, _leader ?? _target);
+        _compared = CurrentLeader;
+        _leader = _leader ?? _target;
         Search.OnLeader();
         Raft.OnReplicated(replica.Log.EndOffset, replica.LastEpoch, highWatermark);
         if (_catchUpOffset < 0 && highWatermark >= 0)
@@ -364,7 +372,8 @@ internal sealed class MetadataFetcher
             return;
         }
 
-        (_compared, _comparison) = (null, Comparison.Done);
+        _compared = null;
+        _comparison = Comparison.Done;
         _executor.PostExclusive(() =>
             EndFetch(() =>
             {
@@ -386,7 +395,8 @@ internal sealed class MetadataFetcher
         }
 
         _comparison = Comparison.Done;
-        var (node, validate) = (_context.Dependencies, _context.Node.Committed.CreateSnapshotValidator());
+        var node = _context.Dependencies;
+        var validate = _context.Node.Committed.CreateSnapshotValidator();
         _executor.PostJob(() =>
         {
             var download = new SnapshotDownload(node.Disk, node.MetadataDirectory, id) { Validate = validate };
@@ -519,7 +529,9 @@ internal sealed class MetadataFetcher
             _voterAddresses.Forget(_followed.Id, target);
         }
 
-        (_leader, _compared, _comparison) = (null, null, Comparison.Done);
+        _leader = null;
+        _compared = null;
+        _comparison = Comparison.Done;
         Search.OnFailure(Servers);
         _nextServerIndex++;
         _retryTimer.Set(_peers.RetryBackoffMs);

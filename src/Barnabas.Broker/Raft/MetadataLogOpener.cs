@@ -42,7 +42,8 @@ internal static class MetadataLogOpener
                 throw unsupported;
             }
 
-            var (raft, storedVoters) = (node.Raft, node.StateFile.LoadStaticVoters());
+            var raft = node.Raft;
+            var storedVoters = node.StateFile.LoadStaticVoters();
             if (
                 config.HasController
                 && raft.KRaftVersion == 0

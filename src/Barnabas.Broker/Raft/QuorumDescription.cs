@@ -77,7 +77,8 @@ internal static class QuorumDescription
             LeaderEpoch = status.LeaderEpoch,
             HighWatermark = status.HighWatermark,
         };
-        var (nowMs, raft) = (quorum.NowMs, quorum.Node.Raft);
+        var nowMs = quorum.NowMs;
+        var raft = quorum.Node.Raft;
         var followers = raft.Followers!.List(nowMs);
         foreach (var voter in status.Voters.Voters)
         {

@@ -422,7 +422,8 @@ public sealed class QuorumDriver
         var isCaughtUp = Node.Raft.IsLeader ? Node.Raft.ReportedHighWatermark >= 0 : _follower is { HasCaughtUp: true };
         if (_ready is { } ready && isCaughtUp && Publisher.Image.Features.HasMetadataVersion)
         {
-            (_ready, _context.HasBeenReady) = (null, true);
+            _ready = null;
+            _context.HasBeenReady = true;
             _executor.SetWaitForFreeSpace(true);
             ready();
         }

@@ -25,7 +25,8 @@ internal sealed class SnapshotScheduler
 
     public SnapshotScheduler(QuorumContext context, MetadataExecutor executor, Loop background)
     {
-        (_context, _executor) = (context, executor);
+        _context = context;
+        _executor = executor;
         _background = background;
         _timer = new ActionTimer(() => executor.RunGuarded(Begin));
     }
@@ -73,7 +74,8 @@ internal sealed class SnapshotScheduler
         _bytesAtSnapshot = _context.Node.Replica.Log.CommittedBytes;
         var (voters, level) = _context.Node.Raft.Quorum.GetBefore(id.EndOffset);
         var head = new SnapshotHead(image.TimestampMs, level, voters);
-        var (disk, directory) = (_context.Dependencies.Disk, _context.Dependencies.MetadataDirectory);
+        var disk = _context.Dependencies.Disk;
+        var directory = _context.Dependencies.MetadataDirectory;
         _background.Post(
             new ActionTask(() =>
                 _executor.RunGuarded(() =>

@@ -22,7 +22,10 @@ internal sealed class VoterRegistration
 
     public VoterRegistration(QuorumContext context, QuorumPeers peers, VoterClient client, MetadataFetcher follower)
     {
-        (_context, _peers, _client, _follower) = (context, peers, client, follower);
+        _context = context;
+        _peers = peers;
+        _client = client;
+        _follower = follower;
         _retryTimer = new LoopTimer(context.Loop, () =>
         {
             _isInFlight = false;

@@ -172,7 +172,8 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
     {
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
         var endpoints = request.Listeners.Select(endpoint => new VoterEndpoint(endpoint.Name, endpoint.Host, endpoint.Port)).ToList();
-        var (lowest, highest) = (request.KRaftVersionFeature.MinSupportedVersion, request.KRaftVersionFeature.MaxSupportedVersion);
+        var lowest = request.KRaftVersionFeature.MinSupportedVersion;
+        var highest = request.KRaftVersionFeature.MaxSupportedVersion;
         var error = IsOtherCluster(request.ClusterId)
             ? ErrorCode.InconsistentClusterId
             : context.Status.CheckLeader(request.CurrentLeaderEpoch);

@@ -23,7 +23,8 @@ internal sealed class BrokerReplication
 
     public BrokerReplication(BrokerStageDependencies dependencies, ITransport transport, PeerAuthentication? credentials)
     {
-        (_dependencies, _credentials) = (dependencies, credentials);
+        _dependencies = dependencies;
+        _credentials = credentials;
         var config = new ReplicationConfig(dependencies.Config);
         var random = dependencies.Randomness.Split();
         ReplicationThrottle CreateThrottle(string side) =>

@@ -37,7 +37,8 @@ internal sealed class CatchUpScheduler(ReplicationConfig config, Action<Followed
         long fetchDurationUs
     )
     {
-        var (fetched, lag) = (end - endBefore, leaderHighWatermark - end);
+        var fetched = end - endBefore;
+        var lag = leaderHighWatermark - end;
         var written = followed.Lag < 0 ? 0 : lag + fetched - followed.Lag;
         followed.Lag = lag;
         if (written > 0)

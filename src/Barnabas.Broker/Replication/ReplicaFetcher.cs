@@ -434,7 +434,9 @@ internal sealed class ReplicaFetcher
                     return;
                 }
 
-                (followed.Task.Requested, followed.Task.LogStartOffset, followed.Task.ResetsLog) = (followed.Requested, found.Offset, true);
+                followed.Task.Requested = followed.Requested;
+                followed.Task.LogStartOffset = found.Offset;
+                followed.Task.ResetsLog = true;
                 followed.Replica.Shard.Loop.Post(followed.Task);
             }), _dependencies.Config.SocketTimeoutMs);
     }
@@ -514,7 +516,8 @@ internal sealed class ReplicaFetcher
 
     private void EndSession()
     {
-        (_sessionId, _sessionEpoch) = (0, 0);
+        _sessionId = 0;
+        _sessionEpoch = 0;
         _forgotten.Clear();
     }
 

@@ -73,7 +73,8 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
             return false;
         }
 
-        var (topic, partition) = (replica.Partition.Topic, replica.Partition.Partition);
+        var topic = replica.Partition.Topic;
+        var partition = replica.Partition.Partition;
         foreach (
             var item in (image().Configs.Find(new ConfigResource(ConfigKind.Topic, topic), _replicasKey) ?? "").Split(
                 ',',

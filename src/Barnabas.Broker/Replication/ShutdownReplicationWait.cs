@@ -18,8 +18,12 @@ internal sealed class ShutdownReplicationWait
     private readonly LoopTimer _limit;
     private Action<bool>? _done;
 
-    public ShutdownReplicationWait(Loop loop, ReplicaTable table) =>
-        (_loop, _table, _limit) = (loop, table, new LoopTimer(loop, () => End(isReplicated: false)));
+    public ShutdownReplicationWait(Loop loop, ReplicaTable table)
+    {
+        _loop = loop;
+        _table = table;
+        _limit = new LoopTimer(loop, () => End(isReplicated: false));
+    }
 
     /// <summary>Starts waiting. <paramref name="done"/> receives whether the followers caught up. Call once, from any thread.</summary>
     public void Begin(IEnumerable<Replica> replicas, Action<bool> done) =>
@@ -71,7 +75,8 @@ internal sealed class ShutdownReplicationWait
     private void End(bool isReplicated)
     {
         _limit.Cancel();
-        (var done, _done) = (_done, null);
+        var done = _done;
+        _done = null;
         done?.Invoke(isReplicated);
     }
 }

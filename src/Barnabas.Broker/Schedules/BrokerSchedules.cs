@@ -33,7 +33,9 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
     /// <param name="createConnections">Creates separate connections, so that a slow target does not delay transaction markers.</param>
     public BrokerSchedules(BrokerStageDependencies broker, ProducerIdAllocator producerIds, Func<BrokerConnections> createConnections)
     {
-        (_broker, _producerIds, _createConnections) = (broker, producerIds, createConnections);
+        _broker = broker;
+        _producerIds = producerIds;
+        _createConnections = createConnections;
         _nameSeed = (long)broker.Randomness.NextUInt64();
         foreach (var directory in broker.Logs.Directories.All)
         {

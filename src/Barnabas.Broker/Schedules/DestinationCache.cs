@@ -18,7 +18,8 @@ internal sealed class DestinationCache(MetadataPublisher metadata, LiveConfig co
     /// <summary>Returns null for a topic that does not exist, is internal or read-only, or is itself a schedule topic.</summary>
     public ScheduleDestination? Find(string topic)
     {
-        var (image, broker) = (metadata.Image, config.Broker);
+        var image = metadata.Image;
+        var broker = config.Broker;
         var generation = Volatile.Read(ref _generation);
         if (generation is null || !ReferenceEquals(generation.Image, image) || generation.Broker != broker)
         {

@@ -66,7 +66,9 @@ internal sealed class ReleaseWriter(int nodeId, ReplicaTable replicas, BrokerCon
         public LocalAppend(Replica replica, ReadOnlySpan<byte> batch, BrokerTraffic? traffic, Action<ErrorCode> done)
         {
             Check.That(RecordBatchHeader.TryRead(batch, out var header));
-            (_part, _traffic, _done) = (new PartitionAppend { Replica = replica, Header = header }, traffic, done);
+            _part = new PartitionAppend { Replica = replica, Header = header };
+            _traffic = traffic;
+            _done = done;
             _part.NeedsFinalRejection = header.HasProducerId;
             _part.ReplaceBatch(batch);
         }

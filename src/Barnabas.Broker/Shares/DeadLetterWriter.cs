@@ -40,7 +40,8 @@ internal sealed class DeadLetterWriter(
 
     private void Continue(Job job)
     {
-        var (image, letters) = (broker.Quorum.Publisher.Image, job.Letters);
+        var image = broker.Quorum.Publisher.Image;
+        var letters = job.Letters;
         if (isStopped())
         {
             // Without a result, the records stay in the state Archiving for the next leader.

@@ -14,7 +14,11 @@ public sealed class GroupAdmin
     private readonly AdminCalls _calls;
     private readonly ShareGroupAdmin _shares;
 
-    internal GroupAdmin(AdminCalls calls, ShareGroupAdmin shares) => (_calls, _shares) = (calls, shares);
+    internal GroupAdmin(AdminCalls calls, ShareGroupAdmin shares)
+    {
+        _calls = calls;
+        _shares = shares;
+    }
 
     /// <summary>Lists all groups, sorted by ID.</summary>
     /// <exception cref="AdminException">Some brokers did not return their groups.</exception>

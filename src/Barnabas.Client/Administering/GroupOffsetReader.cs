@@ -69,7 +69,8 @@ internal sealed class GroupOffsetReader(AdminCalls calls, ShareGroupAdmin shares
         {
             var progress = shared.GetValueOrDefault(group.Id).Value;
             var offsets = progress is null ? committed[group.Id].Value! : ToGroupOffsets(progress);
-            var (starts, ends) = (found[0], found[progress is null ? 1 : 2]);
+            var starts = found[0];
+            var ends = found[progress is null ? 1 : 2];
             var owners = group
                 .Members.SelectMany(member => member.Partitions, (member, partition) => (member, partition))
                 .ToLookup(each => each.partition, each => each.member);

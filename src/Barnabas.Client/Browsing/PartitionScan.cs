@@ -33,8 +33,14 @@ internal sealed class PartitionScan
 
     public PartitionScan(string topic, OffsetRange range, ScanOptions options, ScanReport report, (int Count, long Bytes) maxBuffered)
     {
-        (_topic, _unread, _options, _report, _maxBuffered, _visit) = (topic, range, options, report, maxBuffered, Visit);
-        (_windowLength, _frontierMs) = (maxBuffered.Count, options.IsNewestFirst ? long.MaxValue : long.MinValue);
+        _topic = topic;
+        _unread = range;
+        _options = options;
+        _report = report;
+        _maxBuffered = maxBuffered;
+        _visit = Visit;
+        _windowLength = maxBuffered.Count;
+        _frontierMs = options.IsNewestFirst ? long.MaxValue : long.MinValue;
     }
 
     public int Partition => _unread.Partition;
@@ -96,7 +102,8 @@ internal sealed class PartitionScan
             return;
         }
 
-        (window.Position, window.Bytes) = (position, window.Bytes + decoder.Bytes - before);
+        window.Position = position;
+        window.Bytes = window.Bytes + decoder.Bytes - before;
         if (position >= _unread.End)
         {
             CompleteWindow(window);
@@ -134,13 +141,15 @@ internal sealed class PartitionScan
             : (long)Math.Clamp((double)length * TargetWindowBytes / Math.Max(window.Bytes, 1), 1, Math.Min(length * 4.0, 1L << 60));
         _frontierMs = (window.HasOverflowed ? _matches.First!.Value.Record.TimestampMs : window.FirstTimestampMs) ?? _frontierMs;
         _report.Undecodable += window.HasOverflowed ? Math.Min(window.Undecodable, length - _matches.Count) : window.Undecodable;
-        (_unread, _window) = (_unread with { End = end }, null);
+        _unread = _unread with { End = end };
+        _window = null;
     }
 
     private void DiscardWindow()
     {
         _matches.Clear();
-        (_window, _bufferedBytes) = (null, 0);
+        _window = null;
+        _bufferedBytes = 0;
     }
 
     private bool Visit(in RecordView record)

@@ -27,7 +27,8 @@ internal sealed class RecordScan : IDisposable
 
     public RecordScan(TopicReader reader, IEnumerable<OffsetRange> ranges, ScanOptions options)
     {
-        (_reader, _options) = (reader, options);
+        _reader = reader;
+        _options = options;
         _decoder = new BatchDecoder(
             (partition, offset, reason) => Report.Problems.TryAdd(partition, $"the batch at offset {offset} was skipped, because {reason}")
         );
@@ -115,7 +116,9 @@ internal sealed class RecordScan : IDisposable
     // Partitions with little data are fetched together, so that the number of requests depends on the bytes and not on the partitions.
     private List<PartitionScan> TakeWaiting()
     {
-        var (waiting, expectedBytes, areSeparate) = (new List<PartitionScan>(), 0L, false);
+        var waiting = new List<PartitionScan>();
+        var expectedBytes = 0L;
+        var areSeparate = false;
         while (_queue.TryPeek(out var next, out _) && !next.HasMatch && (waiting.Count == 0 || IsUnlikely(next) == IsUnlikely(waiting[0])))
         {
             expectedBytes += next.PlanFetch().MaxBytes - PartitionScan.MinFetchBytes;

@@ -25,7 +25,8 @@ internal readonly ref struct RecordView
     /// <summary>Copies the record. The key, the value and the headers together are each truncated to <paramref name="maxBytes"/>.</summary>
     public FoundRecord Copy(string topic, int maxBytes)
     {
-        var (headers, headerBytes) = (new List<KeyValuePair<string, byte[]?>>(), 0L);
+        var headers = new List<KeyValuePair<string, byte[]?>>();
+        var headerBytes = 0L;
         for (var reader = Headers; reader.TryRead(out var name, out var value); )
         {
             // Each header counts for more than its bytes, so that empty headers are bounded too.

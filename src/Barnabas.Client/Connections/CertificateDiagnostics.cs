@@ -15,7 +15,8 @@ internal sealed class CertificateDiagnostics
     /// <param name="caKey">The setting that names the file of trusted CAs.</param>
     public CertificateDiagnostics(SslClientAuthenticationOptions options, string peer = "broker", string caKey = "ssl.ca.location")
     {
-        var (validate, host) = (options.RemoteCertificateValidationCallback, options.TargetHost);
+        var validate = options.RemoteCertificateValidationCallback;
+        var host = options.TargetHost;
         options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
         {
             var isValid = validate?.Invoke(sender, certificate, chain, errors) ?? errors == SslPolicyErrors.None;

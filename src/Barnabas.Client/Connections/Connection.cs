@@ -62,7 +62,9 @@ internal sealed class Connection
         Broker = broker;
         _loop = loop;
         _settings = settings;
-        (_addressIndex, _priorFailures, _probeSasl) = (addressIndex, priorFailures, probeSasl);
+        _addressIndex = addressIndex;
+        _priorFailures = priorFailures;
+        _probeSasl = probeSasl;
         _predecessor = predecessor;
         _onClosed = onClosed;
         LastUsedUs = loop.NowUs;
@@ -131,7 +133,8 @@ internal sealed class Connection
         call.WasSent = false;
         if (Outstanding++ == 0)
         {
-            (_waitingSinceUs, _parkMs) = (_loop.NowUs, 0);
+            _waitingSinceUs = _loop.NowUs;
+            _parkMs = 0;
         }
 
         // Any timeout beyond the request timeout is time for which the broker may park the request, as it does with a fetch.

@@ -72,7 +72,8 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
     /// <summary>Closes the connection permanently.</summary>
     public void Close(CallFailure failure)
     {
-        (_isClosed, BackoffUntilUs) = (true, long.MaxValue);
+        _isClosed = true;
+        BackoffUntilUs = long.MaxValue;
         Connection?.Close(failure);
     }
 

@@ -76,7 +76,8 @@ internal sealed class EndpointPool
             var ranked = (rank, Random.Shared.NextDouble());
             if (best is null || ranked.CompareTo(bestRank) < 0)
             {
-                (best, bestRank) = (endpoint, ranked);
+                best = endpoint;
+                bestRank = ranked;
             }
         }
 

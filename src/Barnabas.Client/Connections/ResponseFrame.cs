@@ -34,13 +34,15 @@ internal readonly ref struct ResponseFrame
         if (_block is not null)
         {
             _block.Retain();
-            (bodyOffset, bodyEnd) = (_bodyOffset, _bodyOffset + Body.Length);
+            bodyOffset = _bodyOffset;
+            bodyEnd = _bodyOffset + Body.Length;
             return _block;
         }
 
         var copy = FrameBlocks.Rent(Body.Length);
         Body.CopyTo(copy.Span);
-        (bodyOffset, bodyEnd) = (0, Body.Length);
+        bodyOffset = 0;
+        bodyEnd = Body.Length;
         return copy;
     }
 }

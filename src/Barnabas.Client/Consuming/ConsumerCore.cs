@@ -35,7 +35,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
 
     public ConsumerCore(ClientCore core, ConsumerSettings settings, IRebalanceListener? listener)
     {
-        (_core, Settings, _listener) = (core, settings, listener);
+        _core = core;
+        Settings = settings;
+        _listener = listener;
         _fetcher = new Fetcher(core, settings, _assigned, this);
         Buffer = new FetchBuffer(_fetcher);
         Commits = new CommitManager(core, settings, () => Group?.Member, FailOnce);
@@ -140,7 +142,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             .Append(_last?.Part.Run)
             .Append(_mode == ReadMode.Records ? Buffer.Current?.Run : null);
         var unassigned = held.FirstOrDefault(run => run is { IsUnassigned: true, HasUncommittedRecords: true });
-        (_last, _lastBatch) = (null, Array.FindAll(_lastBatch, end => !end.Run.IsInvalid && end.Offset > end.Run.ProcessedTo));
+        _last = null;
+        _lastBatch = Array.FindAll(_lastBatch, end => !end.Run.IsInvalid && end.Offset > end.Run.ProcessedTo);
         Commits.Commit(Commits.Ledger.GetUncommitted(), Settings.CallTimeoutMs, failure =>
             done(failure ?? (unassigned is null ? null : CommitManager.CreateUnassignedFailure(unassigned.TopicPartition)))
         );
@@ -438,7 +441,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
                 && ReferenceEquals(assigned.Run, returned.Run)
             )
             {
-                (assigned.FetchOffset, assigned.FetchEpoch) = (returned.Position, returned.PositionEpoch);
+                assigned.FetchOffset = returned.Position;
+                assigned.FetchEpoch = returned.PositionEpoch;
             }
         }
 
@@ -554,10 +558,12 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
         var assigned = _assigned[part.Run.TopicPartition];
         if (assigned.FetchOffset == part.Position)
         {
-            (assigned.FetchOffset, assigned.FetchEpoch) = (readTo, epoch); // The partition is paused, so its fetched data was dropped.
+            assigned.FetchOffset = readTo;
+            assigned.FetchEpoch = epoch; // The partition is paused, so its fetched data was dropped.
         }
 
-        (part.Position, part.PositionEpoch) = (readTo, epoch);
+        part.Position = readTo;
+        part.PositionEpoch = epoch;
         part.Run.MarkProcessed(readTo, epoch);
     }
 
@@ -634,7 +640,8 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
             run.State = state;
             if (Buffer.Drop(run) is { } first)
             {
-                (assigned.FetchOffset, assigned.FetchEpoch) = (first.Position, first.PositionEpoch);
+                assigned.FetchOffset = first.Position;
+                assigned.FetchEpoch = first.PositionEpoch;
             }
         }
     }

@@ -84,7 +84,8 @@ internal sealed class FetchBuffer(Fetcher fetcher)
     {
         if (_waiting is { } waiter && _ready.First is { } first)
         {
-            (_waiting, Current) = (null, first.Value);
+            _waiting = null;
+            Current = first.Value;
             _ready.RemoveFirst();
             waiter.Complete(first.Value);
         }

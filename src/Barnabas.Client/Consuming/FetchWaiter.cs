@@ -37,7 +37,9 @@ internal sealed class FetchWaiter(Action<FetchWaiter> onRequest) : LoopTask, IVa
     public ValueTask<CompletedFetch?> RequestAsync(Loop loop, CompletedFetch? returned, bool isLast = false, long? batchWaitMs = null)
     {
         _result.Reset();
-        (Returned, IsLast, BatchWaitMs) = (returned, isLast, batchWaitMs);
+        Returned = returned;
+        IsLast = isLast;
+        BatchWaitMs = batchWaitMs;
         loop.PostOrRun(this);
         return new ValueTask<CompletedFetch?>(this, _result.Version);
     }

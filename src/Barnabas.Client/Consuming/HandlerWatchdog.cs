@@ -27,7 +27,8 @@ internal sealed class HandlerWatchdog(Action<string> warn, CancellationToken sto
                 _cancellation = CancellationTokenSource.CreateLinkedTokenSource(stop);
             }
 
-            (_work, _hasWarned) = ((run, offset, Environment.TickCount64), false);
+            _work = (run, offset, Environment.TickCount64);
+            _hasWarned = false;
             return _cancellation.Token;
         }
     }

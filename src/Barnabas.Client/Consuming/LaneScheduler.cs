@@ -88,7 +88,8 @@ internal sealed class LaneScheduler<TKey, TValue>(int maxReady, int maxBytes)
             _ready--;
             if (lane.Backlog is { } backlog && backlog.TryDequeue(out var next))
             {
-                (lane.Head, lane.Failures) = (next, 0);
+                lane.Head = next;
+                lane.Failures = 0;
                 _readyLanes.Writer.TryWrite(lane);
             }
             else

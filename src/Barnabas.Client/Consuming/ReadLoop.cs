@@ -44,7 +44,12 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        (_core, _keys, _values, _mode, _trackers, _cancellationToken) = (core, keys, values, mode, trackers, cancellationToken);
+        _core = core;
+        _keys = keys;
+        _values = values;
+        _mode = mode;
+        _trackers = trackers;
+        _cancellationToken = cancellationToken;
         _cursor = core.BeginReading(mode);
         _copiesHeaders = mode != ReadMode.Records;
         core.Waiter.CancellationToken = cancellationToken;
@@ -100,7 +105,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
     public async ValueTask<List<ConsumeRecord<TKey, TValue>>?> CollectAsync(int maxCount, long maxWaitMs)
     {
         List<ConsumeRecord<TKey, TValue>> records = [];
-        var (batch, dueMs) = (_core.Batch, 0L);
+        var batch = _core.Batch;
+        var dueMs = 0L;
         while (true)
         {
             if (records.Count == 0)
@@ -108,7 +114,8 @@ internal sealed class ReadLoop<TKey, TValue> : IAsyncDisposable
                 // Completes the delivered batch, or a range that held only markers and aborted records.
                 batch.Complete();
                 ReleaseBatch();
-                (_batchBytes, dueMs) = (0, 0);
+                _batchBytes = 0;
+                dueMs = 0;
             }
 
             _cancellationToken.ThrowIfCancellationRequested();

@@ -102,7 +102,8 @@ internal static class SaslKeys
 
         if (entry.Option("username") is { } username)
         {
-            (security.Username, security.Password) = (username, entry.Option("password") ?? "");
+            security.Username = username;
+            security.Password = entry.Option("password") ?? "";
             security.IsDelegationToken =
                 entry.Option("tokenauth") is { } isToken && isToken.Equals("true", StringComparison.OrdinalIgnoreCase);
         }

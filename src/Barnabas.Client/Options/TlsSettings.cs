@@ -16,11 +16,9 @@ internal static class TlsSettings
     {
         var anchors = LoadAnchors(security);
         var clientCertificate = LoadClientCertificate(security);
-        var (protocols, ciphers, configure) = (
-            security.Tls.Protocols,
-            CreateCipherPolicy(security.Tls.CipherSuites),
-            security.ConfigureTls
-        );
+        var protocols = security.Tls.Protocols;
+        var ciphers = CreateCipherPolicy(security.Tls.CipherSuites);
+        var configure = security.ConfigureTls;
         var tolerated =
             !security.VerifyCertificate ? ~SslPolicyErrors.None
             : security.VerifyHostName ? SslPolicyErrors.None

@@ -75,12 +75,19 @@ internal sealed class PartitionSequence
     {
         if (isAlone && (_producerId != producerId || epoch > _epoch))
         {
-            (_producerId, _epoch, _next, HasGap, IsConfirmed) = (producerId, epoch, 0, false, false);
+            _producerId = producerId;
+            _epoch = epoch;
+            _next = 0;
+            HasGap = false;
+            IsConfirmed = false;
         }
         else if (HasGap)
         {
             Check.That(isAlone && _epoch < short.MaxValue);
-            (_epoch, _next, HasGap, IsConfirmed) = ((short)(_epoch + 1), 0, false, false);
+            _epoch = (short)(_epoch + 1);
+            _next = 0;
+            HasGap = false;
+            IsConfirmed = false;
         }
 
         if (IsCurrent(batch))
@@ -96,7 +103,10 @@ internal sealed class PartitionSequence
             return false;
         }
 
-        (batch.ProducerId, batch.ProducerEpoch, batch.Sequence, batch.MayBeWritten) = (_producerId, _epoch, _next, false);
+        batch.ProducerId = _producerId;
+        batch.ProducerEpoch = _epoch;
+        batch.Sequence = _next;
+        batch.MayBeWritten = false;
         _next = (int)(((long)_next + batch.Count) & int.MaxValue);
         return true;
     }

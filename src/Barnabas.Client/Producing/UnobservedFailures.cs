@@ -34,7 +34,8 @@ internal sealed class UnobservedFailures(bool isTransactional)
             if (_first is { } first)
             {
                 var text = $"{_count} records that were not awaited were not written; the first failure: {first.Message}";
-                (_count, _first) = (0, null);
+                _count = 0;
+                _first = null;
                 throw new BarnabasException(first.Error, text, first.Cause);
             }
         }

@@ -11,8 +11,13 @@ internal readonly struct ProcessSpan
     private readonly string? _group;
     private readonly long _startTimestamp;
 
-    private ProcessSpan(Activity? activity, TopicPartition partition, string? group, long startTimestamp) =>
-        (_activity, _partition, _group, _startTimestamp) = (activity, partition, group, startTimestamp);
+    private ProcessSpan(Activity? activity, TopicPartition partition, string? group, long startTimestamp)
+    {
+        _activity = activity;
+        _partition = partition;
+        _group = group;
+        _startTimestamp = startTimestamp;
+    }
 
     /// <summary>Starts the span. It allocates nothing without a listener.</summary>
     public static ProcessSpan Begin<TKey, TValue>(in ConsumeRecord<TKey, TValue> record, string? group, string clientId)

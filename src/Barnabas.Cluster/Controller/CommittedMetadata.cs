@@ -17,7 +17,9 @@ public sealed class CommittedMetadata
 
     internal CommittedMetadata(MetadataNodeDependencies dependencies, MetadataReplica replica, RaftNode raft)
     {
-        (_dependencies, _replica, _raft) = (dependencies, replica, raft);
+        _dependencies = dependencies;
+        _replica = replica;
+        _raft = raft;
         File = new CommittedOffsetFile(dependencies.Disk, dependencies.MetadataDirectory);
         _offsetAtStart = File.Load(replica.Log);
         Conflict = new ConflictFile(dependencies.Disk, dependencies.MetadataDirectory);
@@ -66,7 +68,8 @@ public sealed class CommittedMetadata
 
         // A broker creates a partition only from a committed record, so a partition directory proves that the record was committed, even if
         // the committed-offset file is behind.
-        var (remaining, latest) = (_replica.GetImageBefore(offset), _replica.Images.Latest);
+        var remaining = _replica.GetImageBefore(offset);
+        var latest = _replica.Images.Latest;
         foreach (var stored in _dependencies.DataDirectories.SelectMany(directory => directory.Partitions))
         {
             if (
@@ -100,7 +103,9 @@ public sealed class CommittedMetadata
     /// </summary>
     public Func<MetadataImage, string?>? CreateSnapshotValidator()
     {
-        var (committed, latest, nodeId) = (_replica.GetImageBefore(Offset), _replica.Images.Latest, _dependencies.Raft.Self.Key.Id);
+        var committed = _replica.GetImageBefore(Offset);
+        var latest = _replica.Images.Latest;
+        var nodeId = _dependencies.Raft.Self.Key.Id;
         return latest.EndOffset == 0 ? null : snapshot => MetadataLineage.FindConflict(committed, latest, snapshot, nodeId);
     }
 

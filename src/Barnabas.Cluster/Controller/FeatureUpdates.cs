@@ -21,11 +21,13 @@ public static class FeatureUpdates
         Decision<MetadataRecord> decision
     )
     {
-        var (before, kraftVersion) = (decision.Count, stateMachine.KRaftVersion());
+        var before = decision.Count;
+        var kraftVersion = stateMachine.KRaftVersion();
         foreach (var update in request.FeatureUpdates)
         {
             var type = version == 0 ? (update.AllowDowngrade ? SafeDowngrade : Upgrade) : update.UpgradeType;
-            var (feature, level) = (update.Feature, update.MaxVersionLevel);
+            var feature = update.Feature;
+            var level = update.MaxVersionLevel;
             var problem = ValidateUpdate(stateMachine, feature, level, type, kraftVersion) is { } invalid
                 ? $"Cannot set {feature} to {level}. {invalid}"
                 : ValidateMetadataDowngrade(stateMachine, feature, level, type);

@@ -26,7 +26,8 @@ public static class QuorumRecovery
     public static void Run(MetadataNodeDependencies dependencies, long nowMs)
     {
         var node = MetadataNode.Load(dependencies, new MetadataPublisher(), nowMs);
-        var (log, epoch) = (node.Replica.Log, node.Raft.State.Epoch + 1);
+        var log = node.Replica.Log;
+        var epoch = node.Raft.State.Epoch + 1;
         node.StateFile.Store(new QuorumState(epoch, -1, null), null);
         using var bytes = new ByteWriter();
         foreach (var records in CreateAdvanceRecords(node.Replica.Images.Latest).Chunk(BatchRecords))

@@ -108,7 +108,8 @@ internal static class PartitionLists
     /// <summary>Returns the partition with its assignment epoch, or null.</summary>
     public static HeldPartition? Find(this ImmutableArray<HeldPartition> partitions, TopicIdPartition partition)
     {
-        var (low, high) = (0, partitions.Length - 1);
+        var low = 0;
+        var high = partitions.Length - 1;
         while (low <= high)
         {
             var middle = (low + high) / 2;

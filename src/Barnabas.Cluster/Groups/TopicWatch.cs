@@ -18,5 +18,9 @@ internal sealed class TopicWatch
     public void Reset() => _topics = null;
 
     /// <summary>Records that the image matches the group's topic hash.</summary>
-    public void MarkChecked(MetadataImage image) => (_topics, _brokers) = (image.Topics, image.Brokers);
+    public void MarkChecked(MetadataImage image)
+    {
+        _topics = image.Topics;
+        _brokers = image.Brokers;
+    }
 }

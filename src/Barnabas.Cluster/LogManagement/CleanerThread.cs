@@ -77,7 +77,10 @@ internal sealed class CleanerThread
             _loop.Post(
                 new ActionTask(() =>
                 {
-                    (_replica, _job, _bytesCounted, _skipsBackoff) = (replica, job, 0, skipsBackoff);
+                    _replica = replica;
+                    _job = job;
+                    _bytesCounted = 0;
+                    _skipsBackoff = skipsBackoff;
                     Resume(job is null ? Abort : Work);
                 })
             );
@@ -102,7 +105,9 @@ internal sealed class CleanerThread
 
     private void Work()
     {
-        var (replica, settings, job) = (_replica!, _settings(), _job!);
+        var replica = _replica!;
+        var settings = _settings();
+        var job = _job!;
         if (IsOffline(replica))
         {
             Abort();
@@ -152,7 +157,8 @@ internal sealed class CleanerThread
 
     private void BackOff()
     {
-        var (job, settings) = (_job!, _settings());
+        var job = _job!;
+        var settings = _settings();
         var moved = job.BytesProcessed - _bytesCounted;
         _readyUs = Math.Max(_readyUs, _loop.NowUs);
         if (settings.IsLimited)

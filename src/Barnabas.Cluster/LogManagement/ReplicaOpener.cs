@@ -27,7 +27,10 @@ internal sealed class ReplicaOpener
 
     public ReplicaOpener(LocalReplicas replicas, DirectoryDisposal disposal, BusyNames busy, LocalReplicasDependencies dependencies)
     {
-        (_replicas, _disposal, _busy, _dependencies) = (replicas, disposal, busy, dependencies);
+        _replicas = replicas;
+        _disposal = disposal;
+        _busy = busy;
+        _dependencies = dependencies;
         _found = new FoundLogs(dependencies.Directories);
         Creations = new LogCreations(dependencies, busy, replicas.Assignments, Plan, OnCreated);
     }
@@ -103,7 +106,8 @@ internal sealed class ReplicaOpener
     /// <summary>Opens the replica of a recovered log, or disposes of the log if its partition was removed meanwhile.</summary>
     public void OnRecovered(RecoveringLog recovering, PartitionLog log)
     {
-        var (directory, topicId) = (recovering.Directory, recovering.Found.TopicId!.Value);
+        var directory = recovering.Directory;
+        var topicId = recovering.Found.TopicId!.Value;
         _recovering.Remove(log.Partition);
         if (recovering.IsDeleted is { } isDeleted)
         {

@@ -50,7 +50,8 @@ public sealed class ScheduleIndex
 
     private static PersistentMap<string, Sources> Move(PersistentMap<string, Sources> index, string topic, string? from, string? to)
     {
-        (from, to) = (from?.Trim(), to?.Trim());
+        from = from?.Trim();
+        to = to?.Trim();
         if (from == to)
         {
             return index;

@@ -95,7 +95,8 @@ internal static class MirrorChanges
         Dictionary<string, string> after
     )
     {
-        var (old, next) = (Read(before.Find), Read(after.GetValueOrDefault));
+        var old = Read(before.Find);
+        var next = Read(after.GetValueOrDefault);
         if (old is not null && !Array.TrueForAll([NameKey, SourceKey, StateKey], after.ContainsKey))
         {
             return Detach(image, topic, old, after);

@@ -52,7 +52,8 @@ public sealed class MirrorLeader
     /// </summary>
     public static long GetCleanedOffset(Replica replica)
     {
-        var (state, view) = (replica.State, replica.View);
+        var state = replica.State;
+        var view = replica.View;
         var copiedEnd = Math.Min(
             view.LogEndOffset,
             state.IsLeader && state.ReplicaCount == 1 ? replica.Term.CopiedEndOffset : long.MaxValue
@@ -70,7 +71,9 @@ public sealed class MirrorLeader
             return null;
         }
 
-        var (view, progress, loop) = (_replica.View, _progress, _replica.Shard.Loop);
+        var view = _replica.View;
+        var progress = _progress;
+        var loop = _replica.Shard.Loop;
         long GetAgeMs(long timeUs) => timeUs < 0 ? -1 : Math.Max(0, loop.NowUs - timeUs) / 1000;
         return new DescribeStatisticsResponse.Mirrored
         {
@@ -121,7 +124,8 @@ public sealed class MirrorLeader
     /// <summary>Handles a new partition state or configuration.</summary>
     internal void OnStateChanged(ReplicaState before)
     {
-        var (old, settings) = (before.Config.Mirror, Settings);
+        var old = before.Config.Mirror;
+        var settings = Settings;
         if (!_replica.State.IsLeader || settings is not { State: MirrorState.Mirroring })
         {
             _sourceStart = default;

@@ -62,7 +62,8 @@ public abstract class FetchWait
     /// <summary>Starts waiting. Data that arrived earlier may not have caused a wake-up, so the caller must read the views again.</summary>
     protected void Park(Loop loop, int timeoutMs)
     {
-        (_loop, IsTimedOut) = (loop, false);
+        _loop = loop;
+        IsTimedOut = false;
         loop.Timers.Set(_timeout, loop.DueIn(timeoutMs));
 
         // Pairs with the shard's barrier between publishing its view and reading the waiters, so that at least one side sees the other's

@@ -61,7 +61,8 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
     public void Add(FetchInterest interest)
     {
         loop.CheckOwned();
-        (interest.List, interest.Next) = (this, _first);
+        interest.List = this;
+        interest.Next = _first;
         _first?.Previous = interest;
         Volatile.Write(ref _first, interest);
     }
@@ -79,7 +80,9 @@ internal sealed class LoopWaiters(Loop loop, bool areFollowers) : LoopTask
         }
 
         interest.Next?.Previous = interest.Previous;
-        (interest.List, interest.Previous, interest.Next) = (null, null, null);
+        interest.List = null;
+        interest.Previous = null;
+        interest.Next = null;
     }
 
     /// <summary>Posts a wake-up to the loop if any fetch is waiting. Thread-safe.</summary>

@@ -258,7 +258,8 @@ public sealed class LocalReplicas
             };
             foreach (var topic in topics)
             {
-                var (config, indexes) = (GetConfig(topic.Name), new List<int>());
+                var config = GetConfig(topic.Name);
+                var indexes = new List<int>();
                 for (var i = 0; i < topic.Partitions.Length; i++)
                 {
                     if (Table.Find(topic.Id, i) is { } replica)

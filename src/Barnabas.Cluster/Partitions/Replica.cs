@@ -686,7 +686,8 @@ public sealed class Replica
         else if (part.Error == ErrorCode.None && part.Origin == AppendOrigin.Client && !Shard.Health.FreeSpace.IsAvailable)
         {
             // Coordinator writes are small and remain allowed, so that consumer groups keep working.
-            (part.Error, part.ErrorMessage) = (ErrorCode.KafkaStorageError, DiskIsFull);
+            part.Error = ErrorCode.KafkaStorageError;
+            part.ErrorMessage = DiskIsFull;
         }
 
         return part.Error == ErrorCode.None;

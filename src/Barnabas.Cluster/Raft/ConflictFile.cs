@@ -15,7 +15,9 @@ public sealed class ConflictFile
 
     internal ConflictFile(IDisk disk, string directory)
     {
-        (_disk, _directory, FilePath) = (disk, directory, Path.Join(directory, "history-conflict"));
+        _disk = disk;
+        _directory = directory;
+        FilePath = Path.Join(directory, "history-conflict");
         Exists = disk.FileExists(FilePath);
     }
 

@@ -41,7 +41,8 @@ internal sealed class LeaderRole : RaftRole
     public override void Enter(long nowMs)
     {
         Check.That(Node.State.LeaderId == Node.SelfId);
-        (_epochStart, _sinceMs) = (Node.EndOffset, nowMs);
+        _epochStart = Node.EndOffset;
+        _sinceMs = nowMs;
         var writesVoters = !Node.Quorum.VotersAreInLog && Node.KRaftVersion > 0;
         if (writesVoters)
         {

@@ -219,7 +219,8 @@ public sealed class MetadataLog
     /// </summary>
     public int CountContinuing(ReadOnlySpan<byte> bytes)
     {
-        var (position, offset) = (0, EndOffset);
+        var position = 0;
+        var offset = EndOffset;
         while (
             RecordBatchHeader.TryRead(bytes[position..], out var header)
             && header.SizeBytes <= bytes.Length - position

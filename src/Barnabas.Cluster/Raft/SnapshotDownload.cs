@@ -20,7 +20,9 @@ public sealed class SnapshotDownload : IDisposable
     /// <summary>Starts a download into the metadata log's directory.</summary>
     public SnapshotDownload(IDisk disk, string directory, SnapshotId id)
     {
-        (_disk, _directory, Id) = (disk, directory, id);
+        _disk = disk;
+        _directory = directory;
+        Id = id;
         _part = Path.Join(directory, id.FileName + SnapshotWriter.PartSuffix);
         disk.Delete(_part);
         _file = disk.Open(_part, FileOpen.CreateOrTruncate);

@@ -12,7 +12,11 @@ public sealed class VoterChanges
     private readonly RaftNode _node;
     private readonly LeaderRole _leader;
 
-    internal VoterChanges(RaftNode node, LeaderRole leader) => (_node, _leader) = (node, leader);
+    internal VoterChanges(RaftNode node, LeaderRole leader)
+    {
+        _node = node;
+        _leader = leader;
+    }
 
     /// <summary>Validates adding a node, as far as possible without contacting it.</summary>
     public ApiError ValidateAdd(ReplicaKey key) =>

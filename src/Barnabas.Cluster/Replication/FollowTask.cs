@@ -17,7 +17,8 @@ public readonly record struct FollowerPosition(int LeaderEpoch, long EndOffset, 
     /// <summary>Returns a replica's position from its published view. Thread-safe.</summary>
     public static FollowerPosition From(Replica replica)
     {
-        var (state, view) = (replica.State, replica.View);
+        var state = replica.State;
+        var view = replica.View;
         return new FollowerPosition(
             state.LeaderEpoch,
             view.LogEndOffset,
@@ -65,8 +66,10 @@ public sealed class FollowTask(Replica replica, Action<FollowTask> done) : LoopT
     public void PrepareOffsetUpdate(long highWatermark, long logStartOffset)
     {
         Requested = FollowerPosition.From(replica) with { LeaderEpoch = Requested.LeaderEpoch };
-        (Diverging, ResetsLog) = (null, false);
-        (HighWatermark, LogStartOffset) = (highWatermark, logStartOffset);
+        Diverging = null;
+        ResetsLog = false;
+        HighWatermark = highWatermark;
+        LogStartOffset = logStartOffset;
     }
 
     /// <inheritdoc/>

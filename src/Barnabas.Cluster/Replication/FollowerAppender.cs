@@ -27,7 +27,11 @@ internal sealed class FollowerAppender(Replica replica)
     public int LastEpoch => replica.View.Epochs.GetEpochAt(replica.View.LogEndOffset - 1);
 
     /// <summary>Resets the state at the start of a leader epoch.</summary>
-    public void StartEpoch() => (HighWatermark, LogStartOffset) = (0, 0);
+    public void StartEpoch()
+    {
+        HighWatermark = 0;
+        LogStartOffset = 0;
+    }
 
     /// <summary>
     /// Appends the leader's batches, which must stay valid until the end of the turn. If the leader's log starts inside a batch, this log
@@ -136,7 +140,8 @@ internal sealed class FollowerAppender(Replica replica)
     // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again.
     private long? FindUnverifiableOffset(in LeaderResponse response)
     {
-        var (view, config) = (replica.View, replica.State.Config);
+        var view = replica.View;
+        var config = replica.State.Config;
         var committed = Math.Max(view.HighWatermark, view.FirstDirtyOffset);
         if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset || response.LeaderEpoch == _verifiedEpoch)
         {

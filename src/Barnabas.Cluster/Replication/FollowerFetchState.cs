@@ -35,7 +35,8 @@ public sealed class FollowerFetchState
             return false;
         }
 
-        (Replica, Position) = (replica, position);
+        Replica = replica;
+        Position = position;
         return true;
     }
 }
@@ -65,7 +66,8 @@ public sealed class FollowerFetchTask(PartitionShard shard, (int Id, long Epoch)
     {
         for (var state = _first; state is not null; state = state.Next)
         {
-            var (replica, position) = (state.Replica!, state.Position);
+            var replica = state.Replica!;
+            var position = state.Position;
             (state.Error, state.Diverging) = replica.Followers.OnFetch(
                 follower.Id,
                 position.LeaderEpoch,

@@ -197,7 +197,8 @@ internal sealed class FollowerProgress(Replica replica)
     public IReadOnlyList<int> GetLagging(int leaderId, long maxLagMs)
     {
         List<int>? lagging = null;
-        var (nowUs, end) = (replica.Shard.Loop.NowUs, replica.View.LogEndOffset);
+        var nowUs = replica.Shard.Loop.NowUs;
+        var end = replica.View.LogEndOffset;
         foreach (var id in replica.State.Isr)
         {
             if (id != leaderId && GetOrAdd(id).IsLagging(end, nowUs, maxLagMs * 1000))
@@ -308,7 +309,8 @@ internal sealed class FollowerProgress(Replica replica)
                 fetchOffset >= leaderEndOffset ? nowUs
                 : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs)
                 : CaughtUpUs;
-            (LastFetchUs, _leaderEndOffset) = (nowUs, leaderEndOffset);
+            LastFetchUs = nowUs;
+            _leaderEndOffset = leaderEndOffset;
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }

@@ -23,7 +23,8 @@ public static class NearestReplica
             return null;
         }
 
-        var (nearest, longest) = ((int?)null, -1L);
+        var nearest = (int?)null;
+        var longest = -1L;
         foreach (var id in state.Isr)
         {
             if (
@@ -34,7 +35,8 @@ public static class NearestReplica
                 && end > longest
             )
             {
-                (nearest, longest) = (id, end);
+                nearest = id;
+                longest = end;
             }
         }
 

@@ -95,7 +95,9 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
         }
 
         IsBusy = true;
-        var (bytes, records, state) = (new ByteWriter(), new List<StoredRecord>(entries.Length), leader.State);
+        var bytes = new ByteWriter();
+        var records = new List<StoredRecord>(entries.Length);
+        var state = leader.State;
         ScheduledRecordReader.Run(
             leader,
             reader =>

@@ -167,7 +167,8 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     /// <summary>Moves one batch of due entries from the index into the three lists.</summary>
     private void TakeDue(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination)
     {
-        var (limits, nowMs) = (destination.GetLimits(isCheck), leader.Clock.NowMs);
+        var limits = destination.GetLimits(isCheck);
+        var nowMs = leader.Clock.NowMs;
         var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, destination.GetSafeLimits(isCheck).MaxBatchBytes);
         long bytes = RecordBatchHeader.HeaderBytes;
         _due.Clear();
@@ -269,7 +270,10 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     {
         if (error == ErrorCode.None)
         {
-            (_producerId, _nextSequence, _producerDestination, _isAllocating) = (id, 0, default, false);
+            _producerId = id;
+            _nextSequence = 0;
+            _producerDestination = default;
+            _isAllocating = false;
         }
         else
         {

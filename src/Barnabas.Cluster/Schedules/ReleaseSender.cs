@@ -61,7 +61,10 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
     {
         if (release.Offset != _releaseOffset)
         {
-            (_releaseOffset, _retryAtUs, _failures, _error) = (release.Offset, long.MinValue, 0, ErrorCode.None);
+            _releaseOffset = release.Offset;
+            _retryAtUs = long.MinValue;
+            _failures = 0;
+            _error = ErrorCode.None;
         }
 
         // If the journal record were lost after the batch is sent, the next leader would release the same records again.
@@ -76,7 +79,8 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
             return;
         }
 
-        var (opener, partition) = (GetOpener(release), release.Identity.Partition);
+        var opener = GetOpener(release);
+        var partition = release.Identity.Partition;
         var destination = opener.FindDestination();
         if (IsRejected && !release.Identity.IsCheck)
         {

@@ -19,7 +19,8 @@ internal sealed class ScheduleJournalWriter(ScheduleLeader leader)
     /// <summary>Appends the records that <paramref name="write"/> adds, if there are any, as one atomic batch.</summary>
     public bool TryAppend(Action<ScheduledRecordWriter> write)
     {
-        var (replica, nowMs) = (leader.Replica, leader.Loop.NowWallMs);
+        var replica = leader.Replica;
+        var nowMs = leader.Loop.NowWallMs;
         using var bytes = new ByteWriter();
         using var batch = new RecordBatchBuilder(bytes);
         using var writer = new ScheduledRecordWriter(batch, replica.Partition.Topic, replica.Partition.Partition, nowMs);

@@ -28,7 +28,8 @@ internal sealed class ScheduleLeader
 
     public ScheduleLeader(Scheduler scheduler, ScheduleSettings settings)
     {
-        (Scheduler, Settings) = (scheduler, settings);
+        Scheduler = scheduler;
+        Settings = settings;
         Term = Dependencies.BatchPositions.NewTerm();
         Clock = new ScheduleClock(Replica, loop => Dependencies.GetTrustedMs(loop));
         _timer = new LoopTimer(Loop, Wake);
@@ -36,7 +37,8 @@ internal sealed class ScheduleLeader
         Journal = new ScheduleJournalWriter(this);
         _loader = new ScheduleLoader(this);
         _carrier = new RecordCarrier(this);
-        var (releases, checks) = (new ReleaseOpener(this, _carrier, isCheck: false), new ReleaseOpener(this, _carrier, isCheck: true));
+        var releases = new ReleaseOpener(this, _carrier, isCheck: false);
+        var checks = new ReleaseOpener(this, _carrier, isCheck: true);
         _sender = new ReleaseSender(this, _carrier, releases, checks);
         _trimmer = new ScheduleTrimmer(this, _loader, _carrier);
         _starters = [releases.TryStart, checks.TryStart, _trimmer.TryStart];

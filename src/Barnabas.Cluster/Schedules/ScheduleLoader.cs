@@ -89,7 +89,9 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         _unloadedSinceUs = _current is null ? _unloadedSinceUs : leader.Loop.NowUs;
         _current?.Dispose();
         _replay?.Abandon();
-        (_current, _replay, _retryAtUs) = (null, null, long.MinValue);
+        _current = null;
+        _replay = null;
+        _retryAtUs = long.MinValue;
     }
 
     // Each chunk is a separate task, so that the replays of different partitions take turns.
@@ -140,7 +142,8 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         if (replay.Failure is { } failure)
         {
             replay.Account.Dispose();
-            (_replay, _retryAtUs) = (null, leader.Loop.NowUs + RetryUs);
+            _replay = null;
+            _retryAtUs = leader.Loop.NowUs + RetryUs;
             OnFailed(failure);
         }
         else if (replay.Account.State.NextOffset < replica.Log.LogEndOffset)
@@ -155,7 +158,9 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
             _refillCount = _current is null ? int.MaxValue : replay.Account.State.Waiting.Next.Count / 4;
             _current?.Dispose();
             Check.That(replay == _replay);
-            (_current, _replay, CancelCountAtLoad) = (replay.Account, null, replay.Account.State.CancelCount);
+            _current = replay.Account;
+            _replay = null;
+            CancelCountAtLoad = replay.Account.State.CancelCount;
             _current.IsLoaded = true;
         }
 

@@ -40,7 +40,8 @@ public sealed class ScheduleMemory(Func<long> getBudgetBytes)
 
         public Account(ScheduleMemory memory, ScheduleState state)
         {
-            (_memory, State) = (memory, state);
+            _memory = memory;
+            State = state;
             Interlocked.Increment(ref memory._accounts);
             Update();
         }

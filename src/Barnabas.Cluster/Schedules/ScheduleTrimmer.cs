@@ -38,7 +38,8 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
             Plan(state);
         }
 
-        var (entries, bytes) = (new List<ScheduleEntry>(), 0L);
+        var entries = new List<ScheduleEntry>();
+        var bytes = 0L;
         for (; _survivors.Count > 0; _survivors.RemoveAt(_survivors.Count - 1))
         {
             if (state.TryFind(_survivors[^1], out var entry))
@@ -80,9 +81,11 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
 
     private void Plan(ScheduleState state)
     {
-        var (view, endOffset) = (leader.Replica.View, leader.Replica.Log.LogEndOffset);
+        var view = leader.Replica.View;
+        var endOffset = leader.Replica.Log.LogEndOffset;
         var followsCopies = _hasCopied;
-        (_planAtUs, _hasCopied) = (leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs), false);
+        _planAtUs = leader.Loop.DueIn(leader.Dependencies.TrimIntervalMs);
+        _hasCopied = false;
         if (NeedsReplay(state, view.LogStartOffset))
         {
             loader.StartReplay();
@@ -96,7 +99,8 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
 
         var plan = TrimPlan.Create(state, view, expiredOffset);
         _plannedExpiredOffset = expiredOffset;
-        (_plannedEndOffset, _plannedState) = (plan.CarryOffset > plan.FreeOffset ? -1 : endOffset, state);
+        _plannedEndOffset = plan.CarryOffset > plan.FreeOffset ? -1 : endOffset;
+        _plannedState = state;
         if (plan.FreeOffset > view.LogStartOffset)
         {
             Check.That(state.OpenRelease is null && plan.FreeOffset <= Math.Min(endOffset, state.Transactions.FirstOffset));

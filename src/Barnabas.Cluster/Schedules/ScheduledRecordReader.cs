@@ -139,7 +139,8 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
         if (positions.TryFind(term, offset, out var cached, out var header))
         {
             ReplaceSlice(cached);
-            (_batchPosition, _batch) = (cached.Position, header);
+            _batchPosition = cached.Position;
+            _batch = header;
             return true;
         }
 

@@ -44,7 +44,9 @@ internal sealed class SourceReleases(ScheduleLeader leader)
             {
                 if (found is not null)
                 {
-                    (_found, _targetId, _sinceMs) = (found, target.Topic.Id, sinceMs);
+                    _found = found;
+                    _targetId = target.Topic.Id;
+                    _sinceMs = sinceMs;
                 }
 
                 done(found is not null);

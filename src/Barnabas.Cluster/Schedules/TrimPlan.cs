@@ -43,11 +43,14 @@ internal readonly record struct TrimPlan(long FreeOffset, long CarryOffset)
             return new TrimPlan(free, limit);
         }
 
-        var (carry, gain, bestGain) = (free, 0.0, 0.0);
+        var carry = free;
+        var gain = 0.0;
+        var bestGain = 0.0;
         for (var i = 0; i < segments.Length; i++)
         {
             var (baseOffset, endOffset, sizeBytes) = segments[i];
-            var (from, to) = (Math.Max(baseOffset, free), Math.Min(endOffset, limit));
+            var from = Math.Max(baseOffset, free);
+            var to = Math.Min(endOffset, limit);
             gain += from < to ? ((double)sizeBytes * (to - from) / (endOffset - baseOffset)) - (2 * liveBytes[i]) : 0;
             (carry, bestGain) = gain > bestGain ? (to, gain) : (carry, bestGain);
         }

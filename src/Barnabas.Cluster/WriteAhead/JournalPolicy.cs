@@ -29,7 +29,8 @@ internal struct JournalPolicy
     {
         if (nowUs >= _windowEndUs)
         {
-            (_windowEndUs, _writes) = (nowUs + WindowUs, 0);
+            _windowEndUs = nowUs + WindowUs;
+            _writes = 0;
         }
 
         _writes += count;

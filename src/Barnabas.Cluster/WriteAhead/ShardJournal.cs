@@ -54,7 +54,8 @@ internal sealed class ShardJournal(SharedJournal journal, PartitionShard shard)
         {
             foreach (var replica in touched)
             {
-                var (log, bytes) = (replica.Log, replica.Failure is null ? replica.Log.JournalableBytes : 0);
+                var log = replica.Log;
+                var bytes = replica.Failure is null ? replica.Log.JournalableBytes : 0;
                 var isDurable = log.Config.MaxUnflushedRecords != long.MaxValue;
 
                 // A direct write would first write the cached bytes back, so a log that has some stays in the journal.

@@ -315,8 +315,10 @@ public sealed class SharedJournal
     // A shard that runs the task below has ended every turn in which it could still see the old file.
     private void StartCheckpoint(bool staysOpen)
     {
-        var (old, drained) = (_file!, TakeDrainCallbacks());
-        (_isCheckpointing, _retiring) = (true, old);
+        var old = _file!;
+        var drained = TakeDrainCallbacks();
+        _isCheckpointing = true;
+        _retiring = old;
         Interlocked.Exchange(ref _file, staysOpen ? TryCreateFile() : null);
         var durable = new List<IDiskFile>?[_shards.Length];
         OnShards(

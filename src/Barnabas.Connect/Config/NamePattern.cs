@@ -16,7 +16,8 @@ internal sealed class NamePattern
     /// <exception cref="ConnectException">The regular expression is invalid.</exception>
     public NamePattern(string key, string text, bool ignoresCase = true)
     {
-        (_key, Text) = (key, text);
+        _key = key;
+        Text = text;
         _options |= ignoresCase ? RegexOptions.IgnoreCase : RegexOptions.None;
         if (!IsExpression(text))
         {

@@ -22,7 +22,9 @@ internal sealed class MirrorPipeline : IConnector
 
     public MirrorPipeline(MirrorSettings settings, ConnectLog log, MirrorLimits? limits = null)
     {
-        (Settings, Log, Limits) = (settings, log, limits ?? new MirrorLimits());
+        Settings = settings;
+        Log = log;
+        Limits = limits ?? new MirrorLimits();
         Source = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Source, log);
         Target = new KafkaClients(ConnectorKind.Mirror, settings.Name, settings.Target, log);
         _status = new MirrorStatus

@@ -18,7 +18,8 @@ internal sealed class RetryDelay(ConnectorKind kind, InstanceLimits limits, Acti
         _delayMs = now - _attemptedMs > RecoveredAfterMs ? limits.MinBackoffMs : Math.Min(2 * _delayMs, limits.MaxBackoffMs);
         if (failure != _warning || now - _warnedMs >= RepeatWarningMs)
         {
-            (_warning, _warnedMs) = (failure, now);
+            _warning = failure;
+            _warnedMs = now;
             log.Warning($"{failure.TrimEnd('.')}. The {kind.Noun} retries until it succeeds.");
         }
     }

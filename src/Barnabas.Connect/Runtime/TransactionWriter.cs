@@ -28,8 +28,13 @@ internal sealed class TransactionWriter : IAsyncDisposable
     private Transaction _transaction = null!;
     private long _callStartedMs = NoCall;
 
-    private TransactionWriter(KafkaClients clients, CancellationToken abandon) =>
-        (_producer, _stateTopic, _keyPrefix, _abandon) = (clients.CreateProducer(), clients.StateTopic, clients.Kind.KeyPrefix, abandon);
+    private TransactionWriter(KafkaClients clients, CancellationToken abandon)
+    {
+        _producer = clients.CreateProducer();
+        _stateTopic = clients.StateTopic;
+        _keyPrefix = clients.Kind.KeyPrefix;
+        _abandon = abandon;
+    }
 
     /// <summary>True once a call has failed or was cancelled.</summary>
     public bool IsBroken => _callStartedMs != NoCall;

@@ -22,7 +22,8 @@ internal sealed class HandlingLoop
     /// <summary>Creates the consumer and subscribes, without reading.</summary>
     public HandlingLoop(string[] topics, HandlingOptions options, BarnabasHealthCheck healthCheck, ILogger logger)
     {
-        (_options, _logger) = (options, logger);
+        _options = options;
+        _logger = logger;
         _name = $"{options.Consumer.GroupId} of {string.Join(", ", topics)}";
         Health = new ConsumerHealth(_name);
         _consumer = new Consumer<byte[]?, byte[]?>(options.Consumer);

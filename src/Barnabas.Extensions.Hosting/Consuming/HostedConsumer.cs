@@ -45,9 +45,11 @@ internal sealed class HostedConsumer(
         options.Backoff?.Validate(options, names);
 
         // Only handled records are committed, which also satisfies enable.auto.offset.store=false.
-        (options.Consumer.EnableAutoCommit, options.Consumer.ExpectsManualOffsetStore) = (true, false);
+        options.Consumer.EnableAutoCommit = true;
+        options.Consumer.ExpectsManualOffsetStore = false;
         LoggingListener.AddTo(options.Consumer, logger);
-        var (instance, reset) = (options.Consumer.GroupInstanceId, options.Consumer.OffsetReset);
+        var instance = options.Consumer.GroupInstanceId;
+        var reset = options.Consumer.OffsetReset;
         Add(names, TimeSpan.Zero, 0);
 
         // A retry topic has only this group's unfinished records, including those that arrived before its first committed offset.
@@ -60,7 +62,8 @@ internal sealed class HostedConsumer(
             Add([topic], delay, i + 1);
         }
 
-        (options.Consumer.GroupInstanceId, options.Consumer.OffsetReset) = (instance, reset);
+        options.Consumer.GroupInstanceId = instance;
+        options.Consumer.OffsetReset = reset;
         return Task.CompletedTask;
     }
 

@@ -23,7 +23,8 @@ internal sealed class CleanedWriter
         _indexIntervalBytes = indexIntervalBytes;
         _output = output;
         output.Reset();
-        var (first, last) = (sources[0], sources[^1]);
+        var first = sources[0];
+        var last = sources[^1];
         var data = disk.OpenCached(first.GetPath(SegmentNames.Data) + SegmentNames.Cleaned, FileOpen.CreateOrTruncate);
         _segment = new Segment(disk, first.Directory, first.BaseOffset, new SegmentLease(data), new SegmentIndexes())
         {

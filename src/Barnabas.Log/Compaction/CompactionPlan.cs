@@ -51,7 +51,9 @@ public sealed class CompactionPlan
                 ? view.LogStartOffset
                 : view.FirstDirtyOffset;
         var end = FindFirstUncleanable(view, dirty, config, nowMs);
-        var (clean, dirtyBytes, isOverdue) = (0L, 0L, false);
+        var clean = 0L;
+        var dirtyBytes = 0L;
+        var isOverdue = false;
         for (var i = 0; i < end; i++)
         {
             var segment = view.Segments[i];

@@ -31,7 +31,8 @@ internal sealed class SegmentBatchReader(LogView view, int windowBytes)
         _segment = segment;
         _next = position;
         _windowLength = 0;
-        (_nextOffset, _endOffset) = (segment.BaseOffset, view.GetNextOffset(view.FindSegmentIndex(segment.BaseOffset)));
+        _nextOffset = segment.BaseOffset;
+        _endOffset = view.GetNextOffset(view.FindSegmentIndex(segment.BaseOffset));
     }
 
     /// <summary>Advances to the next batch. Returns false at the end of the segment, or after setting <see cref="Error"/>.</summary>

@@ -14,7 +14,8 @@ public sealed class DirectoryCheckpoint
     /// <summary>Reads the file. A malformed file counts as empty, unless it has the log start offsets.</summary>
     internal DirectoryCheckpoint(IDisk disk, string path)
     {
-        (_disk, Path) = (disk, path);
+        _disk = disk;
+        Path = path;
         try
         {
             _loaded = OffsetCheckpoint.Read(disk, path);
@@ -28,7 +29,8 @@ public sealed class DirectoryCheckpoint
         }
         catch (CorruptLogException e)
         {
-            (_loaded, Error) = ([], e.Message);
+            _loaded = [];
+            Error = e.Message;
         }
     }
 

@@ -28,8 +28,10 @@ internal static class DirectoryListing
     /// </summary>
     internal static Contents Read(IDisk disk, string path, Action<int, Action<int>>? forEach)
     {
-        var (partitions, futures) = (new List<PartitionDirectory>(), new List<PartitionDirectory>());
-        var (pendingDeletions, strays) = (new List<string>(), new List<string>());
+        var partitions = new List<PartitionDirectory>();
+        var futures = new List<PartitionDirectory>();
+        var pendingDeletions = new List<string>();
+        var strays = new List<string>();
         var topic = "";
         foreach (var entry in disk.List(path))
         {

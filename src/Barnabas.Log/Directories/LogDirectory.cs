@@ -246,7 +246,8 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Returns how many bytes the recovery of a log has to scan after a crash.</summary>
     public long GetUnflushedBytes(PartitionDirectory found)
     {
-        var (recoveryPoint, bytes) = (RecoveryPoints.FindLoaded(found.Partition) ?? 0, 0L);
+        var recoveryPoint = RecoveryPoints.FindLoaded(found.Partition) ?? 0;
+        var bytes = 0L;
         foreach (var entry in _disk.List(found.Path))
         {
             if (SegmentNames.TryParse(entry.Name, SegmentNames.Data, out var baseOffset))

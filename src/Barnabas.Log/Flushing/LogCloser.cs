@@ -30,7 +30,8 @@ internal sealed class LogCloser(LoadedLog loaded)
     /// <param name="omitsSmallIndexes">See <see cref="PartitionLog.CloseAll"/>.</param>
     internal void Write(SyncBatch batch, PartitionLog log, bool omitsSmallIndexes)
     {
-        var (segments, epochs) = (log.View.Segments, log.Epochs);
+        var segments = log.View.Segments;
+        var epochs = log.Epochs;
         var active = segments[^1];
         batch.SyncDirectory(log.DirectoryPath);
         if (log.RecoveryPoint < log.LogEndOffset)

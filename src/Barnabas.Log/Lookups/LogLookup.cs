@@ -116,7 +116,8 @@ public static class LogLookup
 
     private static StoredBatch? FindFirstDataBatch(LogView view, int index, long offset, ref int budget)
     {
-        var (segment, end) = (view.Segments[index], view.GetEndPosition(index));
+        var segment = view.Segments[index];
+        var end = view.GetEndPosition(index);
         Span<byte> buffer = stackalloc byte[ScanBytes];
         var scan = segment.Scan(segment.FindReadPosition(offset, end), end, buffer);
         while (--budget >= 0 && scan.MoveNext(out var batch))
@@ -148,14 +149,16 @@ public static class LogLookup
     private static TimestampedOffset? FindMaxTimestampInView(LogView view)
     {
         var active = view.Segments.Length - 1;
-        var (best, max) = (active, ScanMaxTimestamp(view.Segments[active], view.GetEndPosition(active)));
+        var best = active;
+        var max = ScanMaxTimestamp(view.Segments[active], view.GetEndPosition(active));
 
         // The search runs backward, so that the earliest segment wins a tie.
         for (var index = active - 1; index >= 0; index--)
         {
             if (view.Segments[index].MaxTimestampMs >= max)
             {
-                (best, max) = (index, view.Segments[index].MaxTimestampMs);
+                best = index;
+                max = view.Segments[index].MaxTimestampMs;
             }
         }
 

@@ -28,7 +28,8 @@ internal sealed class OpenTransactions
 
     internal void End(in CompletedTransaction transaction)
     {
-        var (first, producer) = (transaction.FirstOffset, transaction.ProducerId);
+        var first = transaction.FirstOffset;
+        var producer = transaction.ProducerId;
         var wasOpen = _open.Remove((first, producer));
         Check.That(wasOpen);
         _completed.Add(transaction);

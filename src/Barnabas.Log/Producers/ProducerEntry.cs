@@ -82,7 +82,8 @@ internal sealed class ProducerEntry(long producerId)
         if (earlier.Count >= _count)
         {
             earlier.Add(_last);
-            (_count, _next) = (0, 0);
+            _count = 0;
+            _next = 0;
             earlier.ForEach(batch => Add(batch));
         }
     }

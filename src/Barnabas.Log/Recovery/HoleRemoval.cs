@@ -18,7 +18,8 @@ internal static class HoleRemoval
         var temporary = path + ".tmp";
         using (var copy = disk.Open(temporary, FileOpen.CreateOrTruncate))
         {
-            var (from, to) = (0L, 0L);
+            var from = 0L;
+            var to = 0L;
             foreach (var hole in holes)
             {
                 to += Copy(segment.Data, from, hole.Position, copy, to);

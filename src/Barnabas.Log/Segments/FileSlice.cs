@@ -62,7 +62,8 @@ public sealed class SegmentLease(IDiskFile data) : IFileLease
         var isRepeated = slice.Position < _coldReadEnd && nowUs - _coldReadUs < windowUs;
         if (!isRepeated)
         {
-            (_coldReadEnd, _coldReadUs) = (slice.End, nowUs);
+            _coldReadEnd = slice.End;
+            _coldReadUs = nowUs;
         }
 
         return isRepeated;

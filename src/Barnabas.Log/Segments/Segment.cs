@@ -386,7 +386,9 @@ internal sealed class Segment
     private bool TryScanTo(long offset, int from, int end, bool checksOrder, Span<byte> buffer, out int position)
     {
         var scan = Scan(from, end, buffer);
-        var (first, lastOffset, isOutOfOrder) = (true, -1L, false);
+        var first = true;
+        var lastOffset = -1L;
+        var isOutOfOrder = false;
         position = end;
         while (scan.MoveNext(out var batch))
         {
@@ -397,7 +399,8 @@ internal sealed class Segment
             }
 
             isOutOfOrder = checksOrder && (batch.BaseOffset <= lastOffset || batch.LastOffset < BaseOffset);
-            (first, lastOffset) = (false, batch.LastOffset);
+            first = false;
+            lastOffset = batch.LastOffset;
         }
 
         position = FindCorruptRange(offset)?.Position ?? end;

@@ -223,7 +223,8 @@ internal sealed class SegmentWriter
 
     private int AddToActive(int from, int end, LogConfig config)
     {
-        var (active, bytes) = (Active, 0);
+        var active = Active;
+        var bytes = 0;
         foreach (var batch in _staged.Batches[from..end])
         {
             active.Append(batch.Offsets.Last, batch.Offsets.MaxTimestampMs, batch.SizeBytes, config.IndexIntervalBytes);

@@ -77,7 +77,10 @@ internal sealed unsafe class StagedBatches
 
     internal void Clear()
     {
-        (Count, SizeBytes, HasRoll, _pieceCount) = (0, 0, false, 0);
+        Count = 0;
+        SizeBytes = 0;
+        HasRoll = false;
+        _pieceCount = 0;
         _rollSnapshots = null;
         _aborted?.Clear();
     }

@@ -140,7 +140,8 @@ internal static class Truncation
     {
         var kept = segment.Offsets.TruncateAt(position).Last();
         var times = segment.Times.TruncateAfter(Math.Max(0, kept.RelativeOffset)).Last();
-        var (maxTimestamp, maxTimestampOffset) = (times.TimestampMs, segment.BaseOffset + times.RelativeOffset);
+        var maxTimestamp = times.TimestampMs;
+        var maxTimestampOffset = segment.BaseOffset + times.RelativeOffset;
         Span<byte> buffer = stackalloc byte[4096];
         var scan = segment.Scan(kept.Position, segment.SizeBytes, buffer);
         while (scan.MoveNext(out var batch))
@@ -152,7 +153,8 @@ internal static class Truncation
 
             if (batch.MaxTimestamp > maxTimestamp)
             {
-                (maxTimestamp, maxTimestampOffset) = (batch.MaxTimestamp, batch.LastOffset);
+                maxTimestamp = batch.MaxTimestamp;
+                maxTimestampOffset = batch.LastOffset;
             }
         }
 

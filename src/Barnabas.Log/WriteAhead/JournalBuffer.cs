@@ -59,7 +59,8 @@ public sealed class JournalBuffer(int capacityBytes)
             _end = _frameStart + JournalFormat.FrameHeaderBytes;
         }
 
-        var (writer, offset) = (log.Writer, _end + JournalEntry.HeaderBytes);
+        var writer = log.Writer;
+        var offset = _end + JournalEntry.HeaderBytes;
         var length = writer.JournalableBytes;
         if (length >= capacityBytes - offset)
         {
@@ -126,7 +127,8 @@ public sealed class JournalBuffer(int capacityBytes)
     public (int Entries, int WriteBacks) TakeCounts()
     {
         var counts = (_entryCount, _writeBackCount);
-        (_entryCount, _writeBackCount) = (0, 0);
+        _entryCount = 0;
+        _writeBackCount = 0;
         return counts;
     }
 

@@ -13,7 +13,13 @@ public sealed class JournalFile : IDisposable
     private readonly ulong _salt;
     private long _sizeBytes = JournalFormat.FileHeaderBytes;
 
-    private JournalFile(IDisk disk, IDiskFile file, long number, ulong salt) => (_disk, _file, Number, _salt) = (disk, file, number, salt);
+    private JournalFile(IDisk disk, IDiskFile file, long number, ulong salt)
+    {
+        _disk = disk;
+        _file = file;
+        Number = number;
+        _salt = salt;
+    }
 
     /// <summary>The position of this file in the journal. A later file has a higher number.</summary>
     public long Number { get; }

@@ -21,7 +21,8 @@ internal sealed class JournalReader
     /// <exception cref="IOException">The header is corrupt or has an unknown version.</exception>
     internal JournalReader(IDiskFile file)
     {
-        (_file, _length) = (file, file.Length);
+        _file = file;
+        _length = file.Length;
         file.Read(_header, 0);
 
         // The header is synced before the first frame is written, so only a file without frames can have an incomplete one.

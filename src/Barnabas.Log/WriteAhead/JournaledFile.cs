@@ -23,7 +23,11 @@ internal sealed class JournaledFile : IDiskFile
     /// <summary>Takes the place of the lease's file, which ends at <paramref name="fileEnd"/>, and keeps that file open.</summary>
     internal JournaledFile(JournalBuffer buffer, SegmentLease lease, PartitionLog log, int fileEnd)
     {
-        (_buffer, _lease, _log, _fileEnd, Inner) = (buffer, lease, log, fileEnd, lease.Data);
+        _buffer = buffer;
+        _lease = lease;
+        _log = log;
+        _fileEnd = fileEnd;
+        Inner = lease.Data;
         lease.Retain();
         lease.Journaled = this;
         log.JournaledSegmentCount++;
@@ -137,7 +141,8 @@ internal sealed class JournaledFile : IDiskFile
             // The extents are unlinked first. A reader that saw the new end with the old extents would not notice their reuse.
             Volatile.Write(ref _lastExtent, -1);
             Interlocked.Add(ref _fileEnd, CachedBytes);
-            (_extentCount, CachedBytes) = (0, 0);
+            _extentCount = 0;
+            CachedBytes = 0;
             _buffer.CachedFileCount--;
             Check.That(_buffer.CachedFileCount >= 0 && _fileEnd == _journaledEnd);
         }
@@ -166,7 +171,8 @@ internal sealed class JournaledFile : IDiskFile
     {
         while (true)
         {
-            var (fileEnd, last) = (FileEnd, LastExtent);
+            var fileEnd = FileEnd;
+            var last = LastExtent;
             if (last < 0 || position + buffer.Length <= fileEnd)
             {
                 cachedBytes = 0;

@@ -140,7 +140,8 @@ public ref struct FetchResponseCursor
         RecordsLength = Math.Max(0, Codec.ReadBytesLength(ref r, f: true));
         RecordsAt = r.Position;
         r.Skip(RecordsLength);
-        (DivergingEpoch, DivergingEndOffset) = (-1, -1);
+        DivergingEpoch = -1;
+        DivergingEndOffset = -1;
         for (var n = Codec.ReadTagCount(ref r); n > 0; n--)
         {
             var t = Codec.ReadTag(ref r, out var tag);

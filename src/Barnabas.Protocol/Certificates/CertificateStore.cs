@@ -18,7 +18,8 @@ public sealed class CertificateStore
 
     private CertificateStore(IReadOnlyList<X509Certificate2> certificates, byte[]? key)
     {
-        (Certificates, Key) = (certificates, key);
+        Certificates = certificates;
+        Key = key;
     }
 
     /// <summary>All certificates in the store. If there is a private key, its certificate comes first.</summary>

@@ -67,7 +67,8 @@ internal static class Pkcs12TrustedEntries
 
     private static byte[]? ReadTrustedCertificate(AsnReader bag)
     {
-        var (type, value) = (bag.ReadObjectIdentifier(), bag.ReadSequence(Content));
+        var type = bag.ReadObjectIdentifier();
+        var value = bag.ReadSequence(Content);
         if (type != CertificateBag || !bag.HasData)
         {
             return null;
@@ -89,7 +90,8 @@ internal static class Pkcs12TrustedEntries
     private static byte[] ReadContent(AsnReader reader, string? password)
     {
         var info = reader.ReadSequence();
-        var (type, content) = (info.ReadObjectIdentifier(), info.ReadSequence(Content));
+        var type = info.ReadObjectIdentifier();
+        var content = info.ReadSequence(Content);
         if (type != EncryptedData)
         {
             return type == Data ? content.ReadOctetString() : throw Unsupported(type);
@@ -100,7 +102,8 @@ internal static class Pkcs12TrustedEntries
         var encrypted = data.ReadSequence();
         encrypted.ReadObjectIdentifier();
         var algorithm = encrypted.ReadSequence();
-        var (scheme, parameters) = (algorithm.ReadObjectIdentifier(), algorithm.ReadSequence());
+        var scheme = algorithm.ReadObjectIdentifier();
+        var parameters = algorithm.ReadSequence();
         using var cipher =
             scheme == Pbes2 ? CreatePbes2Cipher(parameters, password ?? "") : CreateLegacyCipher(scheme, parameters, password);
         return cipher.DecryptCbc(encrypted.ReadOctetString(Content), cipher.IV);
@@ -112,7 +115,8 @@ internal static class Pkcs12TrustedEntries
         var derivation = parameters.ReadSequence();
         derivation.ReadObjectIdentifier();
         var pbkdf2 = derivation.ReadSequence();
-        var (salt, iterations) = (pbkdf2.ReadOctetString(), (int)pbkdf2.ReadInteger());
+        var salt = pbkdf2.ReadOctetString();
+        var iterations = (int)pbkdf2.ReadInteger();
         if (pbkdf2.HasData && pbkdf2.PeekTag() == Asn1Tag.Integer)
         {
             // The optional key length is skipped, because the cipher determines it.
@@ -148,7 +152,8 @@ internal static class Pkcs12TrustedEntries
     {
         const byte KeyPurpose = 1,
             IvPurpose = 2;
-        var (salt, iterations) = (parameters.ReadOctetString(), (int)parameters.ReadInteger());
+        var salt = parameters.ReadOctetString();
+        var iterations = (int)parameters.ReadInteger();
         (SymmetricAlgorithm Cipher, int KeyBytes) chosen = scheme switch
         {
             "1.2.840.113549.1.12.1.3" => (TripleDES.Create(), 24),

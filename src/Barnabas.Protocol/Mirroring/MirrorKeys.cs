@@ -78,7 +78,9 @@ public static class MirrorKeys
     /// <summary>Splits a list of patterns at the commas that are not escaped and not inside brackets, braces or parentheses.</summary>
     public static IEnumerable<string> SplitPatterns(string list)
     {
-        var (start, depth, isInClass) = (0, 0, false);
+        var start = 0;
+        var depth = 0;
+        var isInClass = false;
         var patterns = new List<string>();
         for (var i = 0; i < list.Length; i++)
         {

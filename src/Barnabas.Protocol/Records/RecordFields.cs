@@ -82,7 +82,8 @@ internal struct RecordFields
         // Most records have no headers, and end with a single zero byte.
         if (end - position == 1 && Unsafe.Add(ref start, position) == 0)
         {
-            (record.HeadersAt, record.HeaderCount) = (end, 0);
+            record.HeadersAt = end;
+            record.HeaderCount = 0;
             return RecordParseError.None;
         }
 

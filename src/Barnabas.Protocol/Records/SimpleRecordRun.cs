@@ -33,7 +33,8 @@ internal readonly record struct SimpleRecordRun(int SizeBytes, int NextIndex, in
         {
             var record = start;
             var limit = start + bytes.Length;
-            var (offset, offsetEnd) = ((nuint)index << 1, (nuint)count << 1);
+            var offset = (nuint)index << 1;
+            var offsetEnd = (nuint)count << 1;
             var noKey = keysRequired ? 0 : NoKey;
             nuint maxTime = 0;
             for (; offset < offsetEnd && limit - record >= MaxPrefixBytes; offset += 2)

@@ -14,7 +14,13 @@ public sealed class ScramHash
 
     private readonly HashAlgorithmName _hash;
 
-    private ScramHash(string name, sbyte type, HashAlgorithmName hash, int bytes) => (Name, Type, _hash, Bytes) = (name, type, hash, bytes);
+    private ScramHash(string name, sbyte type, HashAlgorithmName hash, int bytes)
+    {
+        Name = name;
+        Type = type;
+        _hash = hash;
+        Bytes = bytes;
+    }
 
     public static ScramHash Sha256 { get; } = new("SCRAM-SHA-256", 1, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
 

@@ -61,7 +61,8 @@ public sealed class ScramMechanism(ScramHash hash, string username, string passw
 
         private byte[] Prove(string challenge)
         {
-            var (combinedNonce, salt) = (Field(challenge, "r"), Field(challenge, "s"));
+            var combinedNonce = Field(challenge, "r");
+            var salt = Field(challenge, "s");
             if (
                 !combinedNonce.StartsWith(nonce, StringComparison.Ordinal)
                 || combinedNonce.Length == nonce.Length

@@ -26,12 +26,14 @@ public static class ScheduleBatchCheck
     )
     {
         RecordErrors? errors = null;
-        var (hasHold, hasDeliverable) = (false, false);
+        var hasHold = false;
+        var hasDeliverable = false;
         while (records.TryRead(out var record))
         {
             var parsed = ScheduleRecord.Parse(record);
             var isHold = parsed.Action == ScheduleAction.Hold;
-            (hasHold, hasDeliverable) = (hasHold || isHold, hasDeliverable || parsed.IsDeliverable);
+            hasHold = hasHold || isHold;
+            hasDeliverable = hasDeliverable || parsed.IsDeliverable;
             var error = parsed.Error
                 ?? CheckSettings(parsed, settings, nowMs)
                 ?? (parsed.IsDeliverable ? CheckLimits(target, record, parsed.PayloadBytes) : null)

@@ -152,7 +152,8 @@ public sealed class ScheduleEntryIndex : IDisposable
     {
         var entry = _slots[slot].Entry;
         Unlink(slot);
-        var (position, last) = (_slots[slot].HeapPosition, --Count);
+        var position = _slots[slot].HeapPosition;
+        var last = --Count;
         if (position != last)
         {
             var moved = _heap[last];
@@ -220,14 +221,17 @@ public sealed class ScheduleEntryIndex : IDisposable
     {
         ref var linked = ref _slots[slot];
         ref var byOffset = ref GetOffsetBucket(linked.Entry.OriginalOffset);
-        (linked.NextByOffset, byOffset) = (byOffset, slot);
+        linked.NextByOffset = byOffset;
+        byOffset = slot;
         if (linked.Entry.Name == 0)
         {
             return;
         }
 
         ref var byName = ref GetNameBucket(linked.Entry.Name);
-        (linked.PreviousByName, linked.NextByName, byName) = (None, byName, slot);
+        linked.PreviousByName = None;
+        linked.NextByName = byName;
+        byName = slot;
         if (linked.NextByName != None)
         {
             _slots[linked.NextByName].PreviousByName = slot;
@@ -290,7 +294,8 @@ public sealed class ScheduleEntryIndex : IDisposable
         var heap = _heap.Span[..Count];
         while ((HeapChildren * (long)position) + 1 is var firstChild && firstChild < heap.Length)
         {
-            var (lowest, end) = ((int)firstChild, (int)Math.Min(firstChild + HeapChildren, heap.Length));
+            var lowest = (int)firstChild;
+            var end = (int)Math.Min(firstChild + HeapChildren, heap.Length);
             for (var child = lowest + 1; child < end; child++)
             {
                 lowest = IsBefore(heap[child], heap[lowest]) ? child : lowest;

@@ -92,7 +92,8 @@ public static class ScheduleJournal
         try
         {
             var reader = new ByteReader(journal[1..]);
-            var (originalOffset, appendMs) = (reader.ReadVarLong(), reader.ReadVarLong());
+            var originalOffset = reader.ReadVarLong();
+            var appendMs = reader.ReadVarLong();
             carried = new CarriedRecord(
                 originalOffset,
                 appendMs,

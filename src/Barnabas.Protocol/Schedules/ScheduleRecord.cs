@@ -136,7 +136,8 @@ public ref struct ScheduleRecord
         };
         if (error is null)
         {
-            (_time, _timeMs) = (header, header == ScheduleHeader.DelayLevel ? LevelSeconds[(int)number - 1] * 1000L : number);
+            _time = header;
+            _timeMs = header == ScheduleHeader.DelayLevel ? LevelSeconds[(int)number - 1] * 1000L : number;
         }
 
         return error;

@@ -84,7 +84,8 @@ public sealed class ScheduleRelease
         {
             var reader = new ByteReader(journal[1..]);
             var identity = new ReleaseIdentity(reader.ReadBool(), reader.ReadVarInt(), reader.ReadVarLong(), reader.ReadVarInt());
-            var (firstWaitingKey, defaultDelayMs) = (new ScheduleKey(reader.ReadVarLong(), reader.ReadVarLong()), reader.ReadVarLong());
+            var firstWaitingKey = new ScheduleKey(reader.ReadVarLong(), reader.ReadVarLong());
+            var defaultDelayMs = reader.ReadVarLong();
             var release = new ScheduleRelease(reader.ReadSpan(reader.Remaining).ToArray())
             {
                 Offset = offset,

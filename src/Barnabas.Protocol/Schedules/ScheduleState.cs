@@ -34,7 +34,11 @@ public sealed class ScheduleState : IDisposable
 
     private ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed, ScheduleFloor floor, ScheduleFloor journalFloor)
     {
-        (Settings, NextOffset, _nameSeed, _floor, _journalFloor) = (settings, logStartOffset, nameSeed, floor, journalFloor);
+        Settings = settings;
+        NextOffset = logStartOffset;
+        _nameSeed = nameSeed;
+        _floor = floor;
+        _journalFloor = journalFloor;
         Waiting = new WaitingRecords(floor, journalFloor);
     }
 

@@ -26,7 +26,11 @@ public sealed class WaitingRecords : IDisposable
     private readonly ScheduleFloor _floor,
         _journalFloor;
 
-    internal WaitingRecords(ScheduleFloor floor, ScheduleFloor journalFloor) => (_floor, _journalFloor) = (floor, journalFloor);
+    internal WaitingRecords(ScheduleFloor floor, ScheduleFloor journalFloor)
+    {
+        _floor = floor;
+        _journalFloor = journalFloor;
+    }
 
     /// <summary>Every waiting record whose key is before <see cref="Horizon"/>.</summary>
     public ScheduleEntryIndex Next { get; } = new();

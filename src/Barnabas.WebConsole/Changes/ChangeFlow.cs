@@ -22,7 +22,9 @@ internal static class ChangeFlow
 
         var change = await route.CreateAsync(visit);
         var fields = change.Fields.Select(field => Fill(visit, field)).ToList();
-        var (status, failure, plan) = (StatusCodes.Status200OK, default(Notice), default(ChangePlan));
+        var status = StatusCodes.Status200OK;
+        var failure = default(Notice);
+        var plan = default(ChangePlan);
         try
         {
             plan = visit.Form is not null || fields.Count == 0 ? await change.PlanAsync() : null;
@@ -39,7 +41,8 @@ internal static class ChangeFlow
         catch (Exception error) when (error is PageException or BarnabasException or ArgumentException)
         {
             var explained = visit.Explain(error, change.Permission);
-            (status, failure) = (explained.Status, new Notice(Tone.Danger, "The change was not applied", explained.Message));
+            status = explained.Status;
+            failure = new Notice(Tone.Danger, "The change was not applied", explained.Message);
         }
 
         var input =
@@ -96,11 +99,13 @@ internal static class ChangeFlow
 
     private static async Task ExecuteAsync(Visit visit, Change change, ChangePlan plan)
     {
-        var (url, notice) = (change.Parent.Url, default(Notice));
+        var url = change.Parent.Url;
+        var notice = default(Notice);
         try
         {
             var result = await plan.ExecuteAsync();
-            (url, notice) = (result.Url ?? url, new Notice(Tone.Good, result.Message));
+            url = result.Url ?? url;
+            notice = new Notice(Tone.Good, result.Message);
         }
         catch (BarnabasException error) when (visit.Explain(error).Status == StatusCodes.Status504GatewayTimeout)
         {

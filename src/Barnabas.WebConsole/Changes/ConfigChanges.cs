@@ -21,7 +21,8 @@ internal static class ConfigChanges
 
     private static async Task<Change> SetAsync(Visit visit, ConfigResource resource, string aclResource, Link parent)
     {
-        var (kind, key) = (resource.Kind.ToString().ToLowerInvariant(), visit.Require("key"));
+        var kind = resource.Kind.ToString().ToLowerInvariant();
+        var key = visit.Require("key");
         var entries = await visit.RequireAsync(
             new($"the configuration of {kind} {resource.Name}", $"DescribeConfigs on {aclResource}"),
             token => visit.Admin.Configs.DescribeAsync(resource, token)

@@ -91,7 +91,8 @@ internal static class GroupChanges
     )
     {
         RejectIfActive(group);
-        var (topic, to) = (await visit.RequireTopicAsync(), visit.Require("to"));
+        var topic = await visit.RequireTopicAsync();
+        var to = visit.Require("to");
         var only = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
         long? number =
             to is "start" or "end"

@@ -135,7 +135,8 @@ internal static class RecordChanges
 
     private static byte[]? ParseBytes(Visit visit, string name)
     {
-        var (text, format) = (visit.Get(name) ?? "", visit.Get($"{name}-format"));
+        var text = visit.Get(name) ?? "";
+        var format = visit.Get($"{name}-format");
         try
         {
             return format switch

@@ -12,7 +12,9 @@ internal static class ScheduleChanges
 {
     public static async Task<Change> ResolveAsync(Visit visit)
     {
-        var (topic, action, id) = (await visit.RequireTopicAsync(), visit.Require("action"), visit.Require("id"));
+        var topic = await visit.RequireTopicAsync();
+        var action = visit.Require("action");
+        var id = visit.Require("id");
         var (title, effect) = action switch
         {
             ScheduleHeaders.Cancel => ("Cancel records", "drops every waiting, held and parked record"),

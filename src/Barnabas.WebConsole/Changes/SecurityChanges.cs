@@ -32,7 +32,8 @@ internal static class SecurityChanges
 
         async Task<ChangePlan> PlanAsync()
         {
-            var (user, password) = (existing ?? visit.Require("user").Trim(), visit.Form!["password"].ToString());
+            var user = existing ?? visit.Require("user").Trim();
+            var password = visit.Form!["password"].ToString();
             var exists = (await visit.Visitor.Operator.Users.ListAsync(visit.CancellationToken)).Any(each => each.Name == user);
             return password.Length == 0 || password != visit.Form["repetition"]
                     ? throw new ArgumentException("The passwords are empty, or differ.")
@@ -187,7 +188,8 @@ internal static class SecurityChanges
     private static ChangePlan PlanQuota(Visit visit)
     {
         string? Read(string part) => visit.Get(part) == DefaultEntity ? "" : visit.Get(part);
-        var (entity, key) = (new QuotaEntity(Read("user"), Read("client"), Read("ip")), visit.Require("key"));
+        var entity = new QuotaEntity(Read("user"), Read("client"), Read("ip"));
+        var key = visit.Require("key");
         double? limit =
             entity == default ? throw new ArgumentException("Name a user, a client ID or an IP address.")
             : visit.Get("limit") is not { } text ? null

@@ -12,8 +12,11 @@ internal static class BrowserGuard
     /// <summary>Sets the headers that every response has.</summary>
     public static void AddHeaders(IHeaderDictionary headers)
     {
-        (headers.ContentSecurityPolicy, headers.XContentTypeOptions, headers.CacheControl) = (Policy, "nosniff", "no-store");
-        (headers["Referrer-Policy"], headers["Cross-Origin-Resource-Policy"]) = ("same-origin", "same-origin");
+        headers.ContentSecurityPolicy = Policy;
+        headers.XContentTypeOptions = "nosniff";
+        headers.CacheControl = "no-store";
+        headers["Referrer-Policy"] = "same-origin";
+        headers["Cross-Origin-Resource-Policy"] = "same-origin";
     }
 
     /// <summary>Whether a request names this server. Another name may have been rebound to its address by a website's DNS server.</summary>
@@ -30,7 +33,8 @@ internal static class BrowserGuard
     /// </summary>
     public static bool IsSameOrigin(HttpRequest request, ConsoleOptions options)
     {
-        var (site, origin) = ((string?)request.Headers["Sec-Fetch-Site"], (string?)request.Headers.Origin);
+        var site = (string?)request.Headers["Sec-Fetch-Site"];
+        var origin = (string?)request.Headers.Origin;
         return site is not null
             ? site == "same-origin"
             : origin is null || origin == $"{request.Scheme}://{request.Host}" || origin == options.Url?.GetLeftPart(UriPartial.Authority);

@@ -16,7 +16,8 @@ internal sealed class EventStream
     public EventStream(HttpResponse response)
     {
         _response = response;
-        (response.ContentType, response.Headers["X-Accel-Buffering"]) = ("text/event-stream", "no");
+        response.ContentType = "text/event-stream";
+        response.Headers["X-Accel-Buffering"] = "no";
     }
 
     /// <summary>Sends one event.</summary>

@@ -34,8 +34,10 @@ internal sealed class KestrelHost(WebApplication application, VisitorStore visit
             .ConfigureKestrel(kestrel =>
             {
                 kestrel.AddServerHeader = false;
-                (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxRequestBodySize) = (MaxConnections, MaxFormBytes);
-                (kestrel.Limits.MaxRequestLineSize, kestrel.Limits.MaxRequestHeadersTotalSize) = (MaxHeadBytes, MaxHeadBytes);
+                kestrel.Limits.MaxConcurrentConnections = MaxConnections;
+                kestrel.Limits.MaxRequestBodySize = MaxFormBytes;
+                kestrel.Limits.MaxRequestLineSize = MaxHeadBytes;
+                kestrel.Limits.MaxRequestHeadersTotalSize = MaxHeadBytes;
                 kestrel.Limits.Http2.MaxRequestHeaderFieldSize = MaxHeadBytes;
                 kestrel.Listen((IPEndPoint)socket.LocalEndPoint!, listener => ConfigureProtocols(listener, options.GetCertificate));
             });

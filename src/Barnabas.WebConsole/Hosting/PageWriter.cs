@@ -34,7 +34,8 @@ internal static class PageWriter
     {
         // A failure while rendering can still become a 500 response, because nothing was sent.
         var html = await view.RenderAsync();
-        (http.Response.StatusCode, http.Response.ContentType) = (status, "text/html; charset=utf-8");
+        http.Response.StatusCode = status;
+        http.Response.ContentType = "text/html; charset=utf-8";
         await http.Response.WriteAsync(html);
     }
 }

@@ -14,7 +14,8 @@ internal static class StaticAssets
     public static async Task SendAsync(HttpContext http, string name)
     {
         var (bytes, tag) = Files[name];
-        (http.Response.Headers.CacheControl, http.Response.Headers.ETag) = ("no-cache", tag);
+        http.Response.Headers.CacheControl = "no-cache";
+        http.Response.Headers.ETag = tag;
         if (http.Request.Headers.IfNoneMatch == tag)
         {
             http.Response.StatusCode = StatusCodes.Status304NotModified;

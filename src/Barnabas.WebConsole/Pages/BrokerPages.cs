@@ -15,7 +15,9 @@ internal static class BrokerPages
     public static async Task<Page> CreateOverviewAsync(Visit visit)
     {
         var broker = await RequireBrokerAsync(visit);
-        var (history, dirs, check) = (HistoryCharts.ReadClusterAsync(visit), visit.ReadLogDirsAsync(), CheckStopAsync(visit, broker));
+        var history = HistoryCharts.ReadClusterAsync(visit);
+        var dirs = visit.ReadLogDirsAsync();
+        var check = CheckStopAsync(visit, broker);
         await Task.WhenAll(history, dirs, check);
         var disks = new Grid(
             "Log directories",
@@ -93,7 +95,8 @@ internal static class BrokerPages
             return null;
         }
 
-        var (quorumTask, topics) = (visit.ReadQuorumAsync(), await visit.RequireTopicsAsync());
+        var quorumTask = visit.ReadQuorumAsync();
+        var topics = await visit.RequireTopicsAsync();
         var minIsr = await visit.ReadAsync(new($"{MinIsrKey} of the topics", "DescribeConfigs on the topics"), token =>
             visit.Admin.Configs.GetTopicValuesAsync(topics.Select(topic => topic.Name), [MinIsrKey], token)
         );

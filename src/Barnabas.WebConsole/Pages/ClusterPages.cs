@@ -186,7 +186,9 @@ internal static class ClusterPages
 
     private static async Task<ClusterSnapshot> ReadSnapshotAsync(Visit visit, Task<IReadOnlyList<Reassignment>?> reassignments)
     {
-        var (brokers, topics, dirs) = (visit.RequireBrokersAsync(), visit.RequireTopicsAsync(), visit.ReadLogDirsAsync());
+        var brokers = visit.RequireBrokersAsync();
+        var topics = visit.RequireTopicsAsync();
+        var dirs = visit.ReadLogDirsAsync();
         await Task.WhenAll(brokers, topics, dirs, reassignments);
         return new ClusterSnapshot(brokers.Result, topics.Result, dirs.Result, reassignments.Result ?? []);
     }

@@ -62,7 +62,8 @@ internal static class ClusterReads
     /// </summary>
     public static async Task<bool> LacksControllerAsync(this Visit visit)
     {
-        var (timeout, visitor) = (visit.GetElectionTimeout(), visit.Visitor);
+        var timeout = visit.GetElectionTimeout();
+        var visitor = visit.Visitor;
         async Task<QuorumInfo?[]> ReadAsync()
         {
             try

@@ -13,9 +13,11 @@ internal static class GroupListPage
 {
     public static async Task<Page> CreateAsync(Visit visit)
     {
-        var (groupsTask, summaryTask) = (visit.ReadGroupsAsync(), visit.ReadSummaryAsync());
+        var groupsTask = visit.ReadGroupsAsync();
+        var summaryTask = visit.ReadSummaryAsync();
         await Task.WhenAll(groupsTask, summaryTask);
-        var (samples, lags) = (summaryTask.Result?.Groups, new Dictionary<string, Lag>());
+        var samples = summaryTask.Result?.Groups;
+        var lags = new Dictionary<string, Lag>();
         var listing = new Listing<GroupSummary>(
             visit,
             "groups",

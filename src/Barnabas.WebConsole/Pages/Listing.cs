@@ -41,12 +41,13 @@ internal sealed class Listing<T>
     /// <param name="columns">The columns. Null entries are omitted.</param>
     public Listing(Visit visit, string noun, IEnumerable<T> items, Func<T, string> getText, params ListColumn<T>?[] columns)
     {
-        (_visit, _noun, _columns) = (visit, noun, [.. columns.OfType<ListColumn<T>>()]);
-        var (search, sort) = (visit.Get("q")?.Trim() ?? "", visit.Get("sort") ?? "");
-        (_sorted, _isDescending) = (
-            _columns.FirstOrDefault(each => each.GetKey is not null && each.Id == sort.TrimStart('-')),
-            sort is ['-', ..]
-        );
+        _visit = visit;
+        _noun = noun;
+        _columns = [.. columns.OfType<ListColumn<T>>()];
+        var search = visit.Get("q")?.Trim() ?? "";
+        var sort = visit.Get("sort") ?? "";
+        _sorted = _columns.FirstOrDefault(each => each.GetKey is not null && each.Id == sort.TrimStart('-'));
+        _isDescending = sort is ['-', ..];
         var found =
             search.Length == 0
                 ? [.. items]
@@ -67,7 +68,8 @@ internal sealed class Listing<T>
     /// <param name="empty">What to show if there is no row at all.</param>
     public Grid ToGrid(EmptyState empty)
     {
-        var (first, search) = ((_page - 1) * PageSize, _visit.Get("q"));
+        var first = (_page - 1) * PageSize;
+        var search = _visit.Get("q");
         return new Grid(
             char.ToUpperInvariant(_noun[0]) + _noun[1..],
             [.. _columns.Select(CreateHeading)],

@@ -14,7 +14,8 @@ internal static class MirrorsPage
 {
     public static async Task<Page> CreateAsync(Visit visit)
     {
-        var (admin, timeout) = (new MirrorAdmin(visit.Admin), visit.PartialTime);
+        var admin = new MirrorAdmin(visit.Admin);
+        var timeout = visit.PartialTime;
         var mirrors = await visit.RequireAsync(new("the mirrors", "Describe and DescribeConfigs on the cluster"), async token =>
             await admin.DescribeAsync(await admin.ListAsync(token), timeout, token)
         );
@@ -122,7 +123,8 @@ internal static class MirrorsPage
     /// <param name="topics">All topics, or one.</param>
     public static async Task<Dictionary<string, string>> ReadMarksAsync(Visit visit, IReadOnlyList<TopicInfo> topics)
     {
-        var (admin, name) = (new MirrorAdmin(visit.Admin), topics is [var only] ? $"the mirror of {only.Name}" : "the mirror topics");
+        var admin = new MirrorAdmin(visit.Admin);
+        var name = topics is [var only] ? $"the mirror of {only.Name}" : "the mirror topics";
         return await visit.ReadAsync(new(name, "DescribeConfigs on the topics", MaxAgeSeconds: 4), async token =>
         {
             try

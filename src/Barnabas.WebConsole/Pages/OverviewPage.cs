@@ -22,8 +22,11 @@ internal static class OverviewPage
         var health = visit.ReadAsync(new("the health checks", ClusterReads.DescribeCluster, MaxAgeSeconds: 5), async token =>
             await diagnosis.RunAsync(token).ToListAsync(token)
         );
-        var (history, summary, dirs) = (HistoryCharts.ReadClusterAsync(visit), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
-        var (cluster, topics) = (visit.RequireBrokersAsync(), visit.RequireTopicsAsync());
+        var history = HistoryCharts.ReadClusterAsync(visit);
+        var summary = visit.ReadSummaryAsync();
+        var dirs = visit.ReadLogDirsAsync();
+        var cluster = visit.RequireBrokersAsync();
+        var topics = visit.RequireTopicsAsync();
         await Task.WhenAll(health, history, summary, dirs, cluster, topics);
         var visible = topics.Result.Where(topic => !topic.IsInternal).ToList();
         return new Page(

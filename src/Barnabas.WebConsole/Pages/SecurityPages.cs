@@ -99,7 +99,9 @@ internal static class SecurityPages
 
     public static async Task<Page> CreateExplanationAsync(Visit visit)
     {
-        var (principal, operation, resource) = (visit.Get("principal"), visit.Get("operation") ?? "Read", visit.Get("resource"));
+        var principal = visit.Get("principal");
+        var operation = visit.Get("operation") ?? "Read";
+        var resource = visit.Get("resource");
         var host = visit.Get("host") ?? "127.0.0.1";
         var form = new Form(
             "explain",

@@ -10,10 +10,14 @@ internal static class TopicListPage
 {
     public static async Task<Page> CreateAsync(Visit visit)
     {
-        var (topicsTask, summaryTask, dirsTask) = (visit.RequireTopicsAsync(), visit.ReadSummaryAsync(), visit.ReadLogDirsAsync());
-        var (marksTask, isStaleTask) = (ReadMarksAsync(), visit.LacksControllerAsync());
+        var topicsTask = visit.RequireTopicsAsync();
+        var summaryTask = visit.ReadSummaryAsync();
+        var dirsTask = visit.ReadLogDirsAsync();
+        var marksTask = ReadMarksAsync();
+        var isStaleTask = visit.LacksControllerAsync();
         await Task.WhenAll(topicsTask, summaryTask, dirsTask, marksTask, isStaleTask);
-        var (summary, sizes) = (summaryTask.Result, new PartitionSizes(dirsTask.Result));
+        var summary = summaryTask.Result;
+        var sizes = new PartitionSizes(dirsTask.Result);
         var lags = (summary?.Groups.Values ?? []).SelectMany(group => group.Topics).ToLookup(lag => lag.Topic);
         var topics = (await visit.MarkAddingAsync(topicsTask.Result)).Where(topic => !topic.IsInternal || visit.Has("internal")).ToList();
         var listing = new Listing<TopicInfo>(

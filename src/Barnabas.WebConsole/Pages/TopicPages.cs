@@ -48,7 +48,8 @@ internal static class TopicPages
     {
         var topic = await visit.RequireTopicAsync();
         topic = (await visit.MarkAddingAsync([topic]))[0];
-        var (charts, dirs) = (HistoryCharts.DrawTopicAsync(visit, topic.Name), visit.ReadLogDirsAsync());
+        var charts = HistoryCharts.DrawTopicAsync(visit, topic.Name);
+        var dirs = visit.ReadLogDirsAsync();
         var logs = (
             await new TopicReader(visit.Admin, topic, readsCommitted: false, visit.RemainingTime).GetRangesAsync(
                 [.. topic.GetPartitionsWithLeader().Select(each => each.Partition)],

@@ -64,7 +64,8 @@ internal static class PayloadText
             return null;
         }
 
-        var (tokens, previous) = (new List<Token>(), JsonTokenType.None);
+        var tokens = new List<Token>();
+        var previous = JsonTokenType.None;
         var reader = new Utf8JsonReader(
             bytes,
             isFinalBlock: !isTruncated,

@@ -19,7 +19,8 @@ internal static class RecordPage
     {
         var stored = await ReadAsync(visit);
         var record = stored.Record;
-        var (topic, name) = (record.Topic!, new TopicPartition(record.Topic!, record.Partition));
+        var topic = record.Topic!;
+        var name = new TopicPartition(record.Topic!, record.Partition);
         var commits = (await visit.ReadCommitsAsync(topic))
             .SelectMany(group => group.Partitions.Where(each => each.Partition == name), (group, each) => (group.Id, each.Committed))
             .ToList();
@@ -80,7 +81,8 @@ internal static class RecordPage
     /// <summary>Sends the bytes of a key or a value as an attachment, which a browser never interprets.</summary>
     public static async Task DownloadAsync(Visit visit)
     {
-        var (record, part) = ((await ReadAsync(visit)).Record, visit.Get("part") == "key" ? "key" : "value");
+        var record = (await ReadAsync(visit)).Record;
+        var part = visit.Get("part") == "key" ? "key" : "value";
         visit.Http.Response.ContentType = "application/octet-stream";
         visit.Http.Response.Headers.ContentDisposition =
             $"attachment; filename=\"{record.Topic}-{record.Partition}-{record.Offset}.{part}\"";
@@ -169,7 +171,8 @@ internal static class RecordPage
             return new Payload(title, []) { Badges = [Cell.Badge(bytes is null ? "null" : "empty")] };
         }
 
-        var (part, isTruncated) = (title.ToLowerInvariant(), bytes.Length > MaxShownBytes);
+        var part = title.ToLowerInvariant();
+        var isTruncated = bytes.Length > MaxShownBytes;
         var view = visit.Get(part) is "text" or "hex" ? visit.Get(part) : null;
         var (format, tokens) = PayloadText.Decode(bytes.AsSpan(0, Math.Min(bytes.Length, MaxShownBytes)), isTruncated, view);
         return new Payload(title, tokens)

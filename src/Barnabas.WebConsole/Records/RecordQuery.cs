@@ -30,7 +30,9 @@ internal sealed class RecordQuery
     /// <exception cref="ArgumentException">A parameter is invalid.</exception>
     public RecordQuery(Visit visit, TopicInfo topic)
     {
-        (_visit, _topic, From) = (visit, topic, visit.Get("from") ?? Starts[0].Value);
+        _visit = visit;
+        _topic = topic;
+        From = visit.Get("from") ?? Starts[0].Value;
         Partition = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
         Filter = visit.Get("filter") is { } filter ? RecordFilter.Parse(filter) : null;
         Count = (int)(visit.GetNumber("count", min: 1, max: MaxCount) ?? DefaultCount);

@@ -34,7 +34,8 @@ internal static class RecordStreams
                 }
             }
 
-            var (remaining, notes) = (scan.Remaining, ListOmissions(scan.Report, unavailable));
+            var remaining = scan.Remaining;
+            var notes = ListOmissions(scan.Report, unavailable);
             var text = total == 0 && unavailable.Count == 0 ? "There are no records in this range." : DescribeCoverage(scan, query, total);
             await events.SendAsync(
                 "done",
@@ -112,11 +113,10 @@ internal static class RecordStreams
                         MaxDuration = TimeSpan.MaxValue,
                     }
                 );
-                var (response, line) = (visit.Http.Response, new ArrayBufferWriter<byte>());
-                (response.ContentType, response.Headers.ContentDisposition) = (
-                    "application/jsonl",
-                    $"attachment; filename=\"{query.Reader.Topic.Name}.jsonl\""
-                );
+                var response = visit.Http.Response;
+                var line = new ArrayBufferWriter<byte>();
+                response.ContentType = "application/jsonl";
+                response.Headers.ContentDisposition = $"attachment; filename=\"{query.Reader.Topic.Name}.jsonl\"";
                 do
                 {
                     var records = await scan.ReadAsync(visit.CancellationToken);
@@ -188,7 +188,8 @@ internal static class RecordStreams
 
     private static string DescribeCoverage(RecordScan scan, RecordQuery query, double total)
     {
-        var (report, left) = (scan.Report, scan.Remaining.Sum(range => range.Length));
+        var report = scan.Report;
+        var left = scan.Remaining.Sum(range => range.Length);
         var rest =
             left == 0 ? "That is the whole range." : $"{Plural.Format(left, "offset")} of the range {(left == 1 ? "remains" : "remain")}.";
         return query.Filter is null

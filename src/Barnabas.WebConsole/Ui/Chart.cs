@@ -140,7 +140,8 @@ public sealed record Chart(
                 continue;
             }
 
-            var (x, y) = (i * Width / Math.Max(values.Count - 1, 1), Math.Round(Height - (values[i] / top * Height), 1));
+            var x = i * Width / Math.Max(values.Count - 1, 1);
+            var y = Math.Round(Height - (values[i] / top * Height), 1);
             if (i == 0 || !double.IsFinite(values[i - 1]))
             {
                 // The line to the same point makes an isolated value visible.

@@ -71,7 +71,8 @@ internal sealed class ReadCache(TimeProvider time)
 
         public Entry(TimeProvider time, TimeSpan maxAge, Func<Task<object>> read)
         {
-            (_time, _maxAge) = (time, maxAge);
+            _time = time;
+            _maxAge = maxAge;
             Result = Task.Run(async () =>
             {
                 try

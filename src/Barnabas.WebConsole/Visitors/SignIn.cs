@@ -67,7 +67,8 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     /// <summary>Serves the form, signs in, or signs out.</summary>
     public async Task HandleAsync(HttpContext http, string path)
     {
-        var (isPost, next) = (HttpMethods.IsPost(http.Request.Method), GetLocalUrl(http.Request.Query["next"]));
+        var isPost = HttpMethods.IsPost(http.Request.Method);
+        var next = GetLocalUrl(http.Request.Query["next"]);
         var form = new SignInForm(Links.To(Path, ("next", next)), PasswordMechanisms.Any());
         if (isPost && FindByCookie(http) is { } previous)
         {
@@ -95,7 +96,8 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
                 SetCookie(http, null);
             }
 
-            (http.Response.StatusCode, http.Response.Headers.Location) = (StatusCodes.Status303SeeOther, next ?? "./");
+            http.Response.StatusCode = StatusCodes.Status303SeeOther;
+            http.Response.Headers.Location = next ?? "./";
         }
         catch (PageException error)
         {
@@ -142,7 +144,8 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
             acceptsTokens && (string?)http.Request.Headers["X-Forwarded-Access-Token"] is { } forwarded
                 ? $"Bearer {forwarded}"
                 : http.Request.Headers.Authorization.ToString();
-        var (secret, decoded) = ($"header {header}", new byte[header.Length]);
+        var secret = $"header {header}";
+        var decoded = new byte[header.Length];
         return await VerifyAsync(visitors.Find(secret))
             ?? header.Split(' ', 2) switch
             {

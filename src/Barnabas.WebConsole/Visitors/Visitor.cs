@@ -27,7 +27,9 @@ internal sealed class Visitor : IAsyncDisposable
     /// <param name="nodeSlots">The limits that all visitors share.</param>
     public Visitor(ConsoleOptions options, string principal, Action<ClientSecurity>? authenticate, StreamSlots nodeSlots)
     {
-        (_options, Principal, _authenticate) = (options, principal, authenticate);
+        _options = options;
+        Principal = principal;
+        _authenticate = authenticate;
         Slots = new StreamSlots(searches: 2, tails: 8, nodeSlots);
         Cache = new ReadCache(options.Time);
         Admin = CreateAdmin();
@@ -109,7 +111,8 @@ internal sealed class Visitor : IAsyncDisposable
     public void Configure(ClientOptions client)
     {
         _options.ConfigureClient(client);
-        (client.ClientId, client.MaxConnectionIdleTime) = ("barnabas-console", ConnectionIdleTime);
+        client.ClientId = "barnabas-console";
+        client.MaxConnectionIdleTime = ConnectionIdleTime;
         _authenticate?.Invoke(client.Security);
     }
 

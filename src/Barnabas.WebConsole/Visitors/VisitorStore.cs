@@ -91,7 +91,9 @@ internal sealed class VisitorStore : IAsyncDisposable
         List<Visitor?> all;
         lock (_visitors)
         {
-            (all, _shared, _isDisposed) = ([.. _visitors.Values, _shared], null, true);
+            all = [.. _visitors.Values, _shared];
+            _shared = null;
+            _isDisposed = true;
             _visitors.Clear();
         }
 

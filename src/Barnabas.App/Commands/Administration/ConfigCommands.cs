@@ -38,15 +38,13 @@ internal static class ConfigCommands
 
     private static Command Get()
     {
-        var (kind, name, keys) = (
-            CreateKindArgument(),
-            CreateNameArgument(),
-            new Argument<string[]>("key")
-            {
-                Description = "The keys to show. Default: all keys that are set",
-                Arity = ArgumentArity.ZeroOrMore,
-            }
-        );
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
+        var keys = new Argument<string[]>("key")
+        {
+            Description = "The keys to show. Default: all keys that are set",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         var all = new Option<bool>("--all") { Description = "Include keys that have their default value" };
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
@@ -79,7 +77,8 @@ internal static class ConfigCommands
 
     private static Command Set()
     {
-        var (kind, name) = (CreateKindArgument(), CreateNameArgument());
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
         var changes = new Argument<string[]>("key=value")
         {
             Description = "The keys and their new values",
@@ -92,7 +91,8 @@ internal static class ConfigCommands
 
     private static Command Unset()
     {
-        var (kind, name) = (CreateKindArgument(), CreateNameArgument());
+        var kind = CreateKindArgument();
+        var name = CreateNameArgument();
         var keys = new Argument<string[]>("key") { Description = "The keys to remove", Arity = ArgumentArity.OneOrMore };
         return CreateChange("unset", "Remove configuration overrides, and show the values that then apply", kind, name, keys, key =>
             new(key, null)

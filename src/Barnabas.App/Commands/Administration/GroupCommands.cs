@@ -56,7 +56,8 @@ internal static class GroupCommands
 
     private static Command Describe()
     {
-        var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
+        var name = CreateGroupArgument();
+        var format = AdminCommand.CreateFormatOption();
         var topology = new Option<bool>("--topology") { Description = "Show the topology of a streams group instead of its members" };
         return AdminCommand.Create(
             "describe",
@@ -123,7 +124,8 @@ internal static class GroupCommands
 
     private static Command Lag()
     {
-        var (name, format) = (CreateGroupArgument(), AdminCommand.CreateFormatOption());
+        var name = CreateGroupArgument();
+        var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "lag",
             "Show the lag of a group for each partition",
@@ -146,7 +148,8 @@ internal static class GroupCommands
 
     private static Command Seek()
     {
-        var (name, execute) = (CreateGroupArgument(), AdminCommand.CreateExecuteOption());
+        var name = CreateGroupArgument();
+        var execute = AdminCommand.CreateExecuteOption();
         var topics = new Option<string[]>("--topic", "-t") { Description = "The topic; repeatable", HelpName = "TOPIC" }.CompleteTopics();
         var allTopics = new Option<bool>("--all-topics") { Description = "Every topic for which the group has committed offsets" };
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
@@ -162,7 +165,8 @@ internal static class GroupCommands
         {
             parsed.RequireOne(topics, allTopics);
             parsed.RequireOne(to, shift);
-            var (group, position) = (parsed.GetValue(name)!, parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null);
+            var group = parsed.GetValue(name)!;
+            var position = parsed.GetValue(to) is { } text ? RecordPosition.Parse(to.Name, text) : null;
             var isShare = await IsShareGroupAsync(admin, group, parsed.GetValue(share), token).ConfigureAwait(false);
             var committed = await admin.Groups.GetOffsetsAsync(group, token).ConfigureAwait(false);
 

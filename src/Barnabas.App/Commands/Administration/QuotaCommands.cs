@@ -46,7 +46,8 @@ internal static class QuotaCommands
 
     private static Command List()
     {
-        var (entityOptions, format) = (new EntityOptions(), AdminCommand.CreateFormatOption());
+        var entityOptions = new EntityOptions();
+        var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "list",
             "List the quotas, optionally filtered by entity",
@@ -61,14 +62,12 @@ internal static class QuotaCommands
 
     private static Command Set()
     {
-        var (entityOptions, changes) = (
-            new EntityOptions(),
-            new Argument<string[]>("key=value")
-            {
-                Description = $"The quotas and their values. The keys are {string.Join(", ", Keys)}",
-                Arity = ArgumentArity.OneOrMore,
-            }
-        );
+        var entityOptions = new EntityOptions();
+        var changes = new Argument<string[]>("key=value")
+        {
+            Description = $"The quotas and their values. The keys are {string.Join(", ", Keys)}",
+            Arity = ArgumentArity.OneOrMore,
+        };
         changes.CompletionSources.Add([.. Keys.Select(key => $"{key}=")]);
         return AdminCommand.Create(
             "set",
@@ -93,14 +92,12 @@ internal static class QuotaCommands
 
     private static Command Remove()
     {
-        var (entityOptions, keys) = (
-            new EntityOptions(),
-            new Argument<string[]>("key")
-            {
-                Description = "The quotas to remove. Default: all quotas of the entity",
-                Arity = ArgumentArity.ZeroOrMore,
-            }
-        );
+        var entityOptions = new EntityOptions();
+        var keys = new Argument<string[]>("key")
+        {
+            Description = "The quotas to remove. Default: all quotas of the entity",
+            Arity = ArgumentArity.ZeroOrMore,
+        };
         keys.CompletionSources.Add(Keys);
         return AdminCommand.Create(
             "remove",

@@ -102,12 +102,10 @@ internal static class TopicCommands
 
     private static Command Create()
     {
-        var (names, configs, partitions, replicas) = (
-            CreateTopicsArgument(),
-            CreateConfigOption(),
-            AdminCommand.CreatePartitionsOption(),
-            AdminCommand.CreateReplicasOption()
-        );
+        var names = CreateTopicsArgument();
+        var configs = CreateConfigOption();
+        var partitions = AdminCommand.CreatePartitionsOption();
+        var replicas = AdminCommand.CreateReplicasOption();
         var ifNotExists = new Option<bool>("--if-not-exists") { Description = "Leave an existing topic unchanged, and succeed" };
         Symbol[] symbols = [names, partitions, replicas, configs, ifNotExists];
         return AdminCommand.Create("create", "Create topics", symbols, async (admin, parsed, token) =>
@@ -156,7 +154,8 @@ internal static class TopicCommands
 
     private static Command Describe()
     {
-        var (names, format) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateFormatOption());
+        var names = CreateTopicsArgument().CompleteTopics();
+        var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "describe",
             "Show the partitions and configuration of topics",
@@ -176,7 +175,8 @@ internal static class TopicCommands
 
     private static async Task PrintSettingsAsync(Admin admin, List<TopicInfo> topics, CancellationToken cancellationToken)
     {
-        var (table, isEmpty) = (new Table("topic", "setting", "value"), true);
+        var table = new Table("topic", "setting", "value");
+        var isEmpty = true;
         var configs = await admin
             .Configs.TryDescribeAsync(ConfigKind.Topic, topics.Select(topic => topic.Name), cancellationToken)
             .ConfigureAwait(false);
@@ -204,7 +204,8 @@ internal static class TopicCommands
 
     private static Command Alter()
     {
-        var (names, configs) = (CreateTopicsArgument().CompleteTopics(), CreateConfigOption());
+        var names = CreateTopicsArgument().CompleteTopics();
+        var configs = CreateConfigOption();
         var partitions = new Option<int?>("--partitions", "-p") { Description = "The new total number of partitions" }.AtLeast(1);
         var replicas = AdminCommand.CreateReplicasOption();
         replicas.Hidden = true;
@@ -304,7 +305,8 @@ internal static class TopicCommands
 
     private static Command DeleteRecords(string name, string description, Option<string?>? before)
     {
-        var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
+        var names = CreateTopicsArgument().CompleteTopics();
+        var execute = AdminCommand.CreateExecuteOption();
         var partition = new Option<int?>("--partition", "-p") { Description = "Only this partition" }.AtLeast(0);
         Symbol?[] symbols = [names, before, partition, execute];
         return AdminCommand.Create(name, description, symbols.OfType<Symbol>(), async (admin, parsed, token) =>
@@ -327,7 +329,8 @@ internal static class TopicCommands
 
     private static Command Delete()
     {
-        var (names, execute) = (CreateTopicsArgument().CompleteTopics(), AdminCommand.CreateExecuteOption());
+        var names = CreateTopicsArgument().CompleteTopics();
+        var execute = AdminCommand.CreateExecuteOption();
         var ifExists = new Option<bool>("--if-exists") { Description = "Skip topics that do not exist" };
         var allowInternal = AdminCommand.CreateAllowInternalOption();
         return AdminCommand.Create(

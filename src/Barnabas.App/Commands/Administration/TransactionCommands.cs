@@ -57,10 +57,8 @@ internal static class TransactionCommands
 
     private static Command Describe()
     {
-        var (name, format) = (
-            new Argument<string>("transaction") { Description = "The transactional ID" }.CompleteTransactionalIds(),
-            AdminCommand.CreateFormatOption()
-        );
+        var name = new Argument<string>("transaction") { Description = "The transactional ID" }.CompleteTransactionalIds();
+        var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "describe",
             "Show the state and the partitions of a transaction",

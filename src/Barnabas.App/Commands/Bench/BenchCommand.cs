@@ -29,7 +29,8 @@ internal static class BenchCommand
             HelpName = "BYTES",
             DefaultValueFactory = _ => 1000,
         };
-        var (partitions, replicas) = (AdminCommand.CreatePartitionsOption(), AdminCommand.CreateReplicasOption());
+        var partitions = AdminCommand.CreatePartitionsOption();
+        var replicas = AdminCommand.CreateReplicasOption();
         var format = AdminCommand.CreateFormatOption();
         return AdminCommand.Create(
             "bench",
@@ -37,7 +38,8 @@ internal static class BenchCommand
             [seconds, size, partitions, replicas, format],
             async (admin, parsed, cancellationToken) =>
             {
-                var (limit, sizeBytes) = (parsed.GetValue(seconds), parsed.GetValue(size));
+                var limit = parsed.GetValue(seconds);
+                var sizeBytes = parsed.GetValue(size);
                 if (limit is < 1 or > MaxSeconds || sizeBytes is < MinSizeBytes or > MaxSizeBytes)
                 {
                     throw new ArgumentException(

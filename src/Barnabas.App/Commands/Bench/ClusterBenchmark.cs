@@ -27,11 +27,9 @@ internal sealed class ClusterBenchmark(
     /// <summary>Runs all steps, and adds a table row for each.</summary>
     public async Task RunAsync(Admin admin, CancellationToken cancellationToken)
     {
-        (producerOptions.DisposeTimeoutMs, consumerOptions.OffsetReset, consumerOptions.GroupId) = (
-            DisposeTimeoutMs,
-            OffsetReset.Earliest,
-            null
-        );
+        producerOptions.DisposeTimeoutMs = DisposeTimeoutMs;
+        consumerOptions.OffsetReset = OffsetReset.Earliest;
+        consumerOptions.GroupId = null;
         var partitions = (await admin.Topics.DescribeAsync(topic, cancellationToken).ConfigureAwait(false))
             .Partitions.Select(partition => new TopicPartition(topic, partition.Partition))
             .ToArray();
@@ -56,7 +54,8 @@ internal sealed class ClusterBenchmark(
         await using var _ = producer.ConfigureAwait(false);
         var value = CreateValue();
         await producer.SendAsync(topic, null, value, cancellationToken).ConfigureAwait(false);
-        var (clock, count) = (Stopwatch.StartNew(), 0);
+        var clock = Stopwatch.StartNew();
+        var count = 0;
 
         // The sends are not awaited, because FlushAsync reports any failure.
         for (; clock.Elapsed < maxDuration && (long)count * sizeBytes < MaxBytes; count++)
@@ -75,7 +74,8 @@ internal sealed class ClusterBenchmark(
         var consumer = new Consumer<byte[]?, byte[]>(consumerOptions);
         await using var _ = consumer.ConfigureAwait(false);
         consumer.Assign(partitions);
-        var (clock, count) = (Stopwatch.StartNew(), 0);
+        var clock = Stopwatch.StartNew();
+        var count = 0;
         await foreach (var records in consumer.ReadBatchesAsync(cancel: cancellationToken).ConfigureAwait(false))
         {
             count += records.Count;
@@ -107,7 +107,8 @@ internal sealed class ClusterBenchmark(
         // Without a warm-up, the first latencies would include the connection setup.
         await WarmUpAsync(producer, partitions, cancellationToken).ConfigureAwait(false);
         var count = (int)(maxDuration.TotalSeconds * LatencyRecordsPerSecond);
-        var (acknowledged, arrived) = (new double[count], new double[count]);
+        var acknowledged = new double[count];
+        var arrived = new double[count];
         var arriving = MeasureEndToEndAsync(consumer, partitions.Length * WarmUpRecords, arrived, cancellationToken);
         var sent = new Task[count];
         var clock = Stopwatch.StartNew();
@@ -145,7 +146,8 @@ internal sealed class ClusterBenchmark(
 
     private async Task SendAsync(Producer<byte[]?, byte[]> producer, double[] times, int index, CancellationToken cancellationToken)
     {
-        var (value, begin) = (CreateValue(), Stopwatch.GetTimestamp());
+        var value = CreateValue();
+        var begin = Stopwatch.GetTimestamp();
         BinaryPrimitives.WriteInt64LittleEndian(value, begin);
         await producer.SendAsync(topic, null, value, cancellationToken).ConfigureAwait(false);
         times[index] = Stopwatch.GetElapsedTime(begin).TotalMilliseconds;

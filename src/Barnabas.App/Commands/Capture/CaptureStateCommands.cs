@@ -27,7 +27,8 @@ internal static class CaptureStateCommands
         const string Description = "Move the position of a stopped capture";
         return CaptureFile.CreateCommand("reset", Description, [to, execute], async (settings, parsed, cancellationToken) =>
         {
-            var (source, target) = (SourceFactory.Create(settings), parsed.GetValue(to)!);
+            var source = SourceFactory.Create(settings);
+            var target = parsed.GetValue(to)!;
 
             // An empty GTID set is a valid position, but here it is more likely an unset shell variable.
             var position =

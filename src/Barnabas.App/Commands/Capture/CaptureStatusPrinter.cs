@@ -121,7 +121,8 @@ internal static class CaptureStatusPrinter
         );
         foreach (var (name, report) in captures)
         {
-            var (status, snapshot) = (report.Status, report.Status.Snapshot);
+            var status = report.Status;
+            var snapshot = report.Status.Snapshot;
             table.Add(
                 name,
                 GetState(report),

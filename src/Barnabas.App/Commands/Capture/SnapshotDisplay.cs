@@ -20,11 +20,13 @@ internal sealed class SnapshotDisplay(ConnectorOutput output)
     /// <summary>Reports the progress of a snapshot, unless the last report is recent.</summary>
     public void ShowProgress(CaptureStatus status)
     {
-        var (snapshot, nowMs) = (status.Snapshot, Environment.TickCount64);
+        var snapshot = status.Snapshot;
+        var nowMs = Environment.TickCount64;
         var table = status.Phase == CapturePhase.Snapshot && snapshot.Rows > 0 ? snapshot.Table : null;
         if (table != _first.Table || snapshot.Rows < _first.Rows)
         {
-            (_first, _nextMs) = ((table, snapshot.Rows, nowMs), nowMs + (_isLive ? RedrawIntervalMs : LogIntervalMs));
+            _first = (table, snapshot.Rows, nowMs);
+            _nextMs = nowMs + (_isLive ? RedrawIntervalMs : LogIntervalMs);
             output.EraseLine();
         }
 

@@ -79,7 +79,8 @@ internal static class ClusterCommands
             {
                 var overview = await ClusterOverview.ReadAsync(admin, token).ConfigureAwait(false);
                 var (cluster, quorum, _) = overview;
-                var (output, isTable) = (parsed.InvocationConfiguration.Output, parsed.GetValue(format) is null or "table");
+                var output = parsed.InvocationConfiguration.Output;
+                var isTable = parsed.GetValue(format) is null or "table";
                 if (isTable)
                 {
                     var partitions = cluster.Partitions.Values.ToList();

@@ -29,7 +29,8 @@ internal static class DecommissionCommand
                 };
                 var plan = await decommission.PlanAsync(token).ConfigureAwait(false);
                 PlanOutput.Reject(await decommission.CheckNodesAsync(plan, token).ConfigureAwait(false));
-                var (names, brokers) = ($"node {string.Join(", ", ids)}", decommission.GetBrokers(plan));
+                var names = $"node {string.Join(", ", ids)}";
+                var brokers = decommission.GetBrokers(plan);
                 await display.PrintAsync(plan.Moves, $"no replica is on {names}").ConfigureAwait(false);
                 foreach (var id in ids.Except(plan.KnownNodes).Except(plan.Steps.Select(step => step.Node)))
                 {

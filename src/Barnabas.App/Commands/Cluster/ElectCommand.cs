@@ -27,7 +27,8 @@ internal static class ElectCommand
         {
             Description = "Give offline partitions a leader from outside the ISR. This loses the records that the new leader lacks",
         };
-        var (format, execute) = (AdminCommand.CreateFormatOption(), AdminCommand.CreateExecuteOption());
+        var format = AdminCommand.CreateFormatOption();
+        var execute = AdminCommand.CreateExecuteOption();
         Symbol[] symbols = [names, partition, unclean, format, execute];
         return AdminCommand.Create("elect", "Return leadership to the preferred replicas", symbols, async (admin, parsed, token) =>
         {

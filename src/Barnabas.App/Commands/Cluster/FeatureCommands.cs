@@ -40,7 +40,8 @@ internal static class FeatureCommands
             Arity = ArgumentArity.OneOrMore,
         };
         var isUnsafe = new Option<bool>("--unsafe") { Description = "Permit a downgrade that deletes metadata" };
-        var (format, execute) = (AdminCommand.CreateFormatOption(), AdminCommand.CreateExecuteOption());
+        var format = AdminCommand.CreateFormatOption();
+        var execute = AdminCommand.CreateExecuteOption();
         return AdminCommand.Create(
             "set",
             "Raise or lower feature levels",

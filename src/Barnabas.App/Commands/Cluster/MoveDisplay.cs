@@ -156,7 +156,8 @@ internal sealed class MoveDisplay(Admin admin, ParseResult parsed, MoveOptions o
     private Table CreateTable(MovePlan plan)
     {
         var isJson = Format is not (null or "table");
-        var (hasRunning, hasDirs) = (plan.Moves.Any(move => move.IsRunning), plan.Moves.Any(move => move.LogDirs.Count > 0));
+        var hasRunning = plan.Moves.Any(move => move.IsRunning);
+        var hasDirs = plan.Moves.Any(move => move.LogDirs.Count > 0);
         bool[] isShown = [true, true, true, true, true, isJson || hasRunning, isJson || hasDirs];
         T[] Select<T>(params T[] cells) => [.. cells.Where((_, column) => isShown[column])];
         var table = new Table(Select("topic", "partition", "replicas", "new replicas", "bytes to copy", "bytes copied", "new log dirs"));

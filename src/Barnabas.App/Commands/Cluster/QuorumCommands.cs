@@ -41,7 +41,8 @@ internal static class QuorumCommands
         var table = new Table("node", "role", "available", "log end", "lag", "last fetch ms", "directory id", "endpoints");
         foreach (var node in quorum.Voters.OrderBy(node => node.Id).Concat(quorum.Observers.OrderBy(node => node.Id)))
         {
-            var (isVoter, isKnown) = (quorum.Voters.Contains(node), node.LogEnd >= 0);
+            var isVoter = quorum.Voters.Contains(node);
+            var isKnown = node.LogEnd >= 0;
             table.Add(
                 node.Id,
                 quorum.IsLeader(node) ? "leader"
@@ -70,7 +71,8 @@ internal static class QuorumCommands
 
     private static Command Add()
     {
-        var (node, execute) = (CreateNodeArgument(), AdminCommand.CreateExecuteOption());
+        var node = CreateNodeArgument();
+        var execute = AdminCommand.CreateExecuteOption();
         var listeners = new Argument<string[]>("listener")
         {
             Description = "The controller's advertised listeners, such as CONTROLLER://kafka4:9093",
@@ -78,10 +80,8 @@ internal static class QuorumCommands
         };
         return AdminCommand.Create("add", "Make a running controller a voter", [node, listeners, execute], async (admin, parsed, token) =>
         {
-            var (id, endpoints) = (
-                NodeIds.Parse(parsed.GetRequiredValue(node)),
-                Array.ConvertAll(parsed.GetValue(listeners)!, ParseEndpoint)
-            );
+            var id = NodeIds.Parse(parsed.GetRequiredValue(node));
+            var endpoints = Array.ConvertAll(parsed.GetValue(listeners)!, ParseEndpoint);
             var quorum = await admin.Quorum.DescribeAsync(token).ConfigureAwait(false);
             var observer = QuorumChecks.FindObserver(quorum, id);
             if (observer is null && quorum.Voters.Any(voter => voter.Id == id))
@@ -103,7 +103,8 @@ internal static class QuorumCommands
 
     private static Command Remove()
     {
-        var (node, execute) = (CreateNodeArgument(), AdminCommand.CreateExecuteOption());
+        var node = CreateNodeArgument();
+        var execute = AdminCommand.CreateExecuteOption();
         return AdminCommand.Create("remove", "Remove a voter from the quorum", [node, execute], async (admin, parsed, token) =>
         {
             var id = NodeIds.Parse(parsed.GetRequiredValue(node));

@@ -65,13 +65,15 @@ internal sealed class ReassignCommand
 
     private async Task RunAsync(Admin admin, ParseResult parsed, CancellationToken token)
     {
-        var (names, display) = (parsed.GetValue(_topics) ?? [], new MoveDisplay(admin, parsed, _options, token));
+        var names = parsed.GetValue(_topics) ?? [];
+        var display = new MoveDisplay(admin, parsed, _options, token);
         Validate(parsed, names.Length > 0);
         var assignments = parsed.GetValue(_file) is { } path ? await ReassignmentFile.ReadAsync(path, token).ConfigureAwait(false) : null;
         var brokers = parsed.GetValue(_to) is { } list ? NodeIds.ParseList(_to.Name, list) : null;
         var topics = await TopicLookup.FindAllAsync(admin, names, token).ConfigureAwait(false);
         var cluster = await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
-        var (planner, factor) = (new MovePlanner(cluster, parsed.GetValue(_options.IgnoreRacks)), parsed.GetValue(_factor));
+        var planner = new MovePlanner(cluster, parsed.GetValue(_options.IgnoreRacks));
+        var factor = parsed.GetValue(_factor);
         if (assignments is null && brokers is null && factor is null)
         {
             var running = PartitionMove.FindRunning(cluster).FindAll(move => names.Length == 0 || names.Contains(move.Partition.Topic));

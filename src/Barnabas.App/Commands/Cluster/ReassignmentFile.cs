@@ -15,7 +15,8 @@ internal static class ReassignmentFile
     public static async Task<List<Assignment>> ReadAsync(string path, CancellationToken cancellationToken) =>
         (await JsonEntry.ReadPartitionsAsync(path, cancellationToken).ConfigureAwait(false)).ConvertAll(each =>
         {
-            var (entry, replicas) = (each.Entry, each.Entry.GetIds("replicas"));
+            var entry = each.Entry;
+            var replicas = each.Entry.GetIds("replicas");
             var dirs = entry.GetTextsOrNull("log_dirs") ?? replicas.ConvertAll(_ => AnyDirectory);
             return replicas.Count == 0 ? throw entry.Fail("\"replicas\" is empty")
                 : replicas.Distinct().Count() < replicas.Count ? throw entry.Fail("\"replicas\" lists a broker twice")

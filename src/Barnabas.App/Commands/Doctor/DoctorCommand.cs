@@ -23,7 +23,8 @@ internal static class DoctorCommand
             {
                 var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
                 await using var _ = admin.ConfigureAwait(false);
-                var (findings, output) = (new List<Finding>(), parsed.InvocationConfiguration.Output);
+                var findings = new List<Finding>();
+                var output = parsed.InvocationConfiguration.Output;
                 await foreach (var finding in new ClusterDiagnosis(admin).RunAsync(cancellationToken).ConfigureAwait(false))
                 {
                     findings.Add(finding);

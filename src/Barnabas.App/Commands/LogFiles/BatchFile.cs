@@ -49,7 +49,9 @@ internal sealed class BatchFile(IDiskFile file) : IDisposable
 
         var batch = _batch.AsSpan(0, (int)sizeBytes);
         CorruptLogException.ThrowIfShort(file, Position + file.Read(batch, Position), Position + sizeBytes);
-        (Header, Magic, NextPosition) = (default, magic, Position + sizeBytes);
+        Header = default;
+        Magic = magic;
+        NextPosition = Position + sizeBytes;
         if (magic == RecordBatchHeader.MagicV2)
         {
             if (!RecordBatchHeader.TryRead(batch, out var header))

@@ -244,7 +244,8 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
 
     private void PrintRecord(in RecordBatchHeader batch, in Record record, TopicPartition topicPartition, string? transaction)
     {
-        var (offset, timestampMs) = (batch.BaseOffset + record.OffsetDelta, GetTimestamp(batch, record));
+        var offset = batch.BaseOffset + record.OffsetDelta;
+        var timestampMs = GetTimestamp(batch, record);
         var kind = batch.IsControl ? null : InternalRecordJson.FindSchemas(topicPartition.Topic, record);
         var journal = batch.HasProducerId ? OptionalBytes.Null : ScheduleRecord.Parse(record).Journal;
         if (kind is null && !batch.IsControl && !journal.HasValue && topicPartition.Topic != MetadataTopic)
@@ -308,7 +309,8 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
 
     private static string FormatBatch(BatchFile file)
     {
-        var (batch, sizeBytes) = (file.Header, file.NextPosition - file.Position);
+        var batch = file.Header;
+        var sizeBytes = file.NextPosition - file.Position;
         if (file.Magic != RecordBatchHeader.MagicV2)
         {
             return $"at byte {file.Position}: {sizeBytes} bytes in legacy message format {file.Magic}, not shown\n";

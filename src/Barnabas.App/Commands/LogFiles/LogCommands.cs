@@ -53,7 +53,9 @@ internal static class LogCommands
         command.SetCheckedAction(
             (parsed, cancellationToken) =>
             {
-                var (table, logs, findings) = (parsed.GetValue(format) is null ? null : new Table("path", "damage", "start"), 0, 0);
+                var table = parsed.GetValue(format) is null ? null : new Table("path", "damage", "start");
+                var logs = 0;
+                var findings = 0;
                 using var progress = new ProgressLine();
                 foreach (var path in parsed.GetValue(paths)!)
                 {

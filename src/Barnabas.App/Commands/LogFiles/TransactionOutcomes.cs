@@ -65,7 +65,8 @@ internal sealed class TransactionOutcomes
     /// </summary>
     public string? Find(in RecordBatchHeader batch)
     {
-        var (markers, offset) = (_markers.GetValueOrDefault(batch.ProducerId) ?? [], batch.LastOffset);
+        var markers = _markers.GetValueOrDefault(batch.ProducerId) ?? [];
+        var offset = batch.LastOffset;
         var index = markers.BinarySearch((offset, true));
         index = index < 0 ? ~index : index + 1;
         return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset)

@@ -25,8 +25,11 @@ internal sealed class ClusterCheck
     private readonly IReadOnlyList<NodeCheck> _nodes;
     private readonly CancellationToken _cancellationToken;
 
-    private ClusterCheck(IReadOnlyList<NodeCheck> nodes, CancellationToken cancellationToken) =>
-        (_nodes, _cancellationToken) = ([.. nodes.Where(node => node.Config is not null)], cancellationToken);
+    private ClusterCheck(IReadOnlyList<NodeCheck> nodes, CancellationToken cancellationToken)
+    {
+        _nodes = [.. nodes.Where(node => node.Config is not null)];
+        _cancellationToken = cancellationToken;
+    }
 
     /// <summary>Checks the cluster, and compares it with the files of its nodes.</summary>
     public static async Task<IReadOnlyList<MigrationFinding>> RunAsync(

@@ -42,7 +42,8 @@ internal sealed class NodeCheck
 
     private NodeCheck(StartArguments arguments, IEnumerable<KeyValuePair<string, string>> environment, HostResolver resolver)
     {
-        (File, _review) = (arguments.File!, new ConfigReview(resolver));
+        File = arguments.File!;
+        _review = new ConfigReview(resolver);
         try
         {
             var config = ConfigLoader.Load(

@@ -18,7 +18,8 @@ internal static class RunningConfigCheck
     /// <param name="node">The check of the node's file, or null if the file was not given.</param>
     public static IEnumerable<MigrationFinding> Run(int id, IReadOnlyList<ConfigEntry> entries, NodeCheck? node)
     {
-        var (clusterWide, perBroker) = (GetValues(entries, ConfigSource.AllBrokers), GetValues(entries, ConfigSource.Broker));
+        var clusterWide = GetValues(entries, ConfigSource.AllBrokers);
+        var perBroker = GetValues(entries, ConfigSource.Broker);
         List<KeyValuePair<string, string?>> dynamic = [.. perBroker, .. clusterWide];
         var running = GetValues(entries, ConfigSource.File);
         IEnumerable<(Severity Severity, string? Message)> findings = node?.Config is null

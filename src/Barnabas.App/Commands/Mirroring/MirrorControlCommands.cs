@@ -55,7 +55,8 @@ internal static class MirrorControlCommands
 
     public static Command CreateResyncCommand()
     {
-        var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
+        var name = MirrorCommands.CreateNameArgument();
+        var execute = AdminCommand.CreateExecuteOption();
         var topic = new Argument<string>("topic") { Description = "The mirror topic" }.CompleteTopics();
         const string Description = "Delete the local copy of a topic, and mirror it again from the start";
         return AdminCommand.Create("resync", Description, [name, topic, execute], async (admin, parsed, token) =>
@@ -77,7 +78,8 @@ internal static class MirrorControlCommands
 
     public static Command CreateDeleteCommand()
     {
-        var (name, execute) = (MirrorCommands.CreateNameArgument(), AdminCommand.CreateExecuteOption());
+        var name = MirrorCommands.CreateNameArgument();
+        var execute = AdminCommand.CreateExecuteOption();
         var detach = new Option<bool>("--detach")
         {
             Description =
@@ -87,7 +89,9 @@ internal static class MirrorControlCommands
         const string Description = "Delete a mirror whose topics are all promoted or deleted. The topics are kept";
         return AdminCommand.Create("delete", Description, [name, detach, execute], async (admin, parsed, token) =>
         {
-            var (mirrors, mirror, detaches) = (new MirrorAdmin(admin), parsed.GetValue(name)!, parsed.GetValue(detach));
+            var mirrors = new MirrorAdmin(admin);
+            var mirror = parsed.GetValue(name)!;
+            var detaches = parsed.GetValue(detach);
             var topics = (
                 await mirrors.FindTopicsAsync(await admin.Topics.ListAsync(token).ConfigureAwait(false), token).ConfigureAwait(false)
             ).FindAll(topic => topic.Settings.Mirror == mirror);

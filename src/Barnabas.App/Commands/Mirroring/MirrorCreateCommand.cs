@@ -145,7 +145,8 @@ internal sealed class MirrorCreateCommand
         CancellationToken token
     )
     {
-        var (source, patterns) = (connection.Source, parsed.GetValue(_options.Topics)!);
+        var source = connection.Source;
+        var patterns = parsed.GetValue(_options.Topics)!;
         var includes = MirrorConfig.CompilePatterns(patterns);
         var excludes = MirrorConfig.CompilePatterns(parsed.GetValue(_options.Exclude) ?? "");
         var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
@@ -160,7 +161,8 @@ internal sealed class MirrorCreateCommand
         var own = (await new MirrorAdmin(admin).FindTopicsAsync(local, token).ConfigureAwait(false))
             .Where(topic => topic.Settings.Mirror == existing?.Name)
             .Select(topic => topic.Info);
-        var (taken, copiesAcls) = (local.Except(own).Select(topic => topic.Name).ToList(), parsed.GetValue(_options.Acls));
+        var taken = local.Except(own).Select(topic => topic.Name).ToList();
+        var copiesAcls = parsed.GetValue(_options.Acls);
         PlanOutput.Reject(
             topics.Count > 0 || parsed.GetValue(_allowEmpty)
                 ? null

@@ -146,7 +146,8 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         CancellationToken token
     )
     {
-        var (mirror, file) = (parsed.GetValue(_name)!, new TailFile(parsed.GetValue(_save)!));
+        var mirror = parsed.GetValue(_name)!;
+        var file = new TailFile(parsed.GetValue(_save)!);
         PlanOutput.Reject(await new MirrorAdmin(admin).FindUnsupportedAsync(token).ConfigureAwait(false));
         var remote = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
         await using var _ = remote.ConfigureAwait(false);

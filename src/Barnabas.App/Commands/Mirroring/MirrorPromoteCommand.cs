@@ -14,11 +14,9 @@ internal static class MirrorPromoteCommand
 {
     public static Command CreateCommand()
     {
-        var (name, format, execute) = (
-            MirrorCommands.CreateNameArgument(),
-            AdminCommand.CreateFormatOption(),
-            AdminCommand.CreateExecuteOption()
-        );
+        var name = MirrorCommands.CreateNameArgument();
+        var format = AdminCommand.CreateFormatOption();
+        var execute = AdminCommand.CreateExecuteOption();
         var topics = new Option<string?>("--topics")
         {
             Description = "The topics to promote. Default: all",

@@ -43,7 +43,8 @@ internal static class MirrorStatusCommands
     public static Command CreateStatusCommand()
     {
         var name = MirrorCommands.CreateNameArgument();
-        (name.Arity, name.Description) = (ArgumentArity.ZeroOrOne, $"{name.Description}. Default: all mirrors");
+        name.Arity = ArgumentArity.ZeroOrOne;
+        name.Description = $"{name.Description}. Default: all mirrors";
         var partitions = new Option<bool>("--partitions") { Description = "Show the offsets of each partition" };
         var format = AdminCommand.CreateFormatOption();
         const string Description = "Show the state and the lag of each mirror topic, and why it has stopped";
@@ -111,7 +112,8 @@ internal static class MirrorStatusCommands
         CancellationToken token
     )
     {
-        var (copies, mirrors) = (await CopyStatus.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false), new MirrorAdmin(admin));
+        var copies = await CopyStatus.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false);
+        var mirrors = new MirrorAdmin(admin);
         try
         {
             var found =

@@ -112,7 +112,8 @@ internal static class SourceKeys
                 security.KeystorePassword ?? security.KeyPassword,
                 security.KeyPassword
             );
-            (keys["ssl.keystore.type"], keys["ssl.keystore.certificate.chain"]) = ("PEM", Export(store.Chain));
+            keys["ssl.keystore.type"] = "PEM";
+            keys["ssl.keystore.certificate.chain"] = Export(store.Chain);
             keys["ssl.keystore.key"] = PemEncoding.WriteString("PRIVATE KEY", store.Key);
         }
 

@@ -38,7 +38,8 @@ internal sealed class SourceOptions(string description)
     /// <exception cref="IOException">The file cannot be read, or the source does not respond or rejects the client.</exception>
     public async Task<SourceConnection> ConnectAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (address, file) = (parsed.GetValue(From)!, parsed.GetValue(Config));
+        var address = parsed.GetValue(From)!;
+        var file = parsed.GetValue(Config);
         if (file is "" || !BrokerAddress.TryParseList(address, out var brokers, out _))
         {
             throw new ArgumentException(

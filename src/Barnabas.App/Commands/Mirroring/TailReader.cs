@@ -54,13 +54,16 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
 
     private async Task WriteAsync(FailbackTopic topic, int partition, long? defaultDelayMs, Action<ReadOnlySpan<byte>> output)
     {
-        var (common, start, settings) = (topic.GetCommonEnd(partition), topic.Starts[partition], topic.Promoted.Settings);
+        var common = topic.GetCommonEnd(partition);
+        var start = topic.Starts[partition];
+        var settings = topic.Promoted.Settings;
         var interrupted = await FindInterruptedAsync(topic.Promoted, partition).ConfigureAwait(false);
         var first = interrupted.Values.Append(common).Min();
         if (interrupted.Count < settings.GetPromotedEnd(partition) - settings.GetEnd(partition))
         {
             // The other cluster has removed the markers. Such a transaction may also have begun before the local log start.
-            (interrupted, first) = (await FindOpenAsync(topic, new OffsetRange(partition, start, common)).ConfigureAwait(false), 0);
+            interrupted = await FindOpenAsync(topic, new OffsetRange(partition, start, common)).ConfigureAwait(false);
+            first = 0;
         }
 
         var schedule = defaultDelayMs is { } delayMs

@@ -220,7 +220,8 @@ internal sealed class ConsumeCommand
         }
 
         var settings = ConnectionOptions.Shared.GetSettings(parsed);
-        var (flag, argument) = (parsed.GetValue(_group), settings.FindArgument("group.id"));
+        var flag = parsed.GetValue(_group);
+        var argument = settings.FindArgument("group.id");
         if ((flag ?? argument) is "" || (flag is not null && argument is not null && flag != argument))
         {
             throw new ArgumentException(

@@ -132,7 +132,8 @@ internal sealed class ProduceCommand
 
     private async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
-        var (topic, template) = (parsed.GetValue(_topic)!, ReadTemplate(parsed));
+        var topic = parsed.GetValue(_topic)!;
+        var template = ReadTemplate(parsed);
         RejectConflicts(parsed, template);
         var input = ReadInputOptions(parsed);
         KeyValuePair<string, byte[]?>[] headers = [.. (parsed.GetValue(_headers) ?? []).Select(ParseHeader)];
@@ -279,11 +280,11 @@ internal sealed class ProduceCommand
         KeyValuePair<string, byte[]?>[] headers
     )
     {
-        var (topic, partition, emptyIsNull) = (parsed.GetValue(_topic)!, parsed.GetValue(_partition), parsed.GetValue(_emptyIsNull));
-        var (key, needsPartition) = (
-            parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null,
-            parsed.GetValue(_keepPartitions)
-        );
+        var topic = parsed.GetValue(_topic)!;
+        var partition = parsed.GetValue(_partition);
+        var emptyIsNull = parsed.GetValue(_emptyIsNull);
+        var key = parsed.GetValue(_key) is { } text ? Encoding.UTF8.GetBytes(text) : null;
+        var needsPartition = parsed.GetValue(_keepPartitions);
         var keepsPartition = needsPartition || !parsed.Has(_input);
         return (record, file, isOwn) =>
             new(topic, record.Key ?? key, record.Value is [] && emptyIsNull ? null : record.Value)

@@ -38,7 +38,8 @@ internal sealed class ShareConsumption
 
         var options = await ConnectionOptions.Shared.ReadAsync<ShareConsumerOptions>(parsed, cancellationToken).ConfigureAwait(false);
         var group = options.GroupId = ChooseGroup(parsed, request.Group, options);
-        (options.AcknowledgementMode, options.AcquireMode) = (ShareAcknowledgementMode.Implicit, ShareAcquireMode.RecordLimit);
+        options.AcknowledgementMode = ShareAcknowledgementMode.Implicit;
+        options.AcquireMode = ShareAcquireMode.RecordLimit;
         var admin = await AdminCommand.CreateAdminAsync(parsed, cancellationToken).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
         var topics = await (

@@ -146,7 +146,9 @@ internal static class ScheduleActionCommand
         CancellationToken cancellationToken
     )
     {
-        var (plan, matches, waiting) = (ScheduledRecordPrinter.CreateTable(), 0L, 0L);
+        var plan = ScheduledRecordPrinter.CreateTable();
+        var matches = 0L;
+        var waiting = 0L;
         var records = admin.Schedules.ListRecordsAsync(topic, new() { Name = name }, cancellationToken);
         await foreach (var record in records.ConfigureAwait(false))
         {

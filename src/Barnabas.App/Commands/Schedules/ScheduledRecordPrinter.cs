@@ -46,13 +46,15 @@ internal static class ScheduledRecordPrinter
 
     private static async Task PrintTablesAsync(IAsyncEnumerable<ScheduledRecord> records)
     {
-        var (table, rows) = (CreateTable(), 0);
+        var table = CreateTable();
+        var rows = 0;
         await foreach (var record in records.ConfigureAwait(false))
         {
             if (rows++ == PageRows)
             {
                 AdminCommand.Print(table, null);
-                (table, rows) = (CreateTable(), 1);
+                table = CreateTable();
+                rows = 1;
             }
 
             AddRow(table, record);

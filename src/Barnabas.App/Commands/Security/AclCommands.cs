@@ -95,11 +95,9 @@ internal static class AclCommands
 
     private static Command Explain()
     {
-        var (principal, operation, resource) = (
-            Principal(),
-            new Argument<string>("operation") { Description = "One operation, such as read" },
-            Resource()
-        );
+        var principal = Principal();
+        var operation = new Argument<string>("operation") { Description = "One operation, such as read" };
+        var resource = Resource();
         var host = new Option<string>("--host")
         {
             Description = "The client's IP address",

@@ -66,7 +66,8 @@ internal static class AuthorizationHint
                     ?? (exception as AdminException)?.Failures[0].Item
                     ?? (names.Count > 0 ? names[0] : "NAME");
         var resource = kind == "cluster" ? kind : $"{kind}:{name}";
-        var (principal, operations) = (GetPrincipal(settings.Configure(new AdminOptions()).Security), GetOperations(command, kind));
+        var principal = GetPrincipal(settings.Configure(new AdminOptions()).Security);
+        var operations = GetOperations(command, kind);
         return $"{exception.Message.TrimEnd('.')}. {principal} is not authorized: this command needs {string.Join(" and ", operations)} on "
             + $"{resource}{GetOtherNeeds(command)}. "
             + $"An administrator can see why with: barnabas acl explain '{principal}' {operations[0]} '{resource}'";

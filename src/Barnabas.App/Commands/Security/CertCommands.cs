@@ -97,7 +97,8 @@ internal static class CertCommands
                     throw new ArgumentException("--rules reads a file, so the connection options have no effect; remove them");
                 }
 
-                var (path, listenerName) = (parsed.GetValue(file)!, parsed.GetValue(listener));
+                var path = parsed.GetValue(file)!;
+                var listenerName = parsed.GetValue(listener);
                 var certificate = Read(path, parsed.GetValue(password) is { } secret ? PasswordInput.Read(path, secret) : null);
                 var names =
                     parsed.GetValue(rules) is { } properties ? CertificateNames.FromFile(properties, listenerName)

@@ -28,8 +28,12 @@ internal sealed class CertificateAuthority
     private readonly string _path;
     private readonly X509Certificate2 _caCertificate;
 
-    private CertificateAuthority(string path, X509Certificate2 authority, bool isNew) =>
-        (_path, _caCertificate, IsNew) = (path, authority, isNew);
+    private CertificateAuthority(string path, X509Certificate2 authority, bool isNew)
+    {
+        _path = path;
+        _caCertificate = authority;
+        IsNew = isNew;
+    }
 
     /// <summary>Whether <see cref="Open"/> created the CA.</summary>
     public bool IsNew { get; }
@@ -39,7 +43,8 @@ internal sealed class CertificateAuthority
     /// <exception cref="IOException">A file cannot be read or written.</exception>
     public static CertificateAuthority Open(string path)
     {
-        var (certificate, key) = (Path.Join(path, CaFile), Path.Join(path, CaKeyFile));
+        var certificate = Path.Join(path, CaFile);
+        var key = Path.Join(path, CaKeyFile);
         if (File.Exists(certificate) != File.Exists(key))
         {
             throw new ArgumentException(

@@ -301,7 +301,8 @@ public static class ConfigEdits
             or "remote.log.manager.copier.thread.pool.size"
             or "remote.log.manager.expiration.thread.pool.size"
             or "remote.log.manager.follower.thread.pool.size" when isLocal:
-                var (current, requested) = (broker.Long(key.Name), long.Parse(value.AsSpan().Trim()));
+                var current = broker.Long(key.Name);
+                var requested = long.Parse(value.AsSpan().Trim());
                 if (requested > current * 2 || requested < current / 2)
                 {
                     var limit = requested > current ? "double" : "halve";

@@ -25,7 +25,8 @@ internal static class GroupConfigRules
 
         foreach (var kind in (ReadOnlySpan<string>)["consumer", "share", "streams"])
         {
-            var (session, heartbeat) = ($"{kind}.session.timeout.ms", $"{kind}.heartbeat.interval.ms");
+            var session = $"{kind}.session.timeout.ms";
+            var heartbeat = $"{kind}.heartbeat.interval.ms";
             if ((Find(session) ?? broker.Long($"group.{session}")) <= (Find(heartbeat) ?? broker.Long($"group.{heartbeat}")))
             {
                 return $"{session} must be greater than {heartbeat}";
@@ -52,14 +53,16 @@ internal static class GroupConfigRules
     private static string? ValidateBounds(BrokerConfig broker, string name, long number)
     {
         var dot = name.IndexOf('.');
-        var (kind, bounded) = (name[..dot], name[(dot + 1)..]);
+        var kind = name[..dot];
+        var bounded = name[(dot + 1)..];
         bounded = bounded switch
         {
             "num.standby.replicas" or "num.warmup.replicas" => bounded["num.".Length..],
             "release.backoff.max.ms" => "release.backoff.ms",
             _ => bounded,
         };
-        var (min, max) = (FindBound($"group.{kind}.min.{bounded}"), FindBound($"group.{kind}.max.{bounded}"));
+        var min = FindBound($"group.{kind}.min.{bounded}");
+        var max = FindBound($"group.{kind}.max.{bounded}");
         return !(number < min || number > max) ? null
             : min is null ? $"{name} is {number}. Use {max} or less."
             : max is null ? $"{name} is {number}. Use {min} or more."

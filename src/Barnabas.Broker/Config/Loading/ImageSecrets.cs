@@ -32,7 +32,8 @@ internal static class ImageSecrets
                 continue;
             }
 
-            var (path, origin) = (Path.Combine(Folder, name), ConfigLoader.EnvironmentOriginPrefix + variable);
+            var path = Path.Combine(Folder, name);
+            var origin = ConfigLoader.EnvironmentOriginPrefix + variable;
             try
             {
                 settings[key] = new ConfigSetting(key, ConfigLoader.IsSecret(key) ? File.ReadAllText(path) : path, origin);

@@ -92,7 +92,8 @@ internal static class KafkaEnvironment
         {
             foreach (var (property, key) in Properties)
             {
-                var (option, at) = ($"-D{property}=", options.IndexOf($"-D{property}=", StringComparison.Ordinal));
+                var option = $"-D{property}=";
+                var at = options.IndexOf($"-D{property}=", StringComparison.Ordinal);
                 if (at >= 0)
                 {
                     yield return new(key, options[(at + option.Length)..].TrimStart('=').Split(' ')[0].Trim('"', '\''));

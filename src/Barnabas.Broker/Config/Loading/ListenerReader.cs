@@ -30,7 +30,8 @@ internal static class ListenerReader
         var listeners = new List<ListenerConfig>();
         foreach (var configured in Endpoints(config, "listeners"))
         {
-            var (endpoint, name) = (configured, configured.Name);
+            var endpoint = configured;
+            var name = configured.Name;
             var isController = Array.IndexOf(controllers, name) >= 0;
             var isDerived = isController && origin is StartFlag or SingleNodeProfile.Origin;
             if (isController && !config.HasController)
@@ -61,7 +62,8 @@ internal static class ListenerReader
 
             if (isDerived && QuorumServers.GetPortFromFlag(config) is { } port)
             {
-                (endpoint, isDerived) = (configured with { Address = configured.Address with { Port = port } }, false);
+                endpoint = configured with { Address = configured.Address with { Port = port } };
+                isDerived = false;
             }
 
             var protocol = GetProtocol(name, config, isController, origin);

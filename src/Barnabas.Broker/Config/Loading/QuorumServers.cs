@@ -102,7 +102,8 @@ internal static class QuorumServers
     internal static IReadOnlyList<HostAndPort> GetOtherControllers(string[] servers, BrokerConfig config, HostResolver resolver)
     {
         var controller = config.Listeners.FirstOrDefault(listener => listener.IsController);
-        var (others, unresolved) = (new List<HostAndPort>(), new List<HostAndPort>());
+        var others = new List<HostAndPort>();
+        var unresolved = new List<HostAndPort>();
         int? free = null;
         foreach (var item in servers)
         {

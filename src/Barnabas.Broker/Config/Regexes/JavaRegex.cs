@@ -22,7 +22,8 @@ public sealed class JavaRegex
     {
         var translator = new JavaRegexTranslator(pattern);
         var translated = translator.Translate();
-        (GroupCount, _groupNumbers) = (translator.GroupCount, translator.GroupNumbers);
+        GroupCount = translator.GroupCount;
+        _groupNumbers = translator.GroupNumbers;
         _part = new Regex(translated, RegexOptions.CultureInvariant, matchTimeout);
         _whole = new Regex($@"\A(?:{translated})\z", RegexOptions.CultureInvariant, matchTimeout);
     }

@@ -320,7 +320,8 @@ internal sealed class JavaRegexTranslator(string pattern)
 
     private int ReadOctal()
     {
-        var (start, value) = (_position, 0);
+        var start = _position;
+        var value = 0;
         while (_position < Math.Min(_text.Length, start + 3) && _text[_position] is >= '0' and <= '7' && value < 32)
         {
             value = (value * 8) + _text[_position++] - '0';

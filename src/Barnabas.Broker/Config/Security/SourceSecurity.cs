@@ -41,16 +41,15 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
             return $"{visible} is not a secret, so it cannot have a placeholder";
         }
 
-        var (protocol, mechanism) = (mirror.Text(ProtocolKey)!.ToUpperInvariant(), mirror.Text(MechanismKey)?.ToUpperInvariant());
+        var protocol = mirror.Text(ProtocolKey)!.ToUpperInvariant();
+        var mechanism = mirror.Text(MechanismKey)?.ToUpperInvariant();
         if (protocol is not ("PLAINTEXT" or "SSL" or "SASL_PLAINTEXT" or "SASL_SSL"))
         {
             return $"{ProtocolKey} is {protocol}; use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL";
         }
 
-        var (usesSasl, usesTls) = (
-            protocol.StartsWith("SASL", StringComparison.Ordinal),
-            protocol.EndsWith("SSL", StringComparison.Ordinal)
-        );
+        var usesSasl = protocol.StartsWith("SASL", StringComparison.Ordinal);
+        var usesTls = protocol.EndsWith("SSL", StringComparison.Ordinal);
         if (
             mirror.Values.Keys.FirstOrDefault(key =>
                 (!usesSasl && key.StartsWith("sasl.", StringComparison.Ordinal))
@@ -100,7 +99,8 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
 
     private static string? ReadPassword(string? jaas, out string user, out string password)
     {
-        (user, password) = ("", "");
+        user = "";
+        password = "";
         try
         {
             if (
@@ -112,7 +112,8 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
                 return $"{JaasKey} must have a login module with username=\"…\" and password=\"…\"";
             }
 
-            (user, password) = (foundUser, foundPassword);
+            user = foundUser;
+            password = foundPassword;
             return null;
         }
         catch (FormatException exception)

@@ -43,7 +43,8 @@ public sealed class EnvelopeHandler(AdminContext context) : MessageHandler<Envel
         }
 
         var caller = new Caller(principal, new IPAddress(address)).WithClientId(Encoding.UTF8.GetString(clientId));
-        var (version, correlationId) = (header.Version, header.CorrelationId);
+        var version = header.Version;
+        var correlationId = header.CorrelationId;
         context.Quorum.Post(() =>
             context.Controller.Decide<IMessage>(
                 innerRequest,

@@ -35,7 +35,9 @@ internal sealed class ColdBlockCache
     /// <param name="clock">The broker's clock.</param>
     public ColdBlockCache(int maxBlocks, Loop loop, IClock clock)
     {
-        (_maxBlocks, _loop, _clock) = (maxBlocks, loop, clock);
+        _maxBlocks = maxBlocks;
+        _loop = loop;
+        _clock = clock;
         _expiry = new LoopTimer(loop, FreeIdleBlocks);
     }
 
@@ -175,7 +177,11 @@ internal sealed class ColdBlockCache
         return added;
     }
 
-    private void Use(ColdBlock block) => (block.References, block.UsedUs) = (block.References + 1, _clock.MonotonicUs);
+    private void Use(ColdBlock block)
+    {
+        block.References = block.References + 1;
+        block.UsedUs = _clock.MonotonicUs;
+    }
 
     private void SetUnread(ColdBlock block, bool isUnread)
     {

@@ -67,7 +67,11 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     /// <summary>
     /// Allows followers to serve this consumer. If its location is given, the leader redirects it to a preferred read replica.
     /// </summary>
-    public void AllowFollowerReads(ConsumerLocation? location) => (_reads.ReadsFollowers, _reads.ConsumerLocation) = (true, location);
+    public void AllowFollowerReads(ConsumerLocation? location)
+    {
+        _reads.ReadsFollowers = true;
+        _reads.ConsumerLocation = location;
+    }
 
     /// <summary>
     /// Selects the partitions to fetch: those of a session that the caller holds or, without a session, those added with

@@ -85,7 +85,8 @@ internal sealed class FetchPartition
             TopicId = topicId;
             TopicName = topicName.SequenceEqual(TopicName) ? TopicName : topicName.ToArray();
             Partition = partition;
-            (Replica, ResolvedTopicName) = (null, null);
+            Replica = null;
+            ResolvedTopicName = null;
         }
     }
 
@@ -108,7 +109,8 @@ internal sealed class FetchPartition
         _authorizedBy = mayRead && permissions.Authorize(AclOperationCode.Read, ResourceKind.Topic, ResolvedTopicName) ? permissions : null;
         if (_authorizedBy is null)
         {
-            (Replica, MissingReplicaError) = (null, ErrorCode.TopicAuthorizationFailed);
+            Replica = null;
+            MissingReplicaError = ErrorCode.TopicAuthorizationFailed;
         }
     }
 

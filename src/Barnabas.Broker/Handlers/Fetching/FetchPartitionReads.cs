@@ -69,8 +69,12 @@ internal sealed class FetchPartitionReads
     }
 
     /// <summary>Sets the replication throttle for a follower's fetch. Null means no limit.</summary>
-    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop) =>
-        (_throttle, _followerId, _loop) = (throttle, followerId, loop);
+    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop)
+    {
+        _throttle = throttle;
+        _followerId = followerId;
+        _loop = loop;
+    }
 
     public FetchPartition GetPartition(int index) => _requested[index];
 

@@ -101,7 +101,8 @@ internal static class FetchResponseEncoder
     {
         if (!leaders.Exists(known => known.NodeId == leader.NodeId))
         {
-            var (host, port) = (leader.Endpoint!.Host, leader.Endpoint.Port);
+            var host = leader.Endpoint!.Host;
+            var port = leader.Endpoint.Port;
             leaders.Add(
                 new()
                 {

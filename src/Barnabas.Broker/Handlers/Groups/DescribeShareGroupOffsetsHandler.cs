@@ -52,7 +52,8 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
         var topics = coordinators.Image.Topics;
         if (!coordinators.IsShareProtocolEnabled)
         {
-            (result.ErrorCode, result.ErrorMessage) = (ErrorCode.UnsupportedVersion, GroupErrorMessages.ShareGroupsDisabled);
+            result.ErrorCode = ErrorCode.UnsupportedVersion;
+            result.ErrorMessage = GroupErrorMessages.ShareGroupsDisabled;
             done();
         }
         else if (group.Topics is { } named)
@@ -70,7 +71,8 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
         {
             coordinators.Submit(group.GroupId, new ListSharePartitionsOperation(group.GroupId, listed =>
                 {
-                    (result.ErrorCode, result.ErrorMessage) = (listed.Error, ShareOffsetErrors.GetMessage(listed.Error));
+                    result.ErrorCode = listed.Error;
+                    result.ErrorMessage = ShareOffsetErrors.GetMessage(listed.Error);
                     result.Topics =
                     [
                         .. from partitions in listed.Partitions.GroupBy(each => each.TopicId, each => each.Partition)
@@ -109,12 +111,14 @@ internal sealed class DescribeShareGroupOffsetsHandler(GroupCoordinators coordin
         {
             if (state.Error == ErrorCode.None)
             {
-                (result.StartOffset, result.LeaderEpoch) = (state.StartOffset, state.LeaderEpoch);
+                result.StartOffset = state.StartOffset;
+                result.LeaderEpoch = state.LeaderEpoch;
             }
             else if (state.Error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidRequest))
             {
                 // Kafka hides every error, which makes an unreachable coordinator look like a group without offsets.
-                (result.ErrorCode, result.ErrorMessage) = (state.Error, state.ErrorMessage);
+                result.ErrorCode = state.Error;
+                result.ErrorMessage = state.ErrorMessage;
             }
 
             if (state is { Error: ErrorCode.None, StartOffset: >= 0, DeliveryCompleteCount: >= 0 })

@@ -42,7 +42,8 @@ internal sealed class DeleteRecordsHandler(PartitionFinder partitions) : Message
                                 message.TimeoutMs,
                                 (error, start) =>
                                 {
-                                    (result.ErrorCode, result.LowWatermark) = (error, start);
+                                    result.ErrorCode = error;
+                                    result.LowWatermark = start;
                                     complete();
                                 }
                             ),

@@ -77,7 +77,8 @@ internal sealed class DescribeLogDirsHandler(
 
         foreach (var move in replicas.Moves.InProgress.Where(m => m.To == directory))
         {
-            var (source, copy) = (move.Source.View, move.View);
+            var source = move.Source.View;
+            var copy = move.View;
             Add(
                 result,
                 requested,

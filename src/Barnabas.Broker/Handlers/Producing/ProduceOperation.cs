@@ -132,7 +132,10 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
         Arm(_tasks.Count);
 
         // The last post may complete the request and return this object to the pool, so copy the fields first.
-        var (tasks, count, request, mayBeHeld) = (_tasks, _tasks.Count, _request, _verifier is not null);
+        var tasks = _tasks;
+        var count = _tasks.Count;
+        var request = _request;
+        var mayBeHeld = _verifier is not null;
         for (var i = 0; i < count; i++)
         {
             var task = tasks[i];
@@ -286,7 +289,8 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
     {
         if (!leaders.Exists(known => known.NodeId == leader.NodeId))
         {
-            var (host, port) = (leader.Endpoint!.Host, leader.Endpoint.Port);
+            var host = leader.Endpoint!.Host;
+            var port = leader.Endpoint.Port;
             leaders.Add(
                 new()
                 {

@@ -64,7 +64,8 @@ internal sealed class ShareAcknowledgeHandler(BrokerShares shares, PartitionFind
 
         private ShareAcknowledgeResponse.PartitionData Describe(ShareCallPart part)
         {
-            var (error, leader) = (part.AcknowledgeError, FindLeaderHint(part, part.AcknowledgeError.Code));
+            var error = part.AcknowledgeError;
+            var leader = FindLeaderHint(part, part.AcknowledgeError.Code);
             return new()
             {
                 PartitionIndex = part.Partition,

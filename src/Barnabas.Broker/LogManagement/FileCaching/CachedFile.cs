@@ -178,7 +178,8 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
     /// <summary>Publishes a new descriptor with one pin. Call under the lock of <see cref="OpenFiles"/>.</summary>
     public void SetOpen(IDiskFile open)
     {
-        (_open, _passesLeft) = (open, 0);
+        _open = open;
+        _passesLeft = 0;
         Volatile.Write(ref _pins, 1);
     }
 
@@ -283,7 +284,9 @@ internal sealed class CachedFile(CachingDisk disk, CachedFolder folder, string p
                 owner.ThrowIfSyncFailed();
             }
 
-            (_owner, _isChange, File) = (owner, isChange, owner.Pin());
+            _owner = owner;
+            _isChange = isChange;
+            File = owner.Pin();
         }
 
         public IDiskFile File { get; }

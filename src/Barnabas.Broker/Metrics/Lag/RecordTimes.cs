@@ -37,11 +37,13 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
     {
         var startedAt = Stopwatch.GetTimestamp();
         bool HasTime() => Stopwatch.GetElapsedTime(startedAt) < MaxReadTime;
-        var (previous, remote) = (_cache, new List<PartitionLag[]>());
+        var previous = _cache;
+        var remote = new List<PartitionLag[]>();
         _cache = [];
         foreach (var position in positions.Where(position => position.ReadableOffset >= position.Bounds?.HighWatermark))
         {
-            (position.UnreadOffset, position.AgeSeconds) = (position.ReadableOffset, 0);
+            position.UnreadOffset = position.ReadableOffset;
+            position.AgeSeconds = 0;
         }
 
         foreach (var same in positions.Where(position => position.ReadableOffset < position.Bounds?.HighWatermark).GroupBy(GetKey))

@@ -118,7 +118,8 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
 
     private async Task<UnreadRecord?> FetchUnreadAsync(PartitionLag position, Func<bool> hasTime)
     {
-        var (offset, bounds) = (position.ReadableOffset, position.Bounds!.Value);
+        var offset = position.ReadableOffset;
+        var bounds = position.Bounds!.Value;
         for (var fetches = 0; offset < bounds.HighWatermark; fetches++)
         {
             var fetched =

@@ -37,7 +37,9 @@ internal sealed class GroupSampleFactory(string clusterId)
 {
     public GroupSamples Create(List<GroupLag> groups)
     {
-        var (partitionSamples, topicSamples, groupSamples) = (new List<GroupSample>(), new List<GroupSample>(), new List<GroupSample>());
+        var partitionSamples = new List<GroupSample>();
+        var topicSamples = new List<GroupSample>();
+        var groupSamples = new List<GroupSample>();
         foreach (var group in groups)
         {
             var firstTopic = topicSamples.Count;

@@ -94,7 +94,8 @@ internal sealed class RequestFamilies(NetworkTotals network, IoLoopGroup loops)
         var nowUs = SystemClock.Instance.MonotonicUs;
         var busyUs = loops.Io.Sum(host => host.Thread.BusyUs);
         var ratio = 1 - ((busyUs - _lastBusyUs) / (double)Math.Max(1, (nowUs - _lastScrapeUs) * loops.Io.Count));
-        (_lastScrapeUs, _lastBusyUs) = (nowUs, busyUs);
+        _lastScrapeUs = nowUs;
+        _lastBusyUs = busyUs;
         return Math.Clamp(ratio, 0, 1);
     }
 }

@@ -99,7 +99,8 @@ internal static class ShareFamilies
             .ConfigureAwait(false);
         return positions.ConvertAll(position =>
         {
-            var (topic, partition) = (topics.Find(position.Key.TopicId)!.Name, position.Key.Partition);
+            var topic = topics.Find(position.Key.TopicId)!.Name;
+            var partition = position.Key.Partition;
             var end = GetLocalEnd(position)
                 ?? (remoteEnds.TryGetValue((topic, partition), out var remote) ? remote.HighWatermark : double.NaN);
             return (CreateLabels(position.Key.GroupId, topic, partition), Math.Max(0, end - position.FinishedCount));

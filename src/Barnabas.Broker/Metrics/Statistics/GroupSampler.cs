@@ -59,7 +59,9 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
             var startUs = loop.NowUs;
             Read(_reader, null, groups =>
             {
-                (_isReading, ReadUs, _durationUs) = (false, startUs, loop.NowUs - startUs);
+                _isReading = false;
+                ReadUs = startUs;
+                _durationUs = loop.NowUs - startUs;
                 Apply(groups);
                 Refreshed?.Invoke();
             });
@@ -81,7 +83,8 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
                     AddTopics(group);
                 }
 
-                (_isReadingLive, _liveMs) = (false, timeMs);
+                _isReadingLive = false;
+                _liveMs = timeMs;
             });
         }
     }
@@ -111,7 +114,8 @@ internal sealed class GroupSampler(StatisticsSources sources, Loop loop, int max
         {
             if (position.Bounds is not { IsFromLeader: true } bounds)
             {
-                (topic.Records, topic.Seconds) = (-1, double.NaN);
+                topic.Records = -1;
+                topic.Seconds = double.NaN;
                 continue;
             }
 

@@ -49,7 +49,8 @@ internal sealed class History(long zeroFromMs, long zeroToMs)
         _zeroToMs = toMs;
         if (values.ContainsAnyExcept(0.0))
         {
-            (_zeroFromMs, IsLimited) = (toMs, true);
+            _zeroFromMs = toMs;
+            IsLimited = true;
         }
     }
 

@@ -37,7 +37,10 @@ internal sealed class SampleRing(int stepMs, int capacity)
     {
         if (_last < 0 || slot <= _first || slot - _last >= capacity)
         {
-            (_values, _constant, _first, _last) = ([], value, slot, slot);
+            _values = [];
+            _constant = value;
+            _first = slot;
+            _last = slot;
             return;
         }
 
@@ -54,7 +57,8 @@ internal sealed class SampleRing(int stepMs, int capacity)
             _values[slot % _values.Length] = value;
         }
 
-        (_first, _last) = (first, slot);
+        _first = first;
+        _last = slot;
     }
 
     private void Reserve(int count, long first)

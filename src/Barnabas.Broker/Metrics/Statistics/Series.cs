@@ -57,7 +57,8 @@ internal sealed class Series(Retention retention, bool keepsPeaks = false)
 
     private static void Fill(SampleRing ring, long fromMs, long toMs, double value)
     {
-        var (first, last) = (ring.GetSlot(fromMs + 1), ring.GetSlot(toMs));
+        var first = ring.GetSlot(fromMs + 1);
+        var last = ring.GetSlot(toMs);
         for (var slot = first <= last && last - first < MaxFilledSteps ? first : last; slot <= last; slot++)
         {
             ring.Set(slot, (float)value);
@@ -68,12 +69,16 @@ internal sealed class Series(Retention retention, bool keepsPeaks = false)
 
     private double Aggregate(SampleRing ring, long endMs, int stepMs)
     {
-        var (sum, max, count) = (0.0, 0.0, 0);
+        var sum = 0.0;
+        var max = 0.0;
+        var count = 0;
         for (var slot = ring.GetSlot(endMs - stepMs + 1); slot <= ring.GetSlot(endMs); slot++)
         {
             if (ring.Get(slot) is var value and not float.NaN)
             {
-                (sum, max, count) = (sum + value, Math.Max(max, value), count + 1);
+                sum = sum + value;
+                max = Math.Max(max, value);
+                count = count + 1;
             }
         }
 

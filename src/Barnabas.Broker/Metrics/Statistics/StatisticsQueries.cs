@@ -23,7 +23,9 @@ internal sealed class StatisticsQueries
 
     public StatisticsQueries(StatisticsSources sources, Loop loop, StatisticsSampler sampler)
     {
-        (_sources, _loop, Sampler) = (sources, loop, sampler);
+        _sources = sources;
+        _loop = loop;
+        Sampler = sampler;
         _waitTimer = new LoopTimer(loop, EndWait);
         sampler.Groups.Refreshed = EndWait;
     }
@@ -123,7 +125,8 @@ internal sealed class StatisticsQueries
     private DescribeStatisticsResponse CreateSummary(Permissions? permissions)
     {
         const long MinRateIntervalUs = 500_000;
-        var (now, before) = (_sources.ReadTraffic(), Sampler.RecentTraffic);
+        var now = _sources.ReadTraffic();
+        var before = Sampler.RecentTraffic;
         var response = new DescribeStatisticsResponse
         {
             AgeMs = (_loop.NowUs - (Sampler.Groups.ReadUs ?? _loop.NowUs)) / 1000,

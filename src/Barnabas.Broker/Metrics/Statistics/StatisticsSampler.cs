@@ -28,7 +28,9 @@ internal sealed class StatisticsSampler
     /// <summary>Starts sampling. Call it on the loop.</summary>
     public StatisticsSampler(StatisticsSources sources, Loop loop)
     {
-        (_sources, _loop, StartedMs) = (sources, loop, loop.NowWallMs);
+        _sources = sources;
+        _loop = loop;
+        StartedMs = loop.NowWallMs;
         sources.Traffic.IsEnabled = true;
         _window = new NodeWindow(sources, StartedMs);
         _timer = new LoopTimer(loop, OnTimer);

@@ -18,10 +18,13 @@ internal readonly record struct FetchedBatches(int Length, RecordBatchHeader? La
     /// </summary>
     public static FetchedBatches Read(ReadOnlySpan<byte> bytes, long offset)
     {
-        var (batches, previous, followsGap) = (default(FetchedBatches), default(FetchedBatches), false);
+        var batches = default(FetchedBatches);
+        var previous = default(FetchedBatches);
+        var followsGap = false;
         while (RecordBatchHeader.TryRead(bytes[batches.Length..], out var header) && header.SizeBytes <= bytes.Length - batches.Length)
         {
-            (previous, followsGap) = (batches, header.BaseOffset > offset);
+            previous = batches;
+            followsGap = header.BaseOffset > offset;
             batches = new FetchedBatches(
                 batches.Length + (int)header.SizeBytes,
                 header,

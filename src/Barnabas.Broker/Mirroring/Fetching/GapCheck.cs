@@ -60,7 +60,8 @@ internal sealed class GapCheck(RecordBatchHeader batch, int responseBytes, int n
 
     private GapCheckResult FetchAgain(long maxBytes)
     {
-        (Offset, MaxBytes) = (batch.LastOffset, (int)Math.Min(maxBytes, MirrorFetchers.MaxResponseBytes));
+        Offset = batch.LastOffset;
+        MaxBytes = (int)Math.Min(maxBytes, MirrorFetchers.MaxResponseBytes);
         return GapCheckResult.Pending;
     }
 }

@@ -90,7 +90,8 @@ internal sealed class MirrorFetcher
         }
         else if (_partitions.Values.Any(partition => partition.IsReady))
         {
-            (_isInFlight, _sentUs) = (true, _owner.Loop.NowUs);
+            _isInFlight = true;
+            _sentUs = _owner.Loop.NowUs;
             var request = BuildGapRequest() ?? BuildRequest();
             _connection.Send(new FetchCall(this, request) { MinVersion = FirstVersionWithTopicIds }, TimeoutMs);
         }
@@ -104,7 +105,8 @@ internal sealed class MirrorFetcher
         if (--_pendingAppends == 0)
         {
             _responseBuffer!.Release();
-            (_responseBuffer, _isInFlight) = (null, false);
+            _responseBuffer = null;
+            _isInFlight = false;
             FetchNext();
         }
     }
@@ -251,7 +253,9 @@ internal sealed class MirrorFetcher
     {
         if (error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch && _sessionEpoch > 0)
         {
-            (_sessionId, _sessionEpoch, _isInFlight) = (0, 0, false);
+            _sessionId = 0;
+            _sessionEpoch = 0;
+            _isInFlight = false;
             FetchNext();
         }
         else

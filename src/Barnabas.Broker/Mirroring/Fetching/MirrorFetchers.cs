@@ -107,7 +107,8 @@ internal sealed class MirrorFetchers(SourceCluster source, Loop background, Mirr
 
     private void LookUp()
     {
-        (var partitions, _unplaced) = (_unplaced, []);
+        var partitions = _unplaced;
+        _unplaced = [];
         RequestMetadata(partitions, _lookupRotation, (metadata, error) =>
         {
             var topics = metadata?.Topics.ToLookup(topic => topic.Name);

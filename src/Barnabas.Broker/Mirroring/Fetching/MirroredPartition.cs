@@ -72,7 +72,9 @@ internal sealed class MirroredPartition
 
     public MirroredPartition(MirrorAssignment assignment, MirrorFetchers owner)
     {
-        (_owner, _replica, _copyStartMs) = (owner, assignment.Replica, owner.Loop.NowWallMs);
+        _owner = owner;
+        _replica = assignment.Replica;
+        _copyStartMs = owner.Loop.NowWallMs;
         Key = (assignment.SourceTopicId, _replica.Partition.Partition);
         var appended = new Action(OnAppended);
         _task = new MirrorAppendTask(_replica, assignment.LeaderEpoch, () => owner.Loop.Post(new ActionTask(appended)));
@@ -149,12 +151,10 @@ internal sealed class MirroredPartition
                         {
                             // A placeholder proves nothing, and may exist only in this cluster.
                             _last = last is { } header && FetchedBatches.IsPlaceholder(header) ? null : last;
-                            (_lastEpoch, _end, _offset, _sourceEnd) = (
-                                end == _end ? _lastEpoch : -1,
-                                end,
-                                _last is null ? end : end - 1,
-                                -1
-                            );
+                            _lastEpoch = end == _end ? _lastEpoch : -1;
+                            _end = end;
+                            _offset = _last is null ? end : end - 1;
+                            _sourceEnd = -1;
                             _owner.Place(this);
                         }
                     })
@@ -169,8 +169,12 @@ internal sealed class MirroredPartition
     /// <summary>Starts fetching from the source's leader.</summary>
     public void Join(MirrorFetcher fetcher, int leaderEpoch)
     {
-        (_fetcher, _leaderEpoch, _isBusy, _sourceStart) = (fetcher, leaderEpoch, false, 0);
-        (_listedEnd, _isEndUnavailable) = (null, false);
+        _fetcher = fetcher;
+        _leaderEpoch = leaderEpoch;
+        _isBusy = false;
+        _sourceStart = 0;
+        _listedEnd = null;
+        _isEndUnavailable = false;
         fetcher.Add(this);
     }
 
@@ -289,7 +293,8 @@ internal sealed class MirroredPartition
             return -1;
         }
 
-        (_offset, _lastEpoch) = (_end, isAbsent ? _lastEpoch : first.PartitionLeaderEpoch);
+        _offset = _end;
+        _lastEpoch = isAbsent ? _lastEpoch : first.PartitionLeaderEpoch;
         return isAbsent ? 0 : (int)first.SizeBytes;
     }
 
@@ -321,7 +326,8 @@ internal sealed class MirroredPartition
         {
             var start = GetStartToFollow(response, batches.Last?.NextOffset ?? _offset);
             var emptyUntil = batches.Length == 0 && _offset > _end && response.HighWatermark == _offset ? _offset : 0;
-            (_sourceEnd, _mismatchCount) = (response.HighWatermark, 0);
+            _sourceEnd = response.HighWatermark;
+            _mismatchCount = 0;
             _corruptEnd = _sourceEnd > _end ? _corruptEnd : null;
             if (batches.Length == 0 && emptyUntil == 0 && start <= _sourceStart)
             {
@@ -332,8 +338,13 @@ internal sealed class MirroredPartition
 
             // The task is reused, so one append is in flight.
             Check.That(_appendingFetcher is null);
-            (_isBusy, _appending, _appendingFetcher, _sourceStart) = (true, batches, _fetcher, start);
-            (_task.ExpectedEnd, _task.EmptyUntil, _task.SourceStartOffset) = (_end, emptyUntil, start);
+            _isBusy = true;
+            _appending = batches;
+            _appendingFetcher = _fetcher;
+            _sourceStart = start;
+            _task.ExpectedEnd = _end;
+            _task.EmptyUntil = emptyUntil;
+            _task.SourceStartOffset = start;
             _task.Batches = new BytePiece(records.Pointer, batches.Length);
             _fetcher!.OnAppendStarted();
             _replica.Shard.Loop.Post(_task);
@@ -385,11 +396,14 @@ internal sealed class MirroredPartition
 
     private void OnAppended()
     {
-        (var fetcher, _appendingFetcher) = (_appendingFetcher!, null);
+        var fetcher = _appendingFetcher!;
+        _appendingFetcher = null;
         if (_task.Error == ErrorCode.None)
         {
             Check.That(_task.EndOffset >= _task.ExpectedEnd);
-            (_awaitedEnd, _end, _errorCount) = (_appending.Length >= LargeResponseBytes ? _end : 0, _task.EndOffset, 0);
+            _awaitedEnd = _appending.Length >= LargeResponseBytes ? _end : 0;
+            _end = _task.EndOffset;
+            _errorCount = 0;
             _offset = Math.Max(_offset, _end);
             if (_appending.Last is { } last)
             {
@@ -456,7 +470,8 @@ internal sealed class MirroredPartition
         if ((start == _end && (IsVerifying || _lastEpoch >= 0)) || (isNewCopy && start > _offset))
         {
             // The source no longer has a batch to compare, and no record is missing.
-            (_offset, _lastEpoch) = (start, -1);
+            _offset = start;
+            _lastEpoch = -1;
             _owner.Place(this);
         }
         else if (start > _end)
@@ -490,13 +505,16 @@ internal sealed class MirroredPartition
 
     private void Fail(string reason)
     {
-        (Progress.Failure, _mismatchCount) = (reason, 0);
+        Progress.Failure = reason;
+        _mismatchCount = 0;
         Retry(null);
     }
 
     private long GetBehindMs()
     {
-        var (loop, stored, caughtUpUs) = (_owner.Loop, _replica.State.Config.Mirror?.CaughtUpMs ?? 0, Progress.CaughtUpUs);
+        var loop = _owner.Loop;
+        var stored = _replica.State.Config.Mirror?.CaughtUpMs ?? 0;
+        var caughtUpUs = Progress.CaughtUpUs;
         return _end == 0 ? 0
             : caughtUpUs >= 0 ? (loop.NowUs - caughtUpUs) / 1000
             : loop.NowWallMs - (stored > 0 ? stored : _copyStartMs);
@@ -515,7 +533,8 @@ internal sealed class MirroredPartition
         Gap = null;
         _followersTimer.Cancel();
         _replica.Mirror?.Progress.IsFetching = false;
-        (var fetcher, _fetcher) = (_fetcher, null);
+        var fetcher = _fetcher;
+        _fetcher = null;
         fetcher?.Remove(this);
     }
 

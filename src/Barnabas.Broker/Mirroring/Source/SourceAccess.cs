@@ -22,7 +22,11 @@ internal sealed class SourceAccess
     private volatile string? _tlsError,
         _tokenError;
 
-    private SourceAccess(HostAndPort[] addresses, ITransport transport) => (Addresses, Transport) = (addresses, transport);
+    private SourceAccess(HostAndPort[] addresses, ITransport transport)
+    {
+        Addresses = addresses;
+        Transport = transport;
+    }
 
     /// <summary>The bootstrap addresses.</summary>
     public HostAndPort[] Addresses { get; }
@@ -41,7 +45,8 @@ internal sealed class SourceAccess
     /// </summary>
     public static SourceAccess Open(MirrorConfig mirror, BrokerStageDependencies broker, ITransport transport, SourceAccess? previous)
     {
-        var (access, now) = (new SourceAccess(mirror.Addresses, transport), DateTimeOffset.FromUnixTimeMilliseconds(broker.Clock.WallMs));
+        var access = new SourceAccess(mirror.Addresses, transport);
+        var now = DateTimeOffset.FromUnixTimeMilliseconds(broker.Clock.WallMs);
         var hasSameAddresses = previous?.Addresses.SequenceEqual(access.Addresses) == true;
         try
         {

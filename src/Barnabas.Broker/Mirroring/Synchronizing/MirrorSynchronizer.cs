@@ -40,7 +40,9 @@ internal sealed class MirrorSynchronizer
 
     public MirrorSynchronizer(TargetCluster local, MirrorConfig config, SourceCluster source)
     {
-        (_local, _config, _source) = (local, config, source);
+        _local = local;
+        _config = config;
+        _source = source;
         _groups = new GroupSynchronizer(local);
         _syncTimer = new LoopTimer(local.Loop, Synchronize);
         _transitionTimer = new LoopTimer(local.Loop, AdvanceStates);
@@ -51,7 +53,8 @@ internal sealed class MirrorSynchronizer
     /// <summary>Applies the current settings, and starts any promotion or truncation immediately.</summary>
     public void Update(MirrorConfig config, SourceCluster source, IReadOnlyList<MirrorTopic> topics)
     {
-        (_config, _source) = (config, source);
+        _config = config;
+        _source = source;
         _promotionNotes.RemoveOutdated(_local.Image);
         if (_transitionTimer.IsSet && topics.Any(IsInTransition))
         {
@@ -104,11 +107,14 @@ internal sealed class MirrorSynchronizer
         }
 
         // An operator turns off the ACLs before fencing the source's producers, and an earlier round must not copy that.
-        var (source, copiesAcls, startUs) = (_source, _config.CopiesAcls, _local.Loop.NowUs);
+        var source = _source;
+        var copiesAcls = _config.CopiesAcls;
+        var startUs = _local.Loop.NowUs;
         var context = new SyncContext(_local, source, _config, () =>
             !_isStopped && !_config.IsPaused && _source == source && _config.CopiesAcls == copiesAcls
         );
-        (_isSyncing, _isSyncDue) = (true, false);
+        _isSyncing = true;
+        _isSyncDue = false;
         _topics.Run(context, _groups, (address, confirmed) =>
             _groups.Run(context, confirmed, () =>
                 AclSynchronizer.Run(context, address, confirmed, _groups.Groups, () => OnSynchronized(context.Result, startUs))
@@ -118,7 +124,8 @@ internal sealed class MirrorSynchronizer
 
     private void OnSynchronized(SyncResult result, long startUs)
     {
-        (_isSyncing, _lastSync) = (false, result);
+        _isSyncing = false;
+        _lastSync = result;
         _syncedUs = result is { Error: null, IsIncomplete: false } ? startUs : _syncedUs;
         if (!_isStopped)
         {

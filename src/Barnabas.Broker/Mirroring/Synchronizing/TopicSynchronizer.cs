@@ -96,7 +96,8 @@ internal sealed class TopicSynchronizer
         );
         var byName = confirmed.ToDictionary(topic => topic.Name);
         var matching = FindMatching(context.Config, sources.Values);
-        (context.Result.SourceClusterId, context.Result.SourceTopics) = (metadata.ClusterId!, matching.ConvertAll(topic => topic.Name!));
+        context.Result.SourceClusterId = metadata.ClusterId!;
+        context.Result.SourceTopics = matching.ConvertAll(topic => topic.Name!);
         var promoted = matching
             .Where(source =>
                 context.Local.Image.Configs.FindMirrorTopic(source.Name!) is { IsReadOnly: false } found
@@ -165,7 +166,8 @@ internal sealed class TopicSynchronizer
 
     private static List<SourceTopic> FindMatching(MirrorConfig config, IEnumerable<SourceTopic> sources)
     {
-        var (isIncluded, isExcluded) = (config.CreateMatcher(MirrorKeys.Topics), config.CreateMatcher(MirrorKeys.Exclude));
+        var isIncluded = config.CreateMatcher(MirrorKeys.Topics);
+        var isExcluded = config.CreateMatcher(MirrorKeys.Exclude);
         return
         [
             .. sources.Where(source =>
@@ -180,7 +182,8 @@ internal sealed class TopicSynchronizer
 
     private static List<SourceTopic> FindNew(SyncContext context, List<SourceTopic> matching)
     {
-        var (image, found) = (context.Local.Image, new List<SourceTopic>());
+        var image = context.Local.Image;
+        var found = new List<SourceTopic>();
         foreach (var source in matching)
         {
             if (source.TopicId == Uuid.Zero)
@@ -203,7 +206,8 @@ internal sealed class TopicSynchronizer
     // A list of all topics also omits those that the principal may not describe, so the missing ones are requested by name.
     private void CheckMissing(SyncContext context, HostAndPort address, List<MirrorTopic> missing, Action done)
     {
-        (var before, _missing) = (_missing, []);
+        var before = _missing;
+        _missing = [];
         if (missing.Count == 0)
         {
             done();

@@ -84,7 +84,8 @@ internal sealed class TopicTransitions(SyncContext context, GroupSynchronizer gr
     private void StoreEnds(Action done)
     {
         var healthy = _stopped.Select(stopped => stopped.Topic).Where(topic => topic.Settings.Reason is null).ToList();
-        var (isEnded, timeout) = (false, default(LoopTimer));
+        var isEnded = false;
+        var timeout = default(LoopTimer);
         var sync = new SyncContext(context.Local, context.Source, context.Config, () => !isEnded && context.IsActive());
         timeout = new LoopTimer(context.Local.Loop, () =>
         {

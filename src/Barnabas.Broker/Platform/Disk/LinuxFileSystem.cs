@@ -17,7 +17,11 @@ internal sealed unsafe partial class LinuxFileSystem : IFileSystem
     private readonly string _path;
     private int _descriptor;
 
-    private LinuxFileSystem(string path, int descriptor) => (_path, _descriptor) = (path, descriptor);
+    private LinuxFileSystem(string path, int descriptor)
+    {
+        _path = path;
+        _descriptor = descriptor;
+    }
 
     /// <summary>
     /// Opens the file system of a directory. Returns null if <c>syncfs</c> is forbidden, or may miss data or errors, as on layered, network

@@ -43,7 +43,10 @@ internal sealed class AuditLog
     /// <param name="loop">A dedicated loop, whose turns may block.</param>
     public AuditLog(AuditSettings settings, IDisk disk, OperatorLog log, Loop loop)
     {
-        (_settings, _disk, _log, _loop) = (settings, disk, log, loop);
+        _settings = settings;
+        _disk = disk;
+        _log = log;
+        _loop = loop;
         _timer = new LoopTimer(loop, FlushRepetitions);
         if (settings.File is not null)
         {

@@ -35,7 +35,8 @@ internal sealed class AuthorizationWarnings(BrokerConfig config, OperatorLog log
         }
 
         // The bootstrap records of a new cluster are not in its log yet.
-        var (stored, bootstrap) = (node.Replica.Images.Latest.Security, node.Bootstrap.Select(record => record.Message).ToList());
+        var stored = node.Replica.Images.Latest.Security;
+        var bootstrap = node.Bootstrap.Select(record => record.Message).ToList();
         Warn(SaslConfigReader.FindLockout(config, stored.ScramCredentials.Any() || bootstrap.OfType<UserScramCredentialRecord>().Any()));
         Warn(NodeAuthorizationCheck.FindLockout(config, stored.Acls.Any() || bootstrap.OfType<AccessControlEntryRecord>().Any()));
     }

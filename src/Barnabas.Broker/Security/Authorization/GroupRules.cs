@@ -99,7 +99,9 @@ internal static class GroupRules
 
                 if (!MayDescribe(permissions, GetTopics(group)))
                 {
-                    (group.ErrorCode, group.ErrorMessage, group.Members) = (ErrorCode.TopicAuthorizationFailed, HiddenTopics, []);
+                    group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
+                    group.ErrorMessage = HiddenTopics;
+                    group.Members = [];
                 }
             }
 

@@ -11,7 +11,8 @@ internal static class TokenRules
     /// <summary>Any principal may create a token for itself. A token for another owner requires CreateTokens on that user.</summary>
     public static RequestAuthorization Create(Permissions permissions, CreateDelegationTokenRequest request)
     {
-        var (type, name) = (request.OwnerPrincipalType, request.OwnerPrincipalName);
+        var type = request.OwnerPrincipalType;
+        var name = request.OwnerPrincipalName;
         var isForAnother = name is { Length: > 0 } && new Principal(type ?? Principal.UserType, name) != permissions.Caller.Principal;
         return !isForAnother || permissions.Authorize(AclOperationCode.CreateTokens, ResourceKind.User, $"{type}:{name}")
             ? RequestAuthorization.Allowed

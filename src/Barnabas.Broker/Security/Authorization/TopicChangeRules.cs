@@ -37,7 +37,9 @@ internal static class TopicChangeRules
                 )
                 {
                     topic.TopicConfigErrorCode = Forbidden;
-                    (topic.NumPartitions, topic.ReplicationFactor, topic.Configs) = (-1, -1, []);
+                    topic.NumPartitions = -1;
+                    topic.ReplicationFactor = -1;
+                    topic.Configs = [];
                 }
             }
 

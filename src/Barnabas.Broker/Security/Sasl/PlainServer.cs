@@ -24,7 +24,9 @@ internal sealed class PlainServer(IReadOnlyDictionary<string, string> passwords)
             };
         }
 
-        var (authorizationId, user, password) = (parts[0], parts[1], parts[2]);
+        var authorizationId = parts[0];
+        var user = parts[1];
+        var password = parts[2];
         ClaimedUser = user;
         if (user.Length == 0 || password.Length == 0)
         {

@@ -21,7 +21,8 @@ internal sealed class SaslAuthenticator : TimerEntry
     /// <summary>Starts the authentication timeout for a new connection.</summary>
     public SaslAuthenticator(Connection connection, SaslListenerOptions options)
     {
-        (_connection, _options) = (connection, options);
+        _connection = connection;
+        _options = options;
         connection.Loop.Timers.Set(this, connection.Loop.DueIn(options.TimeoutMs));
     }
 
@@ -158,11 +159,13 @@ internal sealed class SaslAuthenticator : TimerEntry
         var sessionMs = Math.Min(validMs, _mechanism!.MaxSessionMs > 0 ? _mechanism.MaxSessionMs : long.MaxValue);
         _sessionEndUs = _connection.Loop.DueIn(sessionMs);
         _connection.Principal = accepted.Principal;
-        (IsDelegationToken, _hasSucceeded) = (accepted.IsDelegationToken, true);
+        IsDelegationToken = accepted.IsDelegationToken;
+        _hasSucceeded = true;
         _connection.Loop.Timers.Cancel(this);
         _connection.OnAuthenticated();
         Respond(request, accepted.FinalMessage, sessionMs == long.MaxValue ? 0 : sessionMs);
-        (_server, UsesRawMessages) = (null, false);
+        _server = null;
+        UsesRawMessages = false;
     }
 
     private void Reject(Request request, ISaslServer server, SaslResult.Rejected rejected)

@@ -45,7 +45,10 @@ internal sealed class SaslManager
         AuthenticationFailedHandler failed
     )
     {
-        (_clock, _log, _failed, _background) = (clock, log, failed, background);
+        _clock = clock;
+        _log = log;
+        _failed = failed;
+        _background = background;
         _users = new ScramUsers(() => Metadata?.Image.Security ?? SecurityImage.Empty, () => ClusterId, config.Tokens?.Keys, background);
         _listeners = Read(config);
         ToBrokers = config.Attempt(() => CreateCredentials(brokers, "sasl.mechanism.inter.broker.protocol"));
@@ -109,7 +112,8 @@ internal sealed class SaslManager
         AuthenticationFailedHandler failed
     )
     {
-        var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
+        var brokers = ListenerReader.GetInterBrokerListener(config);
+        var controllers = ListenerReader.GetControllerListener(config);
         if (!brokers.UsesSasl && !controllers.UsesSasl && !config.Listeners.Any(listener => listener.UsesSasl))
         {
             return null;

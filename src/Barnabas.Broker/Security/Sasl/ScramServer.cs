@@ -46,7 +46,8 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
             );
         }
 
-        (_header, _first) = (text[..(end + 1)], text[(end + 1)..]);
+        _header = text[..(end + 1)];
+        _first = text[(end + 1)..];
         var authorizationId = ScramText.Field(_header[2..], "a") ?? "";
         if (
             !_first.StartsWith("n=", StringComparison.Ordinal)
@@ -59,7 +60,8 @@ internal sealed class ScramServer(ScramHash hash, ScramUsers users, string nonce
             return new SaslResult.Rejected(MalformedMessage);
         }
 
-        (ClaimedUser, _clientNonce) = (name, clientNonce);
+        ClaimedUser = name;
+        _clientNonce = clientNonce;
         _isDelegationToken = string.Equals(ScramText.Field(_first, "tokenauth"), "true", StringComparison.OrdinalIgnoreCase);
         if (authorizationName.Length > 0 && authorizationName != name)
         {

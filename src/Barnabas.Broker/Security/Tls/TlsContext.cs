@@ -137,15 +137,14 @@ internal sealed unsafe class TlsContext : SafeHandle
                 }
             )
             .ToList();
-        var (minVersion, maxVersion) = (numbers.Min(), numbers.Max());
+        var minVersion = numbers.Min();
+        var maxVersion = numbers.Max();
         if (ciphers.Length > 0)
         {
             var tls13Suites = ciphers.Where(Suites13.Split(' ').Contains).ToList();
             var tls12Suites = ciphers.Except(tls13Suites).Select(OpenSslName).ToList();
-            (minVersion, maxVersion) = (
-                tls12Suites.Count == 0 ? Math.Max(minVersion, OpenSsl.Tls13) : minVersion,
-                tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion
-            );
+            minVersion = tls12Suites.Count == 0 ? Math.Max(minVersion, OpenSsl.Tls13) : minVersion;
+            maxVersion = tls13Suites.Count == 0 ? Math.Min(maxVersion, OpenSsl.Tls12) : maxVersion;
             Check(
                 (tls13Suites.Count == 0 || OpenSsl.SetCiphers13(context, string.Join(':', tls13Suites)) == 1)
                     && (tls12Suites.Count == 0 || OpenSsl.SetCiphers(context, string.Join(':', tls12Suites)) == 1),

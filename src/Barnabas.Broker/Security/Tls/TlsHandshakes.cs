@@ -24,7 +24,8 @@ internal sealed class TlsHandshakes
 
     public TlsHandshakes(NetworkServer server, Loop loop)
     {
-        (_server, _loop) = (server, loop);
+        _server = server;
+        _loop = loop;
         _next = new LoopTimer(loop, ProcessNext);
         _deadline = new LoopTimer(loop, CloseExpired);
     }
@@ -102,10 +103,13 @@ internal sealed class TlsHandshakes
 
         public PendingHandshake(TlsHandshakes owner, Listener listener, ITransportSocket socket, long startUs)
         {
-            (_owner, _listener, _startUs) = (owner, listener, startUs);
+            _owner = owner;
+            _listener = listener;
+            _startUs = startUs;
             Socket = new TlsSocket(owner._loop, this, () => listener.Tls!.Context, host: null) { Inner = socket };
             DueUs = owner._loop.DueIn(TimeoutMs);
-            (PendingNode, QueueNode) = (new LinkedListNode<PendingHandshake>(this), new LinkedListNode<PendingHandshake>(this));
+            PendingNode = new LinkedListNode<PendingHandshake>(this);
+            QueueNode = new LinkedListNode<PendingHandshake>(this);
             owner._server.AddPendingHandshakes(1);
         }
 
@@ -150,7 +154,8 @@ internal sealed class TlsHandshakes
             Unregister();
             try
             {
-                var (tls, subject) = (_listener.Tls!, socket.PeerSubject());
+                var tls = _listener.Tls!;
+                var subject = socket.PeerSubject();
                 var principal = tls.GetPrincipal(subject);
                 socket.TrackPeerCa(tls.CaUsage, subject);
                 var connection = _owner._server.Accept(_listener, socket, _owner._loop);

@@ -41,7 +41,8 @@ internal sealed class TlsManager
         OperatorLog log
     )
     {
-        (_config, _log) = (config, log);
+        _config = config;
+        _log = log;
         _loop = new Loop("tls", background, clock);
         _timer = new LoopTimer(_loop, Reload);
         _handshakeFailures = new HandshakeFailureLog(new NetworkLog(Warning: message => log.Warn("tls", message)));
@@ -74,7 +75,8 @@ internal sealed class TlsManager
     /// <exception cref="StartupException">A file is missing or unreadable, or a key does not match its certificate.</exception>
     public static TlsManager? Open(BrokerConfig config, ILoopHost background, IClock clock, OperatorLog log)
     {
-        var (brokers, controllers) = (ListenerReader.GetInterBrokerListener(config), ListenerReader.GetControllerListener(config));
+        var brokers = ListenerReader.GetInterBrokerListener(config);
+        var controllers = ListenerReader.GetControllerListener(config);
         if (!brokers.UsesTls && !controllers.UsesTls && !config.Listeners.Any(listener => listener.UsesTls))
         {
             return null;

@@ -52,7 +52,9 @@ internal sealed unsafe class TlsSession
     /// <param name="first">The bytes that were already received from the peer, or null.</param>
     public TlsSession(TlsContext context, ITransportSocket socket, string? host, ClientHelloBuffer? first = null)
     {
-        (_context, _socket, _first) = (context, socket, first);
+        _context = context;
+        _socket = socket;
+        _first = first;
         _session = OpenSsl.NewSession(context.DangerousGetHandle());
         Check.That(_session != 0);
         var bio = OpenSsl.NewBio(BioMethod);

@@ -118,7 +118,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     /// <summary>Loads the stores. Returns false if nothing has changed since the last check.</summary>
     private bool Load(TlsSettings settings)
     {
-        var (keystore, trusted) = (ReadBytes(settings.Keystore), ReadBytes(settings.Truststore));
+        var keystore = ReadBytes(settings.Keystore);
+        var trusted = ReadBytes(settings.Truststore);
         var contentHash = SHA256.HashData([.. SHA256.HashData(keystore), .. SHA256.HashData(trusted)]);
         if (settings == _settings && contentHash.AsSpan().SequenceEqual(_contentHash))
         {
@@ -126,11 +127,15 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         }
 
         // Invalid contents are remembered too, so that each state causes only one warning.
-        (_settings, _contentHash) = (settings, contentHash);
+        _settings = settings;
+        _contentHash = contentHash;
         (var context, var loadedKeystore, _truststore) = CreateContext(settings, keystore, trusted);
         Volatile.Write(ref _context, context);
         _expiresAt = loadedKeystore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(loadedKeystore.Certificates[0].NotAfter);
-        (_keystore, _keystoreSettings, _warnedAt, _problem) = (loadedKeystore, settings.Keystore, default, null);
+        _keystore = loadedKeystore;
+        _keystoreSettings = settings.Keystore;
+        _warnedAt = default;
+        _problem = null;
         if (loadedKeystore is not null && CertificateUse.Validate(loadedKeystore.Certificates[0], host) is { } problem)
         {
             log.Warn("tls", $"{description}: {problem}");
@@ -146,10 +151,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         byte[] trustedBytes
     )
     {
-        var (keystore, trusted) = (
-            Read(settings.Keystore, keystoreBytes, requiresKey: true),
-            Read(settings.Truststore, trustedBytes, requiresKey: false)
-        );
+        var keystore = Read(settings.Keystore, keystoreBytes, requiresKey: true);
+        var trusted = Read(settings.Truststore, trustedBytes, requiresKey: false);
         Check(settings, keystore);
         CheckNames(settings, keystore);
         return (
@@ -190,7 +193,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
             return;
         }
 
-        var (old, next) = (_keystore.Certificates[0], keystore.Certificates[0]);
+        var old = _keystore.Certificates[0];
+        var next = keystore.Certificates[0];
         if (!settings.AllowsOtherSubject && !old.Subject.Equals(next.Subject, StringComparison.OrdinalIgnoreCase))
         {
             throw new CertificateStoreException(

@@ -39,7 +39,8 @@ internal static class CountBalancer
             {
                 if (distribution.GetLowestCost(from, to) is { } cost && distances[from] + (cost * moveWeight) + 1 < distances[to])
                 {
-                    (distances[to], previous[to]) = (distances[from] + (cost * moveWeight) + 1, from);
+                    distances[to] = distances[from] + (cost * moveWeight) + 1;
+                    previous[to] = from;
                     if (!isQueued[to])
                     {
                         isQueued[to] = true;
@@ -63,12 +64,14 @@ internal static class CountBalancer
     // Searches outward from the size at which the two brokers reach equal counts and equal bytes together.
     private static Placement Choose(Distribution distribution, int from, int to)
     {
-        var (placements, cost) = (distribution.GetPlacements(from), distribution.GetLowestCost(from, to));
+        var placements = distribution.GetPlacements(from);
+        var cost = distribution.GetLowestCost(from, to);
         var idealBytes =
             (distribution.GetBytes(from) - distribution.GetBytes(to))
             / Math.Max(placements.Count - distribution.GetPlacements(to).Count, 2);
         var above = ~placements.BinarySearch(new Placement(-1, 0, idealBytes, [], []), Placement.BySize);
-        var (below, found) = (above - 1, new List<Placement>());
+        var below = above - 1;
+        var found = new List<Placement>();
         while (found.Count < Candidates && (below >= 0 || above < placements.Count))
         {
             var isBelowNearer =

@@ -17,7 +17,9 @@ internal sealed class Distribution
     /// <param name="isAllowed">Returns whether a placement may move from a broker to a broker that does not hold it.</param>
     public Distribution(int brokerCount, IEnumerable<Placement> placements, Func<Placement, int, int, bool> isAllowed)
     {
-        (_isAllowed, _bytes, _possibleMoves) = (isAllowed, new long[brokerCount], new int[brokerCount, brokerCount, 3]);
+        _isAllowed = isAllowed;
+        _bytes = new long[brokerCount];
+        _possibleMoves = new int[brokerCount, brokerCount, 3];
         _placements = [.. Enumerable.Range(0, brokerCount).Select(_ => new List<Placement>())];
         foreach (var placement in placements.Order(Placement.BySize))
         {

@@ -165,7 +165,8 @@ internal sealed class ReplicaPlanner(IReadOnlyList<PlannedBroker> brokers, Balan
             leaders[i] = new Placement(replicas[i].Index, replicas[i].Topic, 0, kept, [.. kept]);
         }
 
-        var (counts, candidates) = (CountPerBroker(leaders), replicas.ToDictionary(each => each.Index, each => each.Brokers));
+        var counts = CountPerBroker(leaders);
+        var candidates = replicas.ToDictionary(each => each.Index, each => each.Brokers);
         foreach (var leader in leaders.Where(leader => leader.Brokers.Count == 0))
         {
             leader.Brokers.Add(candidates[leader.Index].MinBy(broker => counts[broker]));

@@ -54,7 +54,8 @@ internal static class SizeBalancer
     {
         var gap = distribution.GetBytes(heavy) - distribution.GetBytes(light);
         var minGain = Math.Max(Math.Min(gap / 10, distribution.GetBytes(heavy) / distribution.GetPlacements(heavy).Count / 2), 1);
-        var (best, bestGap) = (((Placement, Placement)?)null, gap - minGain);
+        var best = ((Placement, Placement)?)null;
+        var bestGap = gap - minGain;
         var smallByCost = GroupByCost(distribution, light, heavy);
         foreach (var (largeCost, larges) in GroupByCost(distribution, heavy, light))
         {
@@ -65,7 +66,8 @@ internal static class SizeBalancer
                     var newGap = gap - (2 * (larges[i].SizeBytes - smalls[j].SizeBytes));
                     if (Math.Abs(newGap) < bestGap)
                     {
-                        (best, bestGap) = ((larges[i], smalls[j]), Math.Abs(newGap));
+                        best = (larges[i], smalls[j]);
+                        bestGap = Math.Abs(newGap);
                     }
 
                     (i, j) = newGap > 0 ? (i + 1, j) : (i, j + 1);

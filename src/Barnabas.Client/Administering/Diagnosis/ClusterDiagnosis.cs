@@ -218,10 +218,8 @@ internal sealed class ClusterDiagnosis(Admin admin)
                     })
             )
             .ConfigureAwait(false);
-        var (newest, level) = (
-            supported.Max(version => version.Metadata?.MaxLevel ?? 0),
-            supported.Max(version => version.Metadata?.Level ?? 0)
-        );
+        var newest = supported.Max(version => version.Metadata?.MaxLevel ?? 0);
+        var level = supported.Max(version => version.Metadata?.Level ?? 0);
         var old = supported.Where(version => (version.Metadata?.MaxLevel ?? 0) < newest).Select(version => version.Broker).ToList();
         return old.Count > 0 ? [new("versions", $"brokers {string.Join(", ", old)} run an older version than the others: upgrade them")]
             : level < MetadataLevels.NewClusterDefault && newest >= MetadataLevels.NewClusterDefault

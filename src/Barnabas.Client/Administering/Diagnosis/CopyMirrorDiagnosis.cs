@@ -19,7 +19,8 @@ internal static class CopyMirrorDiagnosis
 
     private static IEnumerable<Finding> Check(CopyReport mirror)
     {
-        var (name, status) = (mirror.Name, mirror.Status);
+        var name = mirror.Name;
+        var status = mirror.Status;
         var lastError = status.LastError is { } error ? $" (last error: {error.ReplaceLineEndings(" ").TrimEnd('.')})" : "";
         if (mirror.Instances == 0)
         {

@@ -34,7 +34,8 @@ internal static class FailureDiagnosis
 
     private static Finding Describe(int broker, DescribeStatisticsResponse.Failure failure)
     {
-        var (subject, isRecent) = (failure.Subject, failure.AgeMs < RecentMs);
+        var subject = failure.Subject;
+        var isRecent = failure.AgeMs < RecentMs;
         var cause = $"({Plural.Format(failure.Count, "time")}, last {failure.AgeMs / 1000} s ago: {failure.Message})";
         var check = $"stop broker {broker}, and check the partition's directory with 'barnabas log verify'";
         return (FailureKind)failure.Kind switch

@@ -20,7 +20,8 @@ internal static class MirrorDiagnosis
 
     private static IEnumerable<Finding> Check(MirrorStatus mirror)
     {
-        var (name, active) = (mirror.Name, mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).ToList());
+        var name = mirror.Name;
+        var active = mirror.Topics.Where(topic => topic.State != MirrorState.Promoted).ToList();
         if (mirror.Topics.Except(active).Where(topic => mirror.FindNote(topic.Name) is not null).ToList() is [var first, ..] separated)
         {
             // Topics that still follow the source prove nothing, because the mirror adds each topic that is created after the promotion.

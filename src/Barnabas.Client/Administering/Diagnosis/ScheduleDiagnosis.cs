@@ -264,7 +264,8 @@ internal sealed class ScheduleDiagnosis(Admin admin, CancellationToken cancellat
     /// <summary>Returns a function that gives the reason why a schedule partition cannot write to a topic, or null.</summary>
     private async Task<Func<int, string?>> InspectDestinationAsync(TopicInfo schedule, string name, bool isTarget)
     {
-        var (role, count) = (isTarget ? "target" : "check topic", schedule.Partitions.Count);
+        var role = isTarget ? "target" : "check topic";
+        var count = schedule.Partitions.Count;
         try
         {
             var partitions = (await admin.Topics.DescribeAsync(name, cancellationToken).ConfigureAwait(false)).Partitions;

@@ -177,7 +177,8 @@ internal sealed class Decommission(Admin admin, IReadOnlyCollection<int> nodes)
     // go first, because removing them never endangers the majority.
     private List<DecommissionStep> ListSteps(ClusterInfo cluster, QuorumInfo quorum)
     {
-        var (steps, remaining) = (new List<DecommissionStep>(), quorum);
+        var steps = new List<DecommissionStep>();
+        var remaining = quorum;
         foreach (var node in nodes.OrderBy(node => (IsRunning(node, cluster, quorum), node)))
         {
             DecommissionAction[] stop = IsRunning(node, cluster, quorum) ? [DecommissionAction.Stop] : [];

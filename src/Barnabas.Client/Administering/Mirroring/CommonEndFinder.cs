@@ -63,7 +63,8 @@ internal sealed class CommonEndFinder(TopicReader local, TopicReader remote, Mir
     private async Task<long> FindAsync(int partition, long start, long mirroredEnd, long remoteEnd, CancellationToken token)
     {
         // If the last batches cannot be compared, only a failure before the promotion or a shorter log suggests that the logs differ.
-        var (end, isExpected) = (Math.Min(mirroredEnd, remoteEnd), promoted.Reason is null && remoteEnd >= mirroredEnd);
+        var end = Math.Min(mirroredEnd, remoteEnd);
+        var isExpected = promoted.Reason is null && remoteEnd >= mirroredEnd;
         if (end <= start || ((await CompareAsync(partition, end - 1, token).ConfigureAwait(false))?.IsSame ?? isExpected))
         {
             return end;

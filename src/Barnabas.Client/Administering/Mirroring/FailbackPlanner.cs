@@ -255,7 +255,8 @@ internal sealed class FailbackPlanner(
         var keys = MirrorKeys.OptionKeys.ToDictionary(key => key, findOption);
         List<string> names = [.. _pending.Select(each => each.Local.Name), .. _others];
         keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], names);
-        var (isIncluded, isExcluded) = (createMatcher(keys[MirrorKeys.Topics] ?? ""), createMatcher(keys[MirrorKeys.Exclude] ?? ""));
+        var isIncluded = createMatcher(keys[MirrorKeys.Topics] ?? "");
+        var isExcluded = createMatcher(keys[MirrorKeys.Exclude] ?? "");
         _problems.AddRange(
             names
                 .Where(isExcluded.Invoke)
@@ -297,7 +298,8 @@ internal sealed class FailbackPlanner(
             return plan;
         }
 
-        var (mirror, finder) = (new MirrorDefinition(name, plan.Keys), new RevokedGrantFinder(local, remote, cancellationToken));
+        var mirror = new MirrorDefinition(name, plan.Keys);
+        var finder = new RevokedGrantFinder(local, remote, cancellationToken);
         if (!mirror.CopiesAcls)
         {
             var problem =
@@ -335,7 +337,8 @@ internal sealed class FailbackPlanner(
 
     private async Task<List<FailbackTopic>> MeasureAsync(bool hasOwnRetention)
     {
-        var (meter, measured) = (new FailbackMeter(local, remote, hasOwnRetention, cancellationToken), new List<FailbackTopic>());
+        var meter = new FailbackMeter(local, remote, hasOwnRetention, cancellationToken);
+        var measured = new List<FailbackTopic>();
         var cleaned = await _local.GetCleanedOffsetsAsync(_pending.Select(each => each.Local), cancellationToken).ConfigureAwait(false);
         foreach (var (topic, promoted) in _pending)
         {

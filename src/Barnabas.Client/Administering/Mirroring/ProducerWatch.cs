@@ -43,7 +43,8 @@ internal static class ProducerWatch
 
     private static async Task<bool> HasProducedRecordAsync(Admin admin, TopicInfo topic, OffsetRange range, CancellationToken token)
     {
-        var (reader, isFound) = (FailbackTopic.CreateReader(admin, topic), false);
+        var reader = FailbackTopic.CreateReader(admin, topic);
+        var isFound = false;
         using var decoder = new BatchDecoder((_, _, _) => isFound = true);
         while (range.Start < range.End && !isFound)
         {

@@ -19,7 +19,9 @@ internal sealed class ClusterSnapshot
         IReadOnlyList<Reassignment> reassignments
     )
     {
-        (Cluster, LogDirs, Reassignments) = (cluster, logDirs, reassignments.ToDictionary(each => each.Partition));
+        Cluster = cluster;
+        LogDirs = logDirs;
+        Reassignments = reassignments.ToDictionary(each => each.Partition);
         Topics = [.. topics.Select(topic => topic.WithReassignments(Reassignments))];
         Partitions = Topics
             .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.Name, Info: partition))
@@ -82,7 +84,8 @@ internal sealed class ClusterSnapshot
         var loads = BrokerIds.ToDictionary(id => id, id => new BrokerLoad(id, 0, 0, 0));
         foreach (var (name, partition) in Partitions)
         {
-            var (target, size) = (targets.GetValueOrDefault(name), Replicas.GetSizeBytes(name));
+            var target = targets.GetValueOrDefault(name);
+            var size = Replicas.GetSizeBytes(name);
             foreach (var id in (target ?? partition.Replicas).Where(loads.ContainsKey))
             {
                 var load = loads[id];

@@ -177,7 +177,8 @@ internal sealed class MoveRunner(Admin admin, MoveLimits limits, Action<MoveProg
         );
         _active.RemoveAll(finished.Contains);
         var moves = finished.ConvertAll(each => each.Move);
-        (_completed, _completedBytes) = (_completed + moves.Count, _completedBytes + moves.Sum(move => move.BytesToCopy));
+        _completed = _completed + moves.Count;
+        _completedBytes = _completedBytes + moves.Sum(move => move.BytesToCopy);
 
         // An election can fail because the replica has left the ISR again. The controller then elects the replica later.
         if (moves.Where(move => Find(view, move.Partition)?.Leader != move.To[0]).Select(move => move.Partition).ToList() is [_, ..] led)

@@ -74,7 +74,8 @@ internal sealed class MoveThrottle(Admin admin)
     /// <exception cref="BarnabasException">The principal may not describe the brokers' configuration.</exception>
     public async Task<MovePlan> CheckAsync(MovePlan plan, long bytesPerSecond, CancellationToken cancellationToken)
     {
-        var (problems, notes) = (plan.Problems.ToList(), plan.Notes.ToList());
+        var problems = plan.Problems.ToList();
+        var notes = plan.Notes.ToList();
         foreach (var keys in GetRateKeys(plan.Moves, plan.Cluster.LiveBrokers))
         {
             var rates = await ReadRatesAsync(keys.Key, cancellationToken).ConfigureAwait(false);

@@ -22,7 +22,8 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
             var existing = await FindAsync(schedule.Name).ConfigureAwait(false);
             await ValidateAsync(existing).ConfigureAwait(false);
             var target = await FindOrCreateAsync(new NewTopic(schedule.Target)).ConfigureAwait(false);
-            var (partitions, replicas) = (target.Partitions.Count, TargetComparison.CountReplicas(target));
+            var partitions = target.Partitions.Count;
+            var replicas = TargetComparison.CountReplicas(target);
             var targetConfig = await WaitForAsync($"topic '{schedule.Target}'", FindTargetConfigAsync).ConfigureAwait(false);
             var durability = targetConfig
                 .Durability.Where(setting => setting.Value.IsOverride)

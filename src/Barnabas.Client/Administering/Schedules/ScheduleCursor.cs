@@ -91,7 +91,8 @@ internal sealed class ScheduleCursor(ScheduleLog log, ScheduleTopicConfig config
                 && (entry.AwaitsOutcome ? _returnedHeld.Add(entry.OriginalOffset) : !_returnedHeld.Contains(entry.OriginalOffset))
             )
             {
-                (Current, _returned) = (entry, GetKey(entry));
+                Current = entry;
+                _returned = GetKey(entry);
                 return true;
             }
         }

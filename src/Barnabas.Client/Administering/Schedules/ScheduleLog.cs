@@ -125,7 +125,8 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
 
     private (long NextOffset, long FetchedEnd) Visit(ReadOnlySpan<byte> records, long offset, long end, BatchVisitor visit)
     {
-        var (first, fetchedEnd) = (offset, offset);
+        var first = offset;
+        var fetchedEnd = offset;
         try
         {
             for (

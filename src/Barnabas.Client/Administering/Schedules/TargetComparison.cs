@@ -22,7 +22,8 @@ internal static class TargetComparison
     /// <summary>Describes a difference in the partition counts with its remedy, or returns null.</summary>
     public static string? ComparePartitions(TopicInfo schedule, TopicInfo target)
     {
-        var (count, targetCount) = (schedule.Partitions.Count, target.Partitions.Count);
+        var count = schedule.Partitions.Count;
+        var targetCount = target.Partitions.Count;
         if (count == targetCount)
         {
             return null;
@@ -46,7 +47,8 @@ internal static class TargetComparison
     )
     {
         var prefix = $"{schedule.Name} can lose records that its target {target.Name} would keep, because";
-        var (replicas, targetReplicas) = (CountReplicas(schedule), CountReplicas(target));
+        var replicas = CountReplicas(schedule);
+        var targetReplicas = CountReplicas(target);
         if (replicas < targetReplicas)
         {
             yield return $"{prefix} its replication factor is {replicas} instead of {targetReplicas}: "

@@ -76,7 +76,8 @@ internal sealed record GroupLagSummary(string Id, int MemberCount, IReadOnlyList
                 return LagDirection.Unknown;
             }
 
-            var (before, after) = (known[..(known.Length / 2)].Average(), known[(known.Length / 2)..].Average());
+            var before = known[..(known.Length / 2)].Average();
+            var after = known[(known.Length / 2)..].Average();
             return known[^1] == 0 || Math.Abs(after - before) < Math.Max(1, 0.1 * Math.Max(before, after)) ? LagDirection.Steady
                 : after > before ? LagDirection.Rising
                 : LagDirection.Falling;

@@ -115,7 +115,8 @@ internal sealed class UnreadRecordSearch
             return;
         }
 
-        var (records, openCount) = (data.Records ?? [], cursor.Positions.Count);
+        var records = data.Records ?? [];
+        var openCount = cursor.Positions.Count;
         _bytes += records.Length;
         var aborted = new AbortedProducers();
         aborted.Begin([.. (data.AbortedTransactions ?? []).Select(each => new AbortedTransaction(each.ProducerId, each.FirstOffset))]);

@@ -203,7 +203,8 @@ internal sealed partial class FilterParser(string text)
             return null;
         }
 
-        var (quote, value) = (text[_position++], new StringBuilder());
+        var quote = text[_position++];
+        var value = new StringBuilder();
         while (_position < text.Length && text[_position] != quote)
         {
             var character = text[_position++];

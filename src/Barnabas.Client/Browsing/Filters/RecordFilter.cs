@@ -22,7 +22,11 @@ internal sealed partial class RecordFilter
     private readonly byte[] _text;
     private readonly FilterNode? _expression;
 
-    private RecordFilter(byte[] text, FilterNode? expression) => (_text, _expression) = (text, expression);
+    private RecordFilter(byte[] text, FilterNode? expression)
+    {
+        _text = text;
+        _expression = expression;
+    }
 
     /// <summary>Whether the filter is an expression. Otherwise it finds text in keys, values and headers.</summary>
     public bool IsExpression => _expression is not null;

@@ -43,7 +43,8 @@ internal sealed class RangeAssignor : Assignor
     // Returns an index into the member racks for each partition number.
     private static int[] ChooseOwners(string?[] memberRacks, ReplicaRacks[] topics)
     {
-        var (members, partitions) = (memberRacks.Length, topics[0].Count);
+        var members = memberRacks.Length;
+        var partitions = topics[0].Count;
         var owners = new BalancedOwners(members, partitions);
         HashSet<string> racks = [.. memberRacks.OfType<string>()];
         if (racks.Count > 0 && Array.Exists(topics, topic => topic.Any(racks.Overlaps) && HasDifferentRacks(topic)))

@@ -24,7 +24,11 @@ internal sealed class StickyPathFinder
 
     public StickyPathFinder(int[] topicIndex, int[] previousOwner, int[] owner, List<int>[] subscribers, int members)
     {
-        (_topicIndex, _previousOwner, _owner, _subscribers, _members) = (topicIndex, previousOwner, owner, subscribers, members);
+        _topicIndex = topicIndex;
+        _previousOwner = previousOwner;
+        _owner = owner;
+        _subscribers = subscribers;
+        _members = members;
         _partitions = [.. Enumerable.Range(0, members).Select(_ => new List<int>())];
         _cost = new int[members + subscribers.Length];
         _predecessor = new int[_cost.Length];
@@ -106,7 +110,9 @@ internal sealed class StickyPathFinder
             return;
         }
 
-        (_cost[node], _predecessor[node], _movedPartition[node]) = (cost, predecessor, movedPartition);
+        _cost[node] = cost;
+        _predecessor[node] = predecessor;
+        _movedPartition[node] = movedPartition;
         if (!_queued[node])
         {
             _queued[node] = true;

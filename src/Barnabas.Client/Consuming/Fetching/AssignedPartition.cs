@@ -80,7 +80,9 @@ internal sealed class AssignedPartition(TopicPartition partition)
             (_deletedTopicIds ??= []).Add(replaced.TopicId);
         }
 
-        (Replaced, Source, ConsecutiveFailures) = (null, PositionSource.Fetch, 0);
+        Replaced = null;
+        Source = PositionSource.Fetch;
+        ConsecutiveFailures = 0;
     }
 
     /// <summary>Starts a new run at a position, and invalidates the previous run.</summary>
@@ -93,7 +95,11 @@ internal sealed class AssignedPartition(TopicPartition partition)
         }
 
         Run = new PartitionRun(partition, offset, epoch) { State = IsPaused ? RunState.Paused : RunState.Active, TopicId = topicId };
-        (FetchOffset, FetchEpoch, BackoffUntilUs, ConsecutiveFailures, Failure) = (offset, epoch, 0, 0, null);
+        FetchOffset = offset;
+        FetchEpoch = epoch;
+        BackoffUntilUs = 0;
+        ConsecutiveFailures = 0;
+        Failure = null;
         return Run;
     }
 

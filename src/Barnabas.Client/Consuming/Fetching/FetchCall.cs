@@ -62,7 +62,8 @@ internal sealed class FetchCall(FetchRequest request, bool hasTopicIds, Action<F
         Frame = response.Retain(out var start, out var end);
         var frame = Frame.Span[..end];
         var view = FetchResponseView.Parse(frame, start, Version);
-        (Error, SessionId) = (view.Error, view.SessionId);
+        Error = view.Error;
+        SessionId = view.SessionId;
         for (var topics = view.Cursor(); topics.NextTopic(); )
         {
             var name = Version == LastVersionWithTopicNames ? Encoding.UTF8.GetString(topics.TopicName) : null;

@@ -34,10 +34,12 @@ internal sealed class FetchSession
         if (_id == 0 || wanted.Any(each => _sent.TryGetValue(each.Key, out var sent) && sent.TopicId != each.Value.TopicId))
         {
             _sent.Clear();
-            (_id, _epoch) = (0, 0);
+            _id = 0;
+            _epoch = 0;
         }
 
-        (request.SessionId, request.SessionEpoch) = (_id, _epoch);
+        request.SessionId = _id;
+        request.SessionEpoch = _epoch;
         var changed = wanted.Where(each => !_sent.TryGetValue(each.Key, out var sent) || sent != each.Value);
         foreach (var topic in changed.GroupBy(each => (each.Key.Topic, each.Value.TopicId)))
         {

@@ -52,7 +52,10 @@ internal sealed class Fetcher
         IFetchListener listener
     )
     {
-        (_core, _settings, _assigned, _listener) = (core, settings, assigned, listener);
+        _core = core;
+        _settings = settings;
+        _assigned = assigned;
+        _listener = listener;
         _retryTimer = new LoopTimer(core.Loop, SendFetches);
     }
 
@@ -74,7 +77,8 @@ internal sealed class Fetcher
         _hasChanged = true;
         while (_hasChanged && !_isBusy)
         {
-            (_hasChanged, _isBusy) = (false, true);
+            _hasChanged = false;
+            _isBusy = true;
             SendRequests();
             _isBusy = false;
         }
@@ -111,7 +115,8 @@ internal sealed class Fetcher
         }
 
         _wanted.Clear();
-        var (view, nextUs) = (_core.Metadata.View, long.MaxValue);
+        var view = _core.Metadata.View;
+        var nextUs = long.MaxValue;
         foreach (var assigned in _assigned.Values.ToArray())
         {
             if (!assigned.IsFetchable)
@@ -164,7 +169,8 @@ internal sealed class Fetcher
     /// <summary>Returns the topic if the partition has a leader and its position belongs to this topic ID; otherwise null.</summary>
     private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
     {
-        var (at, run) = (assigned.TopicPartition, assigned.Run!);
+        var at = assigned.TopicPartition;
+        var run = assigned.Run!;
         if (
             !view.Topics.TryGetValue(at.Topic, out var topic)
             || at.Partition >= topic.Partitions.Length
@@ -258,13 +264,15 @@ internal sealed class Fetcher
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(maxBytes, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
-        (source.IsInFlight, _expectedBytes) = (true, _expectedBytes + expected);
+        source.IsInFlight = true;
+        _expectedBytes = _expectedBytes + expected;
         var endpoint = _core.Endpoints.GetOrAdd(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
         endpoint
             .Open()
             .Send(new FetchCall(request, partitions.Values.All(requested => requested.TopicId != Uuid.Zero), call =>
                 {
-                    (source.IsInFlight, _expectedBytes) = (false, _expectedBytes - expected);
+                    source.IsInFlight = false;
+                    _expectedBytes = _expectedBytes - expected;
                     OnResponse(source, call);
                 }), (long)_settings.MaxFetchWaitMs + _core.Settings.RequestTimeoutMs);
     }
@@ -310,7 +318,8 @@ internal sealed class Fetcher
             return;
         }
 
-        var (error, text) = (call.Failure?.Error ?? call.Error, call.Failure?.Message ?? call.Error.ProtocolName());
+        var error = call.Failure?.Error ?? call.Error;
+        var text = call.Failure?.Message ?? call.Error.ProtocolName();
         if (IsFinal(error))
         {
             var failure = new CallFailure(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Failure?.Cause);
@@ -338,7 +347,8 @@ internal sealed class Fetcher
 
     private void ApplyResult(in RequestedPartition requested, in FetchedPartitionResult result, FetchCall call)
     {
-        var (assigned, run) = (requested.Assigned, requested.Run);
+        var assigned = requested.Assigned;
+        var run = requested.Run;
         if (result.DivergingEpoch >= 0 || result.Error != ErrorCode.None)
         {
             HandlePartitionError(assigned, result, requested.IsLeader);
@@ -368,7 +378,8 @@ internal sealed class Fetcher
             EndOffset = Math.Max(result.EndOffset, assigned.FetchOffset),
             EndEpoch = result.EndEpoch,
         };
-        (assigned.FetchOffset, assigned.FetchEpoch) = (fetched.EndOffset, result.EndEpoch);
+        assigned.FetchOffset = fetched.EndOffset;
+        assigned.FetchEpoch = result.EndEpoch;
         _listener.OnFetched(fetched);
     }
 

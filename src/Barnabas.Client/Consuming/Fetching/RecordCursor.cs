@@ -57,7 +57,10 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     {
         Check.That(_fetched is null);
         _fetched = fetched;
-        (_nextBatchPosition, _recordsLeft, ReadTo, ReadEpoch) = (0, 0, fetched.Position, fetched.PositionEpoch);
+        _nextBatchPosition = 0;
+        _recordsLeft = 0;
+        ReadTo = fetched.Position;
+        ReadEpoch = fetched.PositionEpoch;
         _aborted.Begin(fetched.Aborted);
     }
 
@@ -70,7 +73,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         {
             if (_recordsLeft == 0 && !TryStartNextBatch(fetched))
             {
-                (ReadTo, ReadEpoch) = (Math.Max(ReadTo, fetched.EndOffset), fetched.EndEpoch);
+                ReadTo = Math.Max(ReadTo, fetched.EndOffset);
+                ReadEpoch = fetched.EndEpoch;
                 return false;
             }
 
@@ -80,7 +84,9 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
                 if (offset >= ReadTo)
                 {
                     _beforeRecord = (ReadTo, ReadEpoch);
-                    (Offset, ReadTo, ReadEpoch) = (offset, offset + 1, _batch.PartitionLeaderEpoch);
+                    Offset = offset;
+                    ReadTo = offset + 1;
+                    ReadEpoch = _batch.PartitionLeaderEpoch;
                     return true;
                 }
             }
@@ -98,8 +104,11 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
     }
 
     /// <summary>Skips the rest of the batch for which <see cref="TryNext"/> just threw.</summary>
-    public void SkipCorruptBatch() =>
-        (_nextBatchPosition, _recordsLeft) = (_nextBatchPosition + (_recordsLeft == 0 ? (int)_batch.SizeBytes : 0), 0);
+    public void SkipCorruptBatch()
+    {
+        _nextBatchPosition = _nextBatchPosition + (_recordsLeft == 0 ? (int)_batch.SizeBytes : 0);
+        _recordsLeft = 0;
+    }
 
     /// <summary>Marks all records that were read as processed.</summary>
     public void MarkProcessed()
@@ -123,7 +132,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             Advance(fetched);
         }
 
-        (_fetched, _recordsLeft) = (null, 0);
+        _fetched = null;
+        _recordsLeft = 0;
         BatchNumber++;
         return fetched;
     }
@@ -207,7 +217,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
 
     private void StartBatch(ReadOnlySpan<byte> batch)
     {
-        (_recordsStart, _recordsEnd) = (_nextBatchPosition + RecordBatchHeader.HeaderBytes, _nextBatchPosition + batch.Length);
+        _recordsStart = _nextBatchPosition + RecordBatchHeader.HeaderBytes;
+        _recordsEnd = _nextBatchPosition + batch.Length;
         if (_batch.Compression != CompressionType.None)
         {
             _decompressed.Reset();
@@ -236,7 +247,8 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
             }
         }
 
-        (_nextRecordPosition, _recordsLeft) = (0, _batch.RecordCount);
+        _nextRecordPosition = 0;
+        _recordsLeft = _batch.RecordCount;
     }
 
     private RecordException CreateRecordException(string reason, Exception? cause)
@@ -246,5 +258,9 @@ internal sealed class RecordCursor(ConsumerSettings settings) : IDisposable
         return new RecordException(Run.TopicPartition, offset, _batch.NextOffset, $"The record cannot be read: {reason}.", cause);
     }
 
-    private void Advance(CompletedFetch fetched) => (fetched.Position, fetched.PositionEpoch) = (ReadTo, ReadEpoch);
+    private void Advance(CompletedFetch fetched)
+    {
+        fetched.Position = ReadTo;
+        fetched.PositionEpoch = ReadEpoch;
+    }
 }

@@ -98,7 +98,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
 
     public override void Leave(Action onLeft)
     {
-        var (stage, member) = (_stage, MemberId);
+        var stage = _stage;
+        var member = MemberId;
         _stage = Stage.Unjoined;
         _attempt++;
         DueMs = long.MaxValue;
@@ -108,7 +109,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             return;
         }
 
-        (MemberId, Generation) = ("", -1);
+        MemberId = "";
+        Generation = -1;
         if (member.Length > 0)
         {
             Leave(member, onLeft);
@@ -160,7 +162,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         Action onLeft = () => { };
         if (_joinsWithoutMemberId == 0)
         {
-            (onLeft, _onMemberIdReceived) = (_onMemberIdReceived ?? onLeft, null);
+            onLeft = _onMemberIdReceived ?? onLeft;
+            _onMemberIdReceived = null;
         }
 
         if (string.IsNullOrEmpty(member))
@@ -223,7 +226,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
             return;
         }
 
-        (MemberId, Generation) = (response.MemberId, response.GenerationId);
+        MemberId = response.MemberId;
+        Generation = response.GenerationId;
         _assignedTopics.Clear();
         var assignor = Settings.Assignors.FirstOrDefault(assignor => assignor.Name == response.ProtocolName);
         if (assignor is null)
@@ -389,7 +393,8 @@ internal sealed class ClassicMembership(MemberSettings settings, IMemberHost hos
         }
 
         _isHeartbeatInFlight = true;
-        var (attempt, generation) = (_attempt, Generation);
+        var attempt = _attempt;
+        var generation = Generation;
         Host.Send<HeartbeatResponse>(
             new HeartbeatRequest
             {

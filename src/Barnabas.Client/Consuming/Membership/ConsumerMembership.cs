@@ -40,7 +40,9 @@ internal sealed class ConsumerMembership : GroupMembership
 
     public override void Subscribe(IReadOnlyCollection<string> topics, string? pattern)
     {
-        (_topics, _pattern, _sendTopics) = (topics, pattern, true);
+        _topics = topics;
+        _pattern = pattern;
+        _sendTopics = true;
         if (!_isJoined)
         {
             Join();
@@ -76,7 +78,9 @@ internal sealed class ConsumerMembership : GroupMembership
     public override void Leave(Action onLeft)
     {
         var wasJoined = _isJoined && !HasFailed;
-        (_isJoined, _isHeartbeatInFlight, _isReconciling) = (false, false, false);
+        _isJoined = false;
+        _isHeartbeatInFlight = false;
+        _isReconciling = false;
         _attempt++;
         DueMs = long.MaxValue;
         if (!wasJoined)

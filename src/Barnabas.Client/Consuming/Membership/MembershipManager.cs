@@ -38,7 +38,11 @@ internal sealed class MembershipManager
         Action<Action> commit
     )
     {
-        (_core, _settings, _getReaderStatus, _commit, _fail) = (core, settings, getReaderStatus, commit, listener.Fail);
+        _core = core;
+        _settings = settings;
+        _getReaderStatus = getReaderStatus;
+        _commit = commit;
+        _fail = listener.Fail;
         var host = new GroupMemberHost(core, settings.Member!.GroupId, () => Member!.Tick(), listener.Fail);
         Member = settings.UsesConsumerProtocol
             ? new ConsumerMembership(settings.Member, host, listener)
@@ -58,7 +62,9 @@ internal sealed class MembershipManager
                 ? null
                 : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
         _matcher?.Close();
-        (_topics, _pattern, _matcher) = (topics, pattern, matcher);
+        _topics = topics;
+        _pattern = pattern;
+        _matcher = matcher;
         if (_hasJoined)
         {
             ApplySubscription();

@@ -31,7 +31,10 @@ internal sealed class TopicPattern
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>
     public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFailure> fail)
     {
-        (_core, _pattern, _excludesInternal, _fail) = (core, pattern, excludesInternal, fail);
+        _core = core;
+        _pattern = pattern;
+        _excludesInternal = excludesInternal;
+        _fail = fail;
         _regex = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
         _changed = changed;
         _refreshTimer = new LoopTimer(core.Loop, Refresh);

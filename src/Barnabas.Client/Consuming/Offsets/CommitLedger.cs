@@ -41,7 +41,8 @@ internal sealed class CommitLedger
     /// <summary>Records that the coordinator has stored an offset.</summary>
     public void Confirm(in ProcessedOffset processed)
     {
-        (processed.Run.SettledTo, processed.Run.HasInheritedRecords) = (processed.Offset, false);
+        processed.Run.SettledTo = processed.Offset;
+        processed.Run.HasInheritedRecords = false;
         if (Has(processed.Run))
         {
             _runs[processed.Run.TopicPartition] = (processed.Run, processed.Offset);

@@ -27,7 +27,10 @@ internal sealed class CommitManager
     /// <param name="fail">Receives the non-retriable errors of automatic commits.</param>
     public CommitManager(ClientCore core, ConsumerSettings settings, Func<GroupMembership?> member, Action<CallFailure> fail)
     {
-        (_core, _settings, _member, _fail) = (core, settings, member, fail);
+        _core = core;
+        _settings = settings;
+        _member = member;
+        _fail = fail;
         _committer = settings.Member is { } group ? new GroupOffsetClient(core, group.GroupId, group.InstanceId, member) : null;
         _autoCommitTimer = new LoopTimer(core.Loop, AutoCommit);
         _queue = new CommitQueue(core.Loop);

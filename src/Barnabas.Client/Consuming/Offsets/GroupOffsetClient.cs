@@ -43,7 +43,8 @@ internal sealed class GroupOffsetClient(ClientCore core, string groupId, string?
         }
 
         var current = member();
-        var (memberId, generation) = (current?.MemberId ?? "", current?.Generation ?? -1);
+        var memberId = current?.MemberId ?? "";
+        var generation = current?.Generation ?? -1;
         var sent = offsets.ToDictionary(each => each.Run.TopicPartition);
         var topics = offsets.GroupBy(each => (Name: each.Run.TopicPartition.Topic, Id: each.Run.TopicId)).ToList();
         var request = new RetryingRequest<OffsetCommitResponse>

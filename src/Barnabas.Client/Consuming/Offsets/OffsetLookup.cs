@@ -40,7 +40,11 @@ internal sealed class OffsetLookup
         Action<CallFailure?> done
     )
     {
-        (_core, _remaining, _getTime, _found, _done) = (core, [.. partitions], getTime, found, done);
+        _core = core;
+        _remaining = [.. partitions];
+        _getTime = getTime;
+        _found = found;
+        _done = done;
         _isolation = (sbyte)(readsCommitted ? 1 : 0);
         _deadlineUs = core.Loop.DueIn(timeoutMs);
         _retryTimer = new LoopTimer(core.Loop, StartRound);

@@ -51,7 +51,8 @@ internal sealed class OffsetTracker(PartitionRun run)
         lock (_lock)
         {
             Check.That(offset >= _readTo);
-            (_readTo, _epoch) = (offset, leaderEpoch);
+            _readTo = offset;
+            _epoch = leaderEpoch;
             Publish();
         }
     }
@@ -61,7 +62,8 @@ internal sealed class OffsetTracker(PartitionRun run)
     {
         lock (_lock)
         {
-            var (low, high) = (0, _count - 1);
+            var low = 0;
+            var high = _count - 1;
             while (low < high)
             {
                 var middle = (low + high) / 2;
@@ -99,7 +101,8 @@ internal sealed class OffsetTracker(PartitionRun run)
             larger[i] = GetEntry(i);
         }
 
-        (_ring, _first) = (larger, 0);
+        _ring = larger;
+        _first = 0;
     }
 
     private struct Entry

@@ -166,7 +166,8 @@ internal sealed class PositionFinder(ClientCore core, ConsumerSettings settings,
         Action<CallFailure?> done
     )
     {
-        var (running, firstFailure) = (0, (CallFailure?)null);
+        var running = 0;
+        var firstFailure = (CallFailure?)null;
         Start(partitions, getTime, (partition, offset) =>
         {
             if (offset.Offset >= 0)

@@ -75,7 +75,8 @@ internal sealed class AcquiredRecords
     /// <summary>Returns the index of the record with an offset, which must exist.</summary>
     public int IndexOf(long offset)
     {
-        var (low, high) = (0, _records.Count - 1);
+        var low = 0;
+        var high = _records.Count - 1;
         while (low < high)
         {
             var middle = (low + high) / 2;
@@ -87,7 +88,8 @@ internal sealed class AcquiredRecords
 
     private void Read(RecordCursor cursor, ShareFetchResponse.AcquiredRecords[] ranges, long endOffset)
     {
-        var (hasRecord, next) = (TryNext(cursor, out var timestampMs), long.MinValue);
+        var hasRecord = TryNext(cursor, out var timestampMs);
+        var next = long.MinValue;
         foreach (var range in ranges)
         {
             next = Math.Max(next, range.FirstOffset);

@@ -32,7 +32,10 @@ internal sealed class Acquisition
 
     public Acquisition(AcquiredRecords records, ShareConsumerCore owner)
     {
-        (Records, Owner, _states, _hasUnsentMissing) = (records, owner, new int[records.Records.Count], records.Missing.Count > 0);
+        Records = records;
+        Owner = owner;
+        _states = new int[records.Records.Count];
+        _hasUnsentMissing = records.Missing.Count > 0;
         Run = new PartitionRun(records.Partition.TopicPartition, 0, -1) { Acquisition = this };
     }
 
@@ -131,7 +134,8 @@ internal sealed class Acquisition
         {
             if (Volatile.Read(ref _states[index]) is (Returned or > 0) and var state)
             {
-                (_states[index], _sentCount) = (Sent, _sentCount + 1);
+                _states[index] = Sent;
+                _sentCount = _sentCount + 1;
                 Add(found, index, state == Returned ? AcknowledgeType.Release : (AcknowledgeType)state, isReported: state != Returned);
             }
         }
@@ -143,7 +147,8 @@ internal sealed class Acquisition
     public Acknowledgements? CollectRenewals()
     {
         var found = new Acknowledgements(this, [], []);
-        (IsRenewalRequested, RenewAtUs) = (false, long.MaxValue);
+        IsRenewalRequested = false;
+        RenewAtUs = long.MaxValue;
         for (var index = 0; index < _states.Length; index++)
         {
             if (Volatile.Read(ref _states[index]) is (Buffered or Delivered) and var state)

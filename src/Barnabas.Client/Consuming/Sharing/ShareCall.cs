@@ -123,7 +123,10 @@ internal sealed class ShareCall : ConnectionCall
     )
         : base(api, LowestVersion, HighestVersion)
     {
-        (_request, Sent, _settings, _onCompleted) = (request, sent, settings, onCompleted);
+        _request = request;
+        Sent = sent;
+        _settings = settings;
+        _onCompleted = onCompleted;
         foreach (var partition in partitions)
         {
             _partitions[(partition.TopicId, partition.TopicPartition.Partition)] = partition;
@@ -150,7 +153,8 @@ internal sealed class ShareCall : ConnectionCall
         if (Api == ApiKey.ShareFetch)
         {
             var fetched = MessageCodec.Decode<ShareFetchResponse>(response.Body, Version);
-            (Error, LockMs) = (fetched.ErrorCode, fetched.AcquisitionLockTimeoutMs);
+            Error = fetched.ErrorCode;
+            LockMs = fetched.AcquisitionLockTimeoutMs;
             fetched.Responses.ForEach(topic =>
                 topic.Partitions.ForEach(data =>
                     AddResult(topic.TopicId, data.PartitionIndex, partition =>
@@ -166,7 +170,8 @@ internal sealed class ShareCall : ConnectionCall
         else
         {
             var confirmed = MessageCodec.Decode<ShareAcknowledgeResponse>(response.Body, Version);
-            (Error, LockMs) = (confirmed.ErrorCode, confirmed.AcquisitionLockTimeoutMs);
+            Error = confirmed.ErrorCode;
+            LockMs = confirmed.AcquisitionLockTimeoutMs;
             confirmed.Responses.ForEach(topic =>
                 topic.Partitions.ForEach(data => AddResult(topic.TopicId, data.PartitionIndex, _ => new(data.ErrorCode)))
             );

@@ -36,7 +36,8 @@ internal sealed class ShareConsumerCore
 
     public ShareConsumerCore(ClientCore client, ShareSettings settings)
     {
-        (Client, Settings) = (client, settings);
+        Client = client;
+        Settings = settings;
         Results = new AcknowledgementResults(settings, client.Settings.OnWarning);
         _fetcher = new ShareFetcher(this);
         Membership = new ShareMembership(client, settings, _fetcher.SendRequests, Fail);
@@ -129,7 +130,8 @@ internal sealed class ShareConsumerCore
         var waiter = new TaskCompletionSource<Acquisition?>(TaskCreationOptions.RunContinuationsAsynchronously);
         Client.Run(() =>
         {
-            (_waiter, _demand) = (waiter, Math.Min(demand, Settings.Consumer.MaxPollRecords));
+            _waiter = waiter;
+            _demand = Math.Min(demand, Settings.Consumer.MaxPollRecords);
             _pollTimer.Cancel();
             if (!TryCompleteWaiter())
             {
@@ -144,7 +146,9 @@ internal sealed class ShareConsumerCore
     public void StopFetching() =>
         Client.Run(() =>
         {
-            (_waiter, _failure, _wantsRecords) = (null, null, false);
+            _waiter = null;
+            _failure = null;
+            _wantsRecords = false;
             _releaseTimer.Set(KeepWithoutReaderMs);
             _pollTimer.Set(Settings.Consumer.MaxPollIntervalMs);
         });

@@ -55,7 +55,8 @@ internal sealed class ShareDispatcher<TKey, TValue>(
 
     private async Task HandleAsync(ConsumeRecord<TKey, TValue> record, SemaphoreSlim finished)
     {
-        var (acquisition, type) = (record.Run.Acquisition!, AcknowledgeType.Release);
+        var acquisition = record.Run.Acquisition!;
+        var type = AcknowledgeType.Release;
         try
         {
             using var cancel = CancellationTokenSource.CreateLinkedTokenSource(abort, acquisition.Lost);

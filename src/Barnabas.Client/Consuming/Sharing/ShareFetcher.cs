@@ -21,7 +21,8 @@ internal sealed class ShareFetcher
 
     public ShareFetcher(ShareConsumerCore core)
     {
-        (_core, _client) = (core, core.Client);
+        _core = core;
+        _client = core.Client;
         _timer = new LoopTimer(_client.Loop, SendRequests);
     }
 

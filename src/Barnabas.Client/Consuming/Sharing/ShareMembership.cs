@@ -43,7 +43,10 @@ internal sealed class ShareMembership
     /// <param name="fail">Receives an error that a retry does not fix. The member has then left, and can join again.</param>
     public ShareMembership(ClientCore client, ShareSettings settings, Action onAssigned, Action<CallFailure> fail)
     {
-        (_client, _settings, _onAssigned, _fail) = (client, settings, onAssigned, fail);
+        _client = client;
+        _settings = settings;
+        _onAssigned = onAssigned;
+        _fail = fail;
         _host = new GroupMemberHost(client, settings.GroupId, SendHeartbeat, fail);
     }
 
@@ -56,7 +59,8 @@ internal sealed class ShareMembership
 
     public void Subscribe(string[] topics)
     {
-        (Topics, _heartbeats) = (topics, 0);
+        Topics = topics;
+        _heartbeats = 0;
         SendHeartbeat();
     }
 
@@ -65,7 +69,9 @@ internal sealed class ShareMembership
     {
         if (!_isJoined)
         {
-            (_isJoined, _epoch, _heartbeats) = (true, JoinEpoch, 0);
+            _isJoined = true;
+            _epoch = JoinEpoch;
+            _heartbeats = 0;
             SendHeartbeat();
         }
     }
@@ -94,7 +100,9 @@ internal sealed class ShareMembership
 
     private void Reset()
     {
-        (_isJoined, _isInFlight, Assignment) = (false, false, []);
+        _isJoined = false;
+        _isInFlight = false;
+        Assignment = [];
         _attempt++;
         _host.TickAt(long.MaxValue);
     }
@@ -115,7 +123,8 @@ internal sealed class ShareMembership
             RackId = _settings.Consumer.Rack,
             SubscribedTopicNames = [.. Topics],
         };
-        var (attempt, topics) = (_attempt, Topics);
+        var attempt = _attempt;
+        var topics = Topics;
         _isInFlight = true;
         _host.Send<ShareGroupHeartbeatResponse>(request, HeartbeatTimeoutMs, (response, failure) =>
         {
@@ -132,7 +141,8 @@ internal sealed class ShareMembership
         var error = failure?.Error ?? response!.ErrorCode;
         if (error == ErrorCode.None)
         {
-            (_epoch, Assignment) = (response!.MemberEpoch, response.Assignment?.TopicPartitions ?? Assignment);
+            _epoch = response!.MemberEpoch;
+            Assignment = response.Assignment?.TopicPartitions ?? Assignment;
             var earlyMs = Assignment.Count < Topics.Length ? (long)++_heartbeats * EarlyHeartbeatStepMs : long.MaxValue;
             _host.TickAt(_host.NowMs + (isCurrent ? Math.Min(response.HeartbeatIntervalMs, earlyMs) : 0));
             _onAssigned();

@@ -33,7 +33,10 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
     )
     {
         core.BeginReading();
-        (_core, _keys, _values, _cancellationToken) = (core, keys, values, cancellationToken);
+        _core = core;
+        _keys = keys;
+        _values = values;
+        _cancellationToken = cancellationToken;
         _inProgress = mode == ShareAcknowledgementMode.Implicit ? [] : null;
     }
 
@@ -61,7 +64,8 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
                 .TakeAsync(isPaced ? Math.Min(maxCount, _pacer.Limit) : maxCount)
                 .WaitAsync(_cancellationToken)
                 .ConfigureAwait(false);
-            (_takenMs, maxCount) = (Environment.TickCount64, _acquisition is null ? 0 : maxCount);
+            _takenMs = Environment.TickCount64;
+            maxCount = _acquisition is null ? 0 : maxCount;
         }
 
         return false;
@@ -108,7 +112,8 @@ internal sealed class ShareReadLoop<TKey, TValue> : IDisposable
             ClientTelemetry.RecordConsumed(_acquisition!.Run.TopicPartition.Topic, _core.Settings.GroupId, _delivered);
         }
 
-        (_acquisition, _delivered) = (null, 0);
+        _acquisition = null;
+        _delivered = 0;
     }
 
     private bool TryDeserialize(Acquisition acquisition, int index)

@@ -169,7 +169,8 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
             ShareAcquireMode = (sbyte)core.Settings.AcquireMode,
         };
         var call = new ShareCall(request, wanted, _partitions, sent, settings, OnCompleted);
-        (_partitions, LastFetchUs) = (wanted, NowUs);
+        _partitions = wanted;
+        LastFetchUs = NowUs;
         Send(call, waitMs);
     }
 
@@ -180,7 +181,10 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
 
         // Closing the connection makes the broker release the records now, instead of when their locks expire.
         _connection?.Close(failure with { IsExpected = true });
-        (_connection, _epoch, _partitions, HadRecords) = (null, OpenEpoch, [], false);
+        _connection = null;
+        _epoch = OpenEpoch;
+        _partitions = [];
+        HadRecords = false;
         Complete(ref _awaitingNext);
     }
 
@@ -268,7 +272,8 @@ internal sealed class ShareSession(ShareConsumerCore core, Action<ShareSession, 
         }
         else
         {
-            (_epoch, Failures) = (_epoch == int.MaxValue ? 1 : _epoch + 1, 0);
+            _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
+            Failures = 0;
             if (call.Api == ApiKey.ShareFetch)
             {
                 ApplyFetch(call);

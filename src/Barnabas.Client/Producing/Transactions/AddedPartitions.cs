@@ -65,7 +65,8 @@ internal sealed class AddedPartitions(BatchSender sender, TransactionManager man
         _pending.Clear();
         _isInFlight = true;
         manager.HasBegun = true;
-        var (producerId, epoch) = (sender.Identity.ProducerId, sender.Identity.Epoch);
+        var producerId = sender.Identity.ProducerId;
+        var epoch = sender.Identity.Epoch;
         new RetryingRequest<AddPartitionsToTxnResponse>
         {
             Target = manager.Coordinator,

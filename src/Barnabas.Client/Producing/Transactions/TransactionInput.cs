@@ -97,7 +97,8 @@ internal sealed class TransactionInput
             new ActionTask(() =>
             {
                 _offsets?.ForEach(offsets => _consumer.Commits.Ledger.Confirm(offsets));
-                (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+                _consumer.Transactions.InDoubt = null;
+                _consumer.Transactions.IsOpen = false;
             })
         );
 
@@ -119,7 +120,8 @@ internal sealed class TransactionInput
                     );
                 }
 
-                (_consumer.Transactions.InDoubt, _consumer.Transactions.IsOpen) = (null, false);
+                _consumer.Transactions.InDoubt = null;
+                _consumer.Transactions.IsOpen = false;
                 _consumer.RewindUncommitted();
                 return true;
             })
@@ -132,7 +134,8 @@ internal sealed class TransactionInput
     /// </summary>
     private ConsumerGroup CollectOffsets()
     {
-        var (ledger, commits) = (_consumer.Transactions, _consumer.Commits);
+        var ledger = _consumer.Transactions;
+        var commits = _consumer.Commits;
         _failure ??=
             ledger.Unassigned is { } partition ? CommitManager.CreateUnassignedFailure(partition)
             : ledger.AwaitsReread

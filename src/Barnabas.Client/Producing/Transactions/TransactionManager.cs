@@ -288,7 +288,11 @@ internal sealed class TransactionManager
     private void Open(TransactionInput? input)
     {
         IsImplicit = _sender.Core.Coordinators.GetApiVersions(Coordinator) is { } versions ? versions.TransactionVersion >= 2 : IsImplicit;
-        (_failure, RecordFailure, Fencing, HasBegun, _mayBeCommitted) = (null, null, null, false, false);
+        _failure = null;
+        RecordFailure = null;
+        Fencing = null;
+        HasBegun = false;
+        _mayBeCommitted = false;
         _added.Clear();
         _current = new Transaction(this, input);
         _state = ProducerTransactionState.Open;
@@ -303,7 +307,8 @@ internal sealed class TransactionManager
             return;
         }
 
-        var (producerId, epoch) = (_sender.Identity.ProducerId, _sender.Identity.Epoch);
+        var producerId = _sender.Identity.ProducerId;
+        var epoch = _sender.Identity.Epoch;
         var ending = _ending;
         new RetryingRequest<EndTxnResponse>
         {
@@ -417,7 +422,9 @@ internal sealed class TransactionManager
 
         _drop(CreateAbortedFailure(), true);
         RequestNewEpoch();
-        (_current, _ending, _state) = (null, null, ProducerTransactionState.None);
+        _current = null;
+        _ending = null;
+        _state = ProducerTransactionState.None;
         return true;
     }
 
@@ -433,7 +440,8 @@ internal sealed class TransactionManager
 
     private void End()
     {
-        (_current, _state) = (null, ProducerTransactionState.None);
+        _current = null;
+        _state = ProducerTransactionState.None;
         _ending!.SetResult();
     }
 

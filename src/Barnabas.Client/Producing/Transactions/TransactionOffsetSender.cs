@@ -18,7 +18,8 @@ internal static class TransactionOffsetSender
         KeyValuePair<TopicPartition, long>[] offsets
     )
     {
-        var (producerId, epoch) = (sender.Identity.ProducerId, sender.Identity.Epoch);
+        var producerId = sender.Identity.ProducerId;
+        var epoch = sender.Identity.Epoch;
         if (!manager.IsImplicit)
         {
             var addFailure = await SendRequestAsync<AddOffsetsToTxnResponse>(

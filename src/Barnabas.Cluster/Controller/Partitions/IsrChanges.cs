@@ -24,7 +24,8 @@ public static class IsrChanges
         Decision<MetadataRecord> decision
     )
     {
-        var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
+        var image = stateMachine.Image;
+        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
         if (image.Brokers.Find(request.BrokerId) is not { } broker || broker.Epoch != request.BrokerEpoch)
         {
             return new AlterPartitionResponse { ErrorCode = ErrorCode.StaleBrokerEpoch };

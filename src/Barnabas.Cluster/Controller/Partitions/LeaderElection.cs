@@ -210,7 +210,8 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
     private void Add(TopicImage topic, int index, PartitionChangeRecord change, Decision<MetadataRecord> decision)
     {
-        (change.TopicId, change.PartitionId) = (topic.Id, index);
+        change.TopicId = topic.Id;
+        change.PartitionId = index;
         decision.Add(new MetadataRecord(PartitionChangeRecord.RecordType, image.Features.MetadataVersion.PartitionRecordVersion, change));
     }
 

@@ -26,7 +26,8 @@ public static class ManualElections
             return CreateErrorResponse(request, ErrorCode.InvalidRequest, $"Unknown election type {request.ElectionType}");
         }
 
-        var (topics, election) = (stateMachine.Image.Topics, new LeaderElection(stateMachine.Image, stateMachine.Settings));
+        var topics = stateMachine.Image.Topics;
+        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
         return new ElectLeadersResponse
         {
             ReplicaElectionResults = request.TopicPartitions is { } requested

@@ -81,7 +81,8 @@ public static class PartitionReassignments
         Decision<MetadataRecord> decision
     )
     {
-        var (image, election) = (stateMachine.Image, new LeaderElection(stateMachine.Image, stateMachine.Settings));
+        var image = stateMachine.Image;
+        var election = new LeaderElection(stateMachine.Image, stateMachine.Settings);
         if (image.Topics.Find(name) is not { } topic)
         {
             return new ApiError(ErrorCode.UnknownTopicOrPartition, $"There is no topic '{name}'. Check the name.");

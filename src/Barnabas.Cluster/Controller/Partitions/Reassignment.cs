@@ -48,7 +48,8 @@ internal static class Reassignment
     /// </summary>
     public static PartitionImage CompleteIfReady(MetadataImage image, PartitionImage partition)
     {
-        var (adding, removing) = (partition.AddingReplicas, partition.RemovingReplicas);
+        var adding = partition.AddingReplicas;
+        var removing = partition.RemovingReplicas;
         var replicas = partition.Replicas.RemoveAll(removing.Contains);
         var needed = removing.Length > adding.Length ? replicas : adding;
         return !IsInProgress(partition) || !needed.All(partition.Isr.Contains)

@@ -137,11 +137,9 @@ public static class AclChanges
 
     private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
     {
-        var (kind, pattern, operation) = (
-            (ResourceKind)requested.ResourceType,
-            (NamePattern)requested.ResourcePatternType,
-            (AclOperationCode)requested.Operation
-        );
+        var kind = (ResourceKind)requested.ResourceType;
+        var pattern = (NamePattern)requested.ResourcePatternType;
+        var operation = (AclOperationCode)requested.Operation;
         var problem =
             kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
                 ? $"The cluster ACL names '{requested.ResourceName}'. Use '{ResourceKinds.ClusterName}' instead."

@@ -53,7 +53,8 @@ public static class TokenChanges
             return response;
         }
 
-        var (settings, nowMs) = (stateMachine.Settings.Tokens!, stateMachine.NowWallMs);
+        var settings = stateMachine.Settings.Tokens!;
+        var nowMs = stateMachine.NowWallMs;
         var maxMs = AddSaturating(
             nowMs,
             request.MaxLifetimeMs > 0 ? Math.Min(settings.MaxLifetimeMs, request.MaxLifetimeMs) : settings.MaxLifetimeMs
@@ -69,8 +70,11 @@ public static class TokenChanges
             TokenId = stateMachine.Settings.Random.NextUuid().ToString(),
         };
         decision.Add(new MetadataRecord(DelegationTokenRecord.RecordType, 0, token));
-        (response.TokenId, response.Hmac) = (token.TokenId, settings.Keys.ComputeHmac(token.TokenId));
-        (response.IssueTimestampMs, response.ExpiryTimestampMs, response.MaxTimestampMs) = (nowMs, token.ExpirationTimestamp, maxMs);
+        response.TokenId = token.TokenId;
+        response.Hmac = settings.Keys.ComputeHmac(token.TokenId);
+        response.IssueTimestampMs = nowMs;
+        response.ExpiryTimestampMs = token.ExpirationTimestamp;
+        response.MaxTimestampMs = maxMs;
         return response;
     }
 

@@ -42,7 +42,8 @@ public static class InternalTopicReplicas
         var image = stateMachine.Image;
         var brokers = image.Brokers.Values.Where(broker => broker.IsActive && !ReplicaPlacement.IsCordoned(image, broker)).ToList();
         var factor = settings.GetReplicationFactor(brokers.Count);
-        var (election, spread) = (new LeaderElection(image, stateMachine.Settings), new ReplicaSpread(brokers, brokers, 0));
+        var election = new LeaderElection(image, stateMachine.Settings);
+        var spread = new ReplicaSpread(brokers, brokers, 0);
         var allowed = brokers.Count < factor ? 0 : MaxConcurrentReassignments - topic.Partitions.Count(Reassignment.IsInProgress);
         var started = 0;
         for (var i = 0; i < topic.Partitions.Length && started < allowed; i++)

@@ -150,7 +150,8 @@ public static class PartitionCreation
         Decision<MetadataRecord> decision
     )
     {
-        var (image, first) = (stateMachine.Image, topic.Partitions.Length);
+        var image = stateMachine.Image;
+        var first = topic.Partitions.Length;
         var placed = new List<List<int>>();
         var error = assignments is not null
             ? PlaceManually(image, topic, assignments, count - first, placed)

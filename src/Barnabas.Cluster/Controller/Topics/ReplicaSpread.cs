@@ -38,7 +38,8 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
     // leader least often, so that all brokers share the load when the leader fails.
     private int ChooseFollower(List<int> chosen)
     {
-        var (best, cost) = (-1, (InRack: 0, IsInactive: false, PairCount: 0));
+        var best = -1;
+        var cost = (InRack: 0, IsInactive: false, PairCount: 0);
         for (var i = 0; i < brokers.Count; i++)
         {
             var index = (chosen[0] + 1 + i) % brokers.Count;
@@ -47,7 +48,8 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
                 continue;
             }
 
-            var (broker, inRack) = (brokers[index], 0);
+            var broker = brokers[index];
+            var inRack = 0;
             foreach (var other in chosen)
             {
                 inRack += brokers[other].Rack == broker.Rack ? 1 : 0;
@@ -56,7 +58,8 @@ internal sealed class ReplicaSpread(List<BrokerImage> brokers, List<BrokerImage>
             var candidateCost = (inRack, !broker.IsActive, GetPairCount(chosen[0], index));
             if (best < 0 || candidateCost.CompareTo(cost) < 0)
             {
-                (best, cost) = (index, candidateCost);
+                best = index;
+                cost = candidateCost;
             }
         }
 

@@ -20,7 +20,8 @@ public static class ScheduleTopics
     /// <param name="after">The settings after the change. Each value is valid for its key.</param>
     internal static ApiError Apply(RequestImage image, string topic, PersistentMap<string, string> before, Dictionary<string, string> after)
     {
-        var (oldTarget, target) = (before.Find(ScheduleSettings.TargetKey)?.Trim(), Find(after, ScheduleSettings.TargetKey));
+        var oldTarget = before.Find(ScheduleSettings.TargetKey)?.Trim();
+        var target = Find(after, ScheduleSettings.TargetKey);
         var problem = target is null ? CheckWithoutTarget(after) : CheckSettings(image.Current, topic, target, before, after);
 
         // The locked values outlast the removal of the target, so that retention does not delete the records that still wait.

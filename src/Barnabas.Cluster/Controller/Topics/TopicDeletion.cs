@@ -37,12 +37,14 @@ public static class TopicDeletion
             {
                 MarkReported(names, ids, name, id);
                 var field = name is not null ? "name" : "id";
-                (result.ErrorCode, result.ErrorMessage) = (ErrorCode.InvalidRequest, $"Duplicate topic {field}.");
+                result.ErrorCode = ErrorCode.InvalidRequest;
+                result.ErrorMessage = $"Duplicate topic {field}.";
             }
             else
             {
                 var error = Delete(stateMachine, name, id, version, decision, deleted, result);
-                (result.ErrorCode, result.ErrorMessage) = (error.Error, error.Message);
+                result.ErrorCode = error.Error;
+                result.ErrorMessage = error.Message;
             }
 
             response.Responses.Add(result);
@@ -92,7 +94,8 @@ public static class TopicDeletion
             return error;
         }
 
-        (result.Name, result.TopicId) = (topic.Name, topic.Id);
+        result.Name = topic.Name;
+        result.TopicId = topic.Id;
         if (deleted.Add(topic.Id))
         {
             decision.Add(new MetadataRecord(RemoveTopicRecord.RecordType, 0, new RemoveTopicRecord { TopicId = topic.Id }));

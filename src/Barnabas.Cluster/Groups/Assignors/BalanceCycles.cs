@@ -36,7 +36,9 @@ internal sealed class BalanceCycles
 
     public BalanceCycles(Balance.Member[] members, List<Balance.Topic> topics, Func<Balance.Member, Balance.Topic, int, bool> matches)
     {
-        (_members, _topics, _matches) = (members, topics, matches);
+        _members = members;
+        _topics = topics;
+        _matches = matches;
         var racks = members.Select(member => member.Input.RackId).Distinct().ToList();
         _memberRacks = Array.ConvertAll(members, member => racks.IndexOf(member.Input.RackId));
         _rackMembers = [.. racks.Select(rack => Array.Find(members, member => member.Input.RackId == rack)!)];
@@ -51,7 +53,9 @@ internal sealed class BalanceCycles
         Array.Fill(_isStale, true);
         _firstLoad = members.Length + _receivers.Length;
         var nodes = _firstLoad + members.Select(member => member.Load).DefaultIfEmpty().Max() + 1;
-        (_cost, _predecessors, _through) = (new long[nodes], new int[nodes], new Offer?[nodes]);
+        _cost = new long[nodes];
+        _predecessors = new int[nodes];
+        _through = new Offer?[nodes];
     }
 
     /// <summary>Cancels cycles until none remains or the work limit is reached.</summary>
@@ -186,7 +190,9 @@ internal sealed class BalanceCycles
             return false;
         }
 
-        (_cost[to], _predecessors[to], _through[to]) = (_cost[from] + cost, from, offer);
+        _cost[to] = _cost[from] + cost;
+        _predecessors[to] = from;
+        _through[to] = offer;
         return true;
     }
 

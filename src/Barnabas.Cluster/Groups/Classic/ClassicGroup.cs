@@ -163,7 +163,8 @@ internal sealed class ClassicGroup(string id) : Group(id)
     {
         if (IsEmpty)
         {
-            (LeaderId, ProtocolType) = (member.Id, protocolType);
+            LeaderId = member.Id;
+            ProtocolType = protocolType;
         }
 
         Index(member);
@@ -225,7 +226,11 @@ internal sealed class ClassicGroup(string id) : Group(id)
     public void Rebalance(in GroupContext turn) => JoinRound.Require(this, turn.Coordinator).EndIfComplete(turn);
 
     /// <summary>Replaces a round that has ended.</summary>
-    public void SetRound(Round? round, long nowMs) => (Round, StateTimestampMs) = (round, nowMs);
+    public void SetRound(Round? round, long nowMs)
+    {
+        Round = round;
+        StateTimestampMs = nowMs;
+    }
 
     /// <summary>Forms the next generation from the current members. The leader is null if there are none.</summary>
     public void StartGeneration(ClassicMember? leader)

@@ -144,7 +144,8 @@ public sealed class JoinGroupOperation : GroupRequest<JoinGroupResponse>
 
     private void Join(ClassicGroup group, in GroupContext turn)
     {
-        var (memberId, instanceId) = (_request.MemberId, _request.GroupInstanceId);
+        var memberId = _request.MemberId;
+        var instanceId = _request.GroupInstanceId;
         var member = group.Find(memberId);
         if (!group.HasPlace(member, turn.Coordinator.Config.MaxGroupSize))
         {

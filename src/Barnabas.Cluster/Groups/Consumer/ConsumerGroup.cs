@@ -129,7 +129,8 @@ internal sealed class ConsumerGroup(string id) : HeartbeatGroup<ConsumerMember, 
                 _assignorVotes.GetValueOrDefault(name) + (after?.ServerAssignor == name ? 1 : 0) - (before?.ServerAssignor == name ? 1 : 0);
             if (votes > most)
             {
-                (best, most) = (name, votes);
+                best = name;
+                most = votes;
             }
         }
 

@@ -21,9 +21,13 @@ internal sealed class GroupDraft<TMember, TUnit>
     /// <param name="turn">Receives the record.</param>
     public GroupDraft(HeartbeatGroup<TMember, TUnit> group, TMember sender, TMember? recorded, string? replacedId, in GroupContext turn)
     {
-        (_group, _recorded) = (group, recorded);
-        (Sender, StoredId) = (sender, replacedId ?? sender.Id);
-        (Epoch, TargetEpoch, Target) = (group.Epoch, group.TargetEpoch, group.GetTarget(StoredId) ?? []);
+        _group = group;
+        _recorded = recorded;
+        Sender = sender;
+        StoredId = replacedId ?? sender.Id;
+        Epoch = group.Epoch;
+        TargetEpoch = group.TargetEpoch;
+        Target = group.GetTarget(StoredId) ?? [];
         Settings = group.GetSettings(turn.Coordinator);
         if (recorded is null || !recorded.HasSameMetadataAs(sender))
         {
@@ -64,13 +68,15 @@ internal sealed class GroupDraft<TMember, TUnit>
     public void SetTargets(ImmutableArray<TUnit>[] targets, in GroupContext turn)
     {
         _group.AddTargetRecords(Members, targets, GetPreviousTarget, Epoch, turn);
-        (TargetEpoch, Target) = (Epoch, targets[Members.FindIndex(member => member.Id == Sender.Id)]);
+        TargetEpoch = Epoch;
+        Target = targets[Members.FindIndex(member => member.Id == Sender.Id)];
     }
 
     /// <summary>Sets the sender's resulting epoch and assignment, and updates its timers.</summary>
     public void Complete(TMember sender, in GroupContext turn)
     {
-        (Sender, _members) = (sender, null);
+        Sender = sender;
+        _members = null;
         turn.Coordinator.Sessions.Renew(_group.Id, sender.Id, sender.SessionTimeoutMs ?? Settings.SessionTimeoutMs);
         if (_recorded is null || !_recorded.HasSameAssignmentAs(sender))
         {

@@ -35,7 +35,8 @@ public sealed class AlterShareOffsetsOperation(AlterShareGroupOffsetsRequest req
             return;
         }
 
-        var (share, image) = ((ShareGroup)group, stateMachine.Image);
+        var share = (ShareGroup)group;
+        var image = stateMachine.Image;
         var offsets = new SortedDictionary<TopicIdPartition, long>();
         foreach (var requested in request.Topics)
         {
@@ -100,7 +101,8 @@ public sealed class AlterShareOffsetsOperation(AlterShareGroupOffsetsRequest req
             {
                 if (outcome.Failures.TryGetValue(new TopicIdPartition(topic.TopicId, partition.PartitionIndex), out var failure))
                 {
-                    (partition.ErrorCode, partition.ErrorMessage) = (failure.Error, failure.ErrorMessage);
+                    partition.ErrorCode = failure.Error;
+                    partition.ErrorMessage = failure.ErrorMessage;
                 }
             }
         }

@@ -33,7 +33,8 @@ public sealed class DeleteShareOffsetsOperation(DeleteShareGroupOffsetsRequest r
             return;
         }
 
-        var (share, image) = ((ShareGroup)group!, stateMachine.Image);
+        var share = (ShareGroup)group!;
+        var image = stateMachine.Image;
         foreach (var name in request.Topics.Select(topic => topic.TopicName).Distinct())
         {
             var topic = image.Topics.Find(name);

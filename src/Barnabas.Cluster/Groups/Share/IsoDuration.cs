@@ -17,13 +17,15 @@ public static class IsoDuration
         }
 
         text = text[1..];
-        var (units, totalMs) = ("D", 0.0);
+        var units = "D";
+        var totalMs = 0.0;
         var hasTime = false;
         while (!text.IsEmpty)
         {
             if (text[0] is 'T' or 't' && !hasTime)
             {
-                (units, hasTime) = ("HMS", true);
+                units = "HMS";
+                hasTime = true;
                 text = text[1..];
                 continue;
             }

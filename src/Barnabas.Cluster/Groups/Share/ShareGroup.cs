@@ -132,10 +132,12 @@ internal sealed class ShareGroup(string id) : HeartbeatGroup<ShareMember, TopicI
         switch (value)
         {
             case ShareGroupMetadataValue group:
-                (Epoch, TopicsHash) = (group.Epoch, group.MetadataHash);
+                Epoch = group.Epoch;
+                TopicsHash = group.MetadataHash;
                 break;
             case ShareGroupTargetAssignmentMetadataValue target:
-                (TargetEpoch, TargetTimestampMs) = (target.AssignmentEpoch, target.AssignmentTimestamp);
+                TargetEpoch = target.AssignmentEpoch;
+                TargetTimestampMs = target.AssignmentTimestamp;
                 break;
             case ShareGroupStatePartitionMetadataValue partitions:
                 Partitions = StatePartitions.From(partitions);

@@ -75,7 +75,8 @@ internal sealed class ShareHeartbeat(ShareGroup group, GroupDraft<ShareMember, T
 
     private ShareStateChange BeginInitialization(List<TopicIdPartition> partitions, in GroupContext turn)
     {
-        var (before, after) = (group.Partitions, group.Partitions.WithInitializing(partitions));
+        var before = group.Partitions;
+        var after = group.Partitions.WithInitializing(partitions);
         if (!after.Initializing.SequenceEqual(before.Initializing) || !after.Deleting.SequenceEqual(before.Deleting))
         {
             turn.Decision.Add(after.CreateRecord(group.Id, image));

@@ -212,13 +212,17 @@ internal sealed class StreamsGroup(string id) : HeartbeatGroup<StreamsMember, St
         switch (value)
         {
             case StreamsGroupMetadataValue group:
-                (Metadata, Epoch, TopicsHash) = (group, group.Epoch, group.MetadataHash);
+                Metadata = group;
+                Epoch = group.Epoch;
+                TopicsHash = group.MetadataHash;
                 break;
             case StreamsGroupTargetAssignmentMetadataValue target:
-                (TargetEpoch, TargetTimestampMs) = (target.AssignmentEpoch, target.AssignmentTimestamp);
+                TargetEpoch = target.AssignmentEpoch;
+                TargetTimestampMs = target.AssignmentTimestamp;
                 break;
             case StreamsGroupTopologyValue topology:
-                (Topology, _plan) = (new StreamsTopology(topology), null);
+                Topology = new StreamsTopology(topology);
+                _plan = null;
                 break;
             case StreamsGroupMemberMetadataValue member:
                 Put((Find(memberId) ?? new StreamsMember(memberId)).With(member));

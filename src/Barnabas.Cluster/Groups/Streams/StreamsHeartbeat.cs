@@ -126,7 +126,8 @@ internal sealed class StreamsHeartbeat(
         var isSameMember =
             admission.Found.Member is not null
             && (request.InstanceId is null ? _before.HasSameMetadataAs(draft.Sender) : _before.HasSamePlacementAs(draft.Sender));
-        var (hash, validatedEpoch) = (admission.Plan.TopicsHash, admission.Plan.IsReady ? admission.Topology.Epoch : -1);
+        var hash = admission.Plan.TopicsHash;
+        var validatedEpoch = admission.Plan.IsReady ? admission.Topology.Epoch : -1;
         var configs = _settings.GetAssignmentConfigs();
         var hasSameConfigs = configs
             .Select(each => (each.Key, each.Value))

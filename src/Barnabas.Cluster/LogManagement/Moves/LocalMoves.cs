@@ -160,7 +160,8 @@ public sealed class LocalMoves
         if (!result.IsStopped && EndMove(move, result.Log))
         {
             // Jobs refer to the old files by path, so the directory name must not be reused while a job can still run.
-            var (old, round) = (move.Source, _replicas.BeginRound());
+            var old = move.Source;
+            var round = _replicas.BeginRound();
             old.Shard.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
                 {
                     _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);

@@ -257,7 +257,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
     private void Open(ReplicaMove move, LogView source)
     {
-        var (config, nowMs) = (move.Source.State.Config, dependencies.Loop.NowWallMs);
+        var config = move.Source.State.Config;
+        var nowMs = dependencies.Loop.NowWallMs;
         var opened = move.Leftover is { } leftover
             ? move.To.Files.OpenFuture(leftover, config, nowMs)
             : move.To.Files.CreateFuture(
@@ -363,7 +364,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
     private long GetPauseUs()
     {
         var rate = Math.Max(1, dependencies.BytesPerSecond());
-        var (now, before) = (dependencies.Loop.NowUs, _debtUs);
+        var now = dependencies.Loop.NowUs;
+        var before = _debtUs;
         _debtUs = now;
         _debtBytes = Math.Max(0, _debtBytes - ((double)rate * (now - before) / 1_000_000));
         return (long)Math.Min(_debtBytes * 1_000_000 / rate, MaxPauseUs);

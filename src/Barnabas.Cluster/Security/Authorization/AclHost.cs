@@ -51,7 +51,8 @@ internal sealed class AclHost
     /// <summary>Parses ADDRESS/BITS. Returns false for any other text.</summary>
     public static bool TryReadNetwork(string text, out byte[] address, out int bits)
     {
-        (address, bits) = ([], 0);
+        address = [];
+        bits = 0;
         var slash = text.IndexOf('/');
         if (
             slash < 0

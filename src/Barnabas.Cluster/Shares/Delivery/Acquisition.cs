@@ -56,7 +56,9 @@ public sealed class Acquisition
         }
 
         acquisition ??= new Acquisition();
-        (budget.Bytes, budget.IsUsed, acquisition.SizeBytes) = (budget.Bytes - batch.Length, true, acquisition.SizeBytes + batch.Length);
+        budget.Bytes = budget.Bytes - batch.Length;
+        budget.IsUsed = true;
+        acquisition.SizeBytes = acquisition.SizeBytes + batch.Length;
         if (isSameFile && last.End == batch.Position)
         {
             acquisition.Slices[^1] = new FileSlice(last.Lease, last.Position, last.Length + batch.Length);

@@ -54,8 +54,12 @@ internal record struct InFlightRange(long FirstOffset, long LastOffset, Delivery
     public static bool IsFinished(DeliveryState state) => state is DeliveryState.Acknowledged or DeliveryState.Archived;
 
     /// <summary>Queues a change for the next write.</summary>
-    public void BeginChange(DeliveryState next, bool isAcknowledgement) =>
-        (Phase, NextState, IsAcknowledgement) = (ChangePhase.Queued, next, isAcknowledgement);
+    public void BeginChange(DeliveryState next, bool isAcknowledgement)
+    {
+        Phase = ChangePhase.Queued;
+        NextState = next;
+        IsAcknowledgement = isAcknowledgement;
+    }
 
     /// <summary>Returns whether the next range differs only in its offsets.</summary>
     public readonly bool CanJoin(in InFlightRange next) => next with { FirstOffset = FirstOffset, LastOffset = LastOffset } == this;

@@ -52,7 +52,8 @@ internal sealed class InFlightRecords
     public int FindIndex(long offset)
     {
         var ranges = Ranges;
-        var (low, high) = (0, ranges.Length);
+        var low = 0;
+        var high = ranges.Length;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
@@ -100,7 +101,9 @@ internal sealed class InFlightRecords
 
         ref var range = ref Isolate(firstOffset, lastOffset)[0];
         Check.That(range is { CanBeAcquired: true, Owner: null } && range.LastOffset == lastOffset);
-        (range.State, range.Owner, range.DueUs) = (DeliveryState.Acquired, owner, dueUs);
+        range.State = DeliveryState.Acquired;
+        range.Owner = owner;
+        range.DueUs = dueUs;
         range.FirstDeliverySize = range.DeliveryCount == 0 ? (int)Math.Min(range.Count, int.MaxValue) : range.FirstDeliverySize;
         range.DeliveryCount = (short)Math.Min(range.DeliveryCount + 1, short.MaxValue);
     }
@@ -189,7 +192,9 @@ internal sealed class InFlightRecords
         {
             if (range.Phase == ChangePhase.Writing && range.IsAcknowledgement)
             {
-                (range.Phase, range.IsRejected, range.BackoffMs) = (ChangePhase.None, false, 0);
+                range.Phase = ChangePhase.None;
+                range.IsRejected = false;
+                range.BackoffMs = 0;
             }
             else if (range.Phase == ChangePhase.Writing)
             {

@@ -24,7 +24,8 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     /// <inheritdoc cref="SharePartition.GetAvailableBytes"/>
     public long GetAvailableBytes(InFlightRecords records)
     {
-        var (view, limit) = (partition.Replica.View, Limit);
+        var view = partition.Replica.View;
+        var limit = Limit;
         if (_isLoading || !group.Shard.Dependencies.HasValidSession())
         {
             return 0;
@@ -42,7 +43,9 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     /// </summary>
     public Acquisition? Acquire(InFlightRecords records, ShareSession member, long dueUs, ref FetchBudget budget, out ErrorCode error)
     {
-        var (view, reader, limit) = (partition.Replica.View, group.Shard.Reader, Limit);
+        var view = partition.Replica.View;
+        var reader = group.Shard.Reader;
+        var limit = Limit;
         HasSkipped = view.LogStartOffset > records.StartOffset;
         if (HasSkipped)
         {
@@ -82,15 +85,19 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         ref Acquisition? acquisition
     )
     {
-        var (reader, settings, maxInFlight) = (group.Shard.Reader, group.Settings, group.MaxInFlight);
-        var (offset, isNarrowed) = (0L, false);
+        var reader = group.Shard.Reader;
+        var settings = group.Settings;
+        var maxInFlight = group.MaxInFlight;
+        var offset = 0L;
+        var isNarrowed = false;
         while (
             budget.Records > 0
             && records.TryFindAvailable(offset, settings.MaxRecordLocks, maxInFlight, out var range)
             && range.FirstOffset < stopOffset
         )
         {
-            var (first, last) = (range.FirstOffset, Math.Min(range.LastOffset, stopOffset - 1));
+            var first = range.FirstOffset;
+            var last = Math.Min(range.LastOffset, stopOffset - 1);
             var search = reader.MoveTo(first);
             if (search is BatchSearch.MustWait or BatchSearch.Failed)
             {
@@ -111,7 +118,8 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
                         ? last
                         : Math.Min(last, reader.FirstOffset > first ? reader.FirstOffset - 1 : reader.LastOffset);
                 records.Isolate(first, last)[0].BeginChange(DeliveryState.Archived, isAcknowledgement: false);
-                (offset, HasSkipped) = (last + 1, true);
+                offset = last + 1;
+                HasSkipped = true;
                 continue;
             }
 
@@ -123,7 +131,8 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
                 }
 
                 last = Math.Min(last, first + size - 1);
-                (stopOffset, isNarrowed) = (last + 1, true);
+                stopOffset = last + 1;
+                isNarrowed = true;
             }
 
             if (!Acquisition.TryAddBatch(ref acquisition, reader.Bytes, ref budget))
@@ -149,12 +158,15 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     /// <summary>Loads the batches from an offset on into the page cache, and then lets the waiting fetches try again.</summary>
     private ErrorCode LoadInBackground(long offset)
     {
-        var (replica, shard, limit) = (partition.Replica, group.Shard, Limit);
+        var replica = partition.Replica;
+        var shard = group.Shard;
+        var limit = Limit;
         _isLoading = true;
         shard.Dependencies.RunInBackground(
             new ActionTask(() =>
             {
-                var (view, slice) = (replica.View, default(LogSlice));
+                var view = replica.View;
+                var slice = default(LogSlice);
                 try
                 {
                     slice = view.Slice(offset, LoadBytes, limit, minOneBatch: true);
@@ -181,7 +193,8 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
 
     private void OnLoaded(long offset)
     {
-        (_isLoading, _cachedOffset) = (false, offset);
+        _isLoading = false;
+        _cachedOffset = offset;
         partition.Waiters.Notify();
     }
 }

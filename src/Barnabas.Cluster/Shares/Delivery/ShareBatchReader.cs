@@ -64,14 +64,21 @@ internal sealed class ShareBatchReader
     /// <summary>
     /// Starts reading a view. <paramref name="cachedOffset"/> is an offset that has just been loaded into the page cache, or -1.
     /// </summary>
-    public void Begin(LogView view, ReadLimit limit, long cachedOffset) =>
-        (_view, _limit, _cachedOffset, _sizeBytes) = (view, limit, cachedOffset, LargeBatchBytes);
+    public void Begin(LogView view, ReadLimit limit, long cachedOffset)
+    {
+        _view = view;
+        _limit = limit;
+        _cachedOffset = cachedOffset;
+        _sizeBytes = LargeBatchBytes;
+    }
 
     /// <summary>Releases the file.</summary>
     public void End()
     {
         _window.Release();
-        (_window, _view, _aborted) = (default, null!, []);
+        _window = default;
+        _view = null!;
+        _aborted = [];
     }
 
     /// <summary>Moves to the first batch that ends at or after an offset, which must not decrease between calls.</summary>
@@ -100,7 +107,9 @@ internal sealed class ShareBatchReader
             return BatchSearch.MustWait;
         }
 
-        (_window, _bufferLength, Error) = (slice.Bytes, 0, slice.ErrorCode);
+        _window = slice.Bytes;
+        _bufferLength = 0;
+        Error = slice.ErrorCode;
         if (_window.IsEmpty)
         {
             // A slice is too small for its first batch only if that batch's header is invalid.
@@ -125,10 +134,12 @@ internal sealed class ShareBatchReader
         }
 
         var bytes = _buffer.AsSpan((position - _bufferPosition).._bufferLength);
-        (LastOffset, IsMarker) = (-1, false);
+        LastOffset = -1;
+        IsMarker = false;
         if (RecordBatchHeader.TryReadSize(bytes, out var sizeBytes, out var magic) && sizeBytes <= _window.End - position)
         {
-            (_position, _sizeBytes) = (position, (int)sizeBytes);
+            _position = position;
+            _sizeBytes = (int)sizeBytes;
             if (magic < RecordBatchHeader.MagicV2)
             {
                 // An entry of the old formats has only its last offset.

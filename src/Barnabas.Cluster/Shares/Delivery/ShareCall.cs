@@ -235,7 +235,8 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     /// </summary>
     private bool TryAcquire(int minBytes, bool isFirstAttempt = false)
     {
-        var (session, availableBytes) = (_session!, 0L);
+        var session = _session!;
+        var availableBytes = 0L;
         for (var i = 0; i < session.PartitionCount; i++)
         {
             var entry = session.GetPartition(i);
@@ -259,11 +260,14 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         )
         {
             var index = (first + i) % session.PartitionCount;
-            var (entry, error) = (session.GetPartition(index), ErrorCode.None);
+            var entry = session.GetPartition(index);
+            var error = ErrorCode.None;
             if (entry.Share?.Acquire(session, ref _budget, out error) is { } acquisition)
             {
                 var part = GetPart(entry.TopicId, entry.Partition);
-                (part.Acquisition, part.Replica, session.NextIndex) = (acquisition, entry.Share.Replica, index + 1);
+                part.Acquisition = acquisition;
+                part.Replica = entry.Share.Replica;
+                session.NextIndex = index + 1;
             }
             else if (error != ErrorCode.None)
             {
@@ -285,8 +289,11 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         }
     }
 
-    private void Fail(SessionPartition entry, ShareError error) =>
-        (GetPart(entry.TopicId, entry.Partition).FetchError, _hasFetchError) = (error, true);
+    private void Fail(SessionPartition entry, ShareError error)
+    {
+        GetPart(entry.TopicId, entry.Partition).FetchError = error;
+        _hasFetchError = true;
+    }
 
     private void Park(ShareSession session)
     {

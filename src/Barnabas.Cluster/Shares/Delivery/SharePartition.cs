@@ -40,7 +40,8 @@ internal sealed class SharePartition
 
     public SharePartition(LocalShareGroup group, Replica replica)
     {
-        (_group, Replica) = (group, replica);
+        _group = group;
+        Replica = replica;
         Key = new SharePartitionKey(group.Id, replica.TopicId, replica.Partition.Partition);
         LeaderEpoch = _latestLeaderEpoch = replica.State.LeaderEpoch;
         Waiters = new SharePartitionWaiters(this, Loop);
@@ -88,7 +89,9 @@ internal sealed class SharePartition
     /// stored immediately, and nothing is delivered before that.</param>
     public void OnLoaded(ShareStateResult state, long startOffset, bool mustStoreStart)
     {
-        (_stateEpoch, _mustStoreStart, _hasStoredStart) = (state.StateEpoch, mustStoreStart, state.StartOffset >= 0);
+        _stateEpoch = state.StateEpoch;
+        _mustStoreStart = mustStoreStart;
+        _hasStoredStart = state.StartOffset >= 0;
         _records = new InFlightRecords(startOffset, state.Ranges, _group.Settings.DeliveryCountLimit);
 
         // The stored count, from which tools compute the lag, misses records whose write seemed to fail but was stored.
@@ -126,7 +129,9 @@ internal sealed class SharePartition
     public void Close(ShareError error)
     {
         Check.That(Failure is null);
-        (Failure, _records, _isClosed) = (error, null, true);
+        Failure = error;
+        _records = null;
+        _isClosed = true;
         Loop.Timers.Cancel(_timer);
         _writeRetry.Cancel();
         _group.OnClosed(this);
@@ -146,7 +151,8 @@ internal sealed class SharePartition
             return null;
         }
 
-        var (before, dueUs) = (budget.Records, Loop.DueIn(_group.Settings.RecordLockDurationMs));
+        var before = budget.Records;
+        var dueUs = Loop.DueIn(_group.Settings.RecordLockDurationMs);
         var acquisition = _acquirer.Acquire(_records!, member, dueUs, ref budget, out error);
         if (acquisition is not null)
         {
@@ -197,7 +203,8 @@ internal sealed class SharePartition
     {
         if (_mayBeReset)
         {
-            (_hasChanges, _mustStoreStart) = (true, true);
+            _hasChanges = true;
+            _mustStoreStart = true;
             Advance();
         }
     }
@@ -412,7 +419,8 @@ internal sealed class SharePartition
                     }
                     else
                     {
-                        (LeaderEpoch, _mayBeReset) = (write.LeaderEpoch, false);
+                        LeaderEpoch = write.LeaderEpoch;
+                        _mayBeReset = false;
                         Send(write);
                     }
                 })
@@ -434,7 +442,8 @@ internal sealed class SharePartition
 
         if (result.Error == ErrorCode.None)
         {
-            (_mustStoreStart, _hasStoredStart) = (false, true);
+            _mustStoreStart = false;
+            _hasStoredStart = true;
             _records.CommitWrite(Loop.NowUs);
             WriteDeadLetters();
             Waiters.Notify();
@@ -498,7 +507,8 @@ internal sealed class SharePartition
             }
         }
 
-        (_isWritingDeadLetters, _hasChanges) = (false, true);
+        _isWritingDeadLetters = false;
+        _hasChanges = true;
         Advance();
     }
 }

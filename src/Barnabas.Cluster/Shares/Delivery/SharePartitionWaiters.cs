@@ -51,7 +51,8 @@ internal sealed class SharePartitionWaiters(SharePartition partition, Loop loop)
 
         for (var node = _sessions.First; node is not null && (!partition.VerifyLeadership() || partition.GetAvailableBytes() > 0); )
         {
-            var (session, next) = (node.Value, node.Next);
+            var session = node.Value;
+            var next = node.Next;
             session.WaitingFetch!.Retry();
             node = next;
         }

@@ -34,7 +34,9 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
     {
         WaitingFetch?.EndFetch();
         _partitions.Clear();
-        (Connection, Epoch, NextIndex) = (connection, 0, 0);
+        Connection = connection;
+        Epoch = 0;
+        NextIndex = 0;
     }
 
     public void AdvanceEpoch() => Epoch = Epoch == int.MaxValue ? 1 : Epoch + 1;
@@ -58,8 +60,12 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
 /// <summary>A partition of a share session. Owned by its shard's loop.</summary>
 internal sealed class SessionPartition
 {
-    public SessionPartition(ShareSession session, Uuid topicId, int partition) =>
-        (TopicId, Partition, Node) = (topicId, partition, new LinkedListNode<ShareSession>(session));
+    public SessionPartition(ShareSession session, Uuid topicId, int partition)
+    {
+        TopicId = topicId;
+        Partition = partition;
+        Node = new LinkedListNode<ShareSession>(session);
+    }
 
     public Uuid TopicId { get; }
 

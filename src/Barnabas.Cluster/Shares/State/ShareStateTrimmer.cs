@@ -25,7 +25,8 @@ public sealed class ShareStateTrimmer
     /// <summary>Creates an idle trimmer for a replica and its coordinator.</summary>
     public ShareStateTrimmer(Replica replica, StateMachineHost<ShareCoordinator, ShareStateRecord> host)
     {
-        (_replica, _host) = (replica, host);
+        _replica = replica;
+        _host = host;
         _timer = new LoopTimer(replica.Shard.Loop, Run);
     }
 
@@ -42,7 +43,8 @@ public sealed class ShareStateTrimmer
     internal void Stop()
     {
         _timer.Cancel();
-        (_deletion, _refreshedEndOffset) = (null, -1);
+        _deletion = null;
+        _refreshedEndOffset = -1;
     }
 
     private void Run()
@@ -62,7 +64,8 @@ public sealed class ShareStateTrimmer
     private (long, long)? Plan()
     {
         // If the log ends with the previous round of snapshots, another round frees nothing.
-        var (nowMs, isIdle) = (Coordinator.Loop.NowWallMs, _refreshedEndOffset == _replica.Log.LogEndOffset);
+        var nowMs = Coordinator.Loop.NowWallMs;
+        var isIdle = _refreshedEndOffset == _replica.Log.LogEndOffset;
         var areAllRefreshed = true;
         foreach (var key in Coordinator.Keys.ToArray())
         {

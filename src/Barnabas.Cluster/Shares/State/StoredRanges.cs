@@ -22,7 +22,8 @@ public static class StoredRanges
         all.Sort(static (left, right) => left.FirstOffset.CompareTo(right.FirstOffset));
         var merged = new List<StoredRange>(all.Count);
         var covering = new PriorityQueue<StoredRange, int>();
-        var (offset, next) = (0L, 0);
+        var offset = 0L;
+        var next = 0;
         while (next < all.Count || covering.Count > 0)
         {
             offset = covering.Count == 0 ? all[next].FirstOffset : offset;

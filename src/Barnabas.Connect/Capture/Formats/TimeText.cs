@@ -49,6 +49,8 @@ internal static class TimeText
     private static void WritePart(ByteWriter text, char separator, int value)
     {
         var part = text.Take(3);
-        (part[0], part[1], part[2]) = ((byte)separator, (byte)('0' + value / 10), (byte)('0' + value % 10));
+        part[0] = (byte)separator;
+        part[1] = (byte)('0' + value / 10);
+        part[2] = (byte)('0' + value % 10);
     }
 }

@@ -44,7 +44,8 @@ internal sealed class MySqlSource(CaptureSettings settings) : ISource
 
     public async Task<IReadOnlyList<Finding>> CheckAsync(CancellationToken cancellationToken)
     {
-        var (findings, failures) = (new List<Finding>(), new List<Exception>());
+        var findings = new List<Finding>();
+        var failures = new List<Exception>();
         var hosts = settings.Source.Hosts;
         foreach (var host in hosts)
         {

@@ -37,7 +37,9 @@ internal sealed class MySqlSourceSession : ISourceSession, IDisposable
         CancellationToken cancellationToken
     )
     {
-        (_connector, _checkpoint, _replicaId) = (connector, checkpoint, replicaId);
+        _connector = connector;
+        _checkpoint = checkpoint;
+        _replicaId = replicaId;
         using var registration = cancellationToken.Register(_closing.Cancel);
         try
         {

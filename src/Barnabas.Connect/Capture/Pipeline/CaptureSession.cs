@@ -42,7 +42,10 @@ internal sealed class CaptureSession : IChangeSink
         CancellationTokenSource ending
     )
     {
-        (_activation, _source, _stored, _ending) = (activation, source, stored, ending);
+        _activation = activation;
+        _source = source;
+        _stored = stored;
+        _ending = ending;
 
         // A failed call keeps this turn too, because the session ends anyway.
         var sourceTurn = new SemaphoreSlim(1);

@@ -61,7 +61,8 @@ internal sealed class Committer(
     {
         if (!_isOpen)
         {
-            (_isOpen, _openedMs) = (true, Environment.TickCount64);
+            _isOpen = true;
+            _openedMs = Environment.TickCount64;
         }
     }
 
@@ -111,7 +112,9 @@ internal sealed class Committer(
         await publisher.Tails.WriteAsync(writer);
         await writer.CommitAsync();
 
-        (_committed, _isOpen, ChangeTimestampUs) = (Position, false, 0);
+        _committed = Position;
+        _isOpen = false;
+        ChangeTimestampUs = 0;
         HasUnfinishedChanges = false;
         source.Confirm(Position);
         activation.Status.Update(Advance);

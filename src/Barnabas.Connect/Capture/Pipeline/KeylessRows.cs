@@ -82,7 +82,9 @@ internal sealed class KeylessRows(Change first) : IDisposable
             if (!_hasFailed && _published.Get(hash) <= 0)
             {
                 _early[hash] = _early.GetValueOrDefault(hash) + 1;
-                (_read.Table, _read.After, early) = (change.Table, change.Before, _read);
+                _read.Table = change.Table;
+                _read.After = change.Before;
+                early = _read;
                 return true;
             }
         }

@@ -33,7 +33,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
     /// <summary>Returns what was sent since the previous call.</summary>
     public CaptureTotals TakeTotals()
     {
-        (var totals, _totals) = (_totals, default);
+        var totals = _totals;
+        _totals = default;
         return totals;
     }
 
@@ -53,7 +54,8 @@ internal sealed class Publisher(Activation activation, long sequence, Cancellati
                 return RouteAndPublishAsync(change);
             }
 
-            (_lastTable, _lastTopic) = (change.Table, topic);
+            _lastTable = change.Table;
+            _lastTopic = topic;
         }
 
         Publish(change, _lastTopic);

@@ -36,7 +36,10 @@ internal sealed class RecordBuffer : IRecordWriter
     {
         _bytes.Release(MaxRetainedBytes);
         _entries.Clear();
-        (NextSequence, _isOversized, LargestBytes, HasNullKey) = (nextSequence, isOversized, 0, false);
+        NextSequence = nextSequence;
+        _isOversized = isOversized;
+        LargestBytes = 0;
+        HasNullKey = false;
         NowUs = (DateTime.UtcNow.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerMicrosecond;
     }
 

@@ -46,7 +46,8 @@ internal sealed class TableDiscovery(Activation activation, ISourceSession sourc
             _filterErrors = activation.RepeatFilterCheck(await source.ListObjectsAsync(cancellationToken));
         }
 
-        (_previous, _checkedStatements) = (tables, statements);
+        _previous = tables;
+        _checkedStatements = statements;
         activation.Status.SetTableErrors(source.Errors.Concat(_filterErrors).Select(error => error.ToString()));
         sourceTurn.Release();
         activation.Status.Update(status => status with { RetainedBytes = retained });

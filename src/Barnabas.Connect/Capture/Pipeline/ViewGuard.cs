@@ -48,7 +48,9 @@ internal sealed class ViewGuard(PipelineLimits limits)
             if (transaction is not null && !view.ContainsTransaction(transaction))
             {
                 _tables.Remove(table);
-                (_hasLostTable, _delaysOpening, _isSpoiled) = (hasDelayed, true, true);
+                _hasLostTable = hasDelayed;
+                _delaysOpening = true;
+                _isSpoiled = true;
             }
         }
 

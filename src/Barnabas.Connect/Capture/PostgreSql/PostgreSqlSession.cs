@@ -34,7 +34,10 @@ internal sealed class PostgreSqlSession : ISourceSession
         SourceCheckpoint checkpoint
     )
     {
-        (_connection, _wal, _settings, _names) = (connection, wal, settings, names);
+        _connection = connection;
+        _wal = wal;
+        _settings = settings;
+        _names = names;
         var start = (LsnPosition)checkpoint.Position;
         _start =
             start.Last?.Publication == names.Publication

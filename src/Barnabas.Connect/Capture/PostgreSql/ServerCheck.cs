@@ -123,7 +123,8 @@ internal sealed class ServerCheck(QueryConnection connection, CaptureSettings se
             );
         }
 
-        (int major, int minor) = (connection.Version.Major, connection.Version.Minor);
+        int major = connection.Version.Major;
+        int minor = connection.Version.Minor;
         if (minor < GetMinMinorVersion(major))
         {
             findings.Add(

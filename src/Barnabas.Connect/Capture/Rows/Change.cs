@@ -69,7 +69,9 @@ internal sealed class Change
     public Change ToTruncation()
     {
         var truncation = Copy();
-        (truncation.Kind, truncation.Before, truncation.After) = (ChangeKind.Truncate, null, null);
+        truncation.Kind = ChangeKind.Truncate;
+        truncation.Before = null;
+        truncation.After = null;
         truncation.PrecedesSnapshot = true;
         return truncation;
     }

@@ -72,15 +72,18 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
 
     public void Advance(long offset, int epoch)
     {
-        (Offset, Epoch) = (offset, epoch);
+        Offset = offset;
+        Epoch = epoch;
         if (_goal is { } goal && Offset >= goal.Offset)
         {
-            (CaughtUpMs, _goal) = (Math.Max(CaughtUpMs, goal.TimeMs), null);
+            CaughtUpMs = Math.Max(CaughtUpMs, goal.TimeMs);
+            _goal = null;
         }
 
         if (Lag == 0)
         {
-            (CaughtUpMs, AcceptsCompaction) = (Math.Max(CaughtUpMs, _sourceEnd.TimeMs), false);
+            CaughtUpMs = Math.Max(CaughtUpMs, _sourceEnd.TimeMs);
+            AcceptsCompaction = false;
         }
         else if (Lag > 0)
         {
@@ -92,7 +95,8 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
     public void Skip(long logStart)
     {
         (Offset, Epoch) = logStart > Offset ? (logStart, -1) : (Offset, Epoch);
-        (AcceptsCompaction, _targetEnd) = (true, 0);
+        AcceptsCompaction = true;
+        _targetEnd = 0;
         Written.Reset();
     }
 
@@ -120,7 +124,10 @@ internal sealed class CopiedPartition(CopiedTopic topic, int index, StoredPositi
         {
             var span = new CopiedSpan(_first.Origin, _last.Origin, _first.Record.Offset, _last.Record.Offset, _count);
             Written.Add(span);
-            (_targetEnd, _count, _first, _last) = (Math.Max(_targetEnd, span.LastOffset + 1), 0, default, default);
+            _targetEnd = Math.Max(_targetEnd, span.LastOffset + 1);
+            _count = 0;
+            _first = default;
+            _last = default;
         }
     }
 }

@@ -30,7 +30,8 @@ internal sealed class MirrorCommitter(
     /// <summary>Returns the time until the next commit is due, which is 0 or less if it is due now.</summary>
     public long GetDelayMs(bool hasBacklog)
     {
-        var (limits, intervalMs) = (pipeline.Limits, pipeline.Settings.CommitIntervalMs);
+        var limits = pipeline.Limits;
+        var intervalMs = pipeline.Settings.CommitIntervalMs;
         var dueMs =
             copier.HasRecords || _entries.Count + _waiting.Count > 0
                 ? _committedMs + (hasBacklog ? Math.Max(intervalMs, BacklogIntervalMs) : intervalMs)
@@ -134,7 +135,8 @@ internal sealed class MirrorCommitter(
 
     private Measurement Measure()
     {
-        var (hasSource, nowMs) = (pipeline.Status.Phase == MirrorPhase.Mirroring, WallClock.NowMs);
+        var hasSource = pipeline.Status.Phase == MirrorPhase.Mirroring;
+        var nowMs = WallClock.NowMs;
         var maxAgeMs = (2L * pipeline.Limits.DiscoveryIntervalMs) + pipeline.Limits.SourceTimeoutMs;
         return new(
             [.. topics.Select(each => each.GetStatus(nowMs, hasSource, maxAgeMs)).OrderBy(each => each.Name, StringComparer.Ordinal)],

@@ -26,7 +26,9 @@ internal sealed class MirrorSession : IAsyncDisposable
     /// <param name="rejections">The topics that ended earlier sessions. The session removes those that it stores.</param>
     public MirrorSession(MirrorPipeline pipeline, TransactionWriter writer, MirrorState stored, Dictionary<string, Rejection> rejections)
     {
-        (_pipeline, _writer, _copier) = (pipeline, writer, new RecordCopier(writer));
+        _pipeline = pipeline;
+        _writer = writer;
+        _copier = new RecordCopier(writer);
         Committer = new MirrorCommitter(pipeline, writer, _copier, Topics.Select(topic => topic.Value));
         foreach (var (name, entry) in stored.ReadTopics().Where(topic => pipeline.Settings.Topics.IsMatch(topic.Key)))
         {
@@ -131,7 +133,8 @@ internal sealed class MirrorSession : IAsyncDisposable
     public void RemovePartitions(CopiedTopic topic)
     {
         Array.ForEach(topic.Partitions, Committer.Remove);
-        (topic.Partitions, topic.RoutedPartitions) = ([], 0);
+        topic.Partitions = [];
+        topic.RoutedPartitions = 0;
     }
 
     /// <summary>Starts to copy the partitions of a topic that are not being copied, unless the topic has failed.</summary>
@@ -143,7 +146,8 @@ internal sealed class MirrorSession : IAsyncDisposable
         }
 
         _pipeline.LogTopic(topic.Name, _pipeline.Log.Information, $"Copying {topic.Name} to {topic.Target}.");
-        (topic.Route, topic.Problem) = (route, null);
+        topic.Route = route;
+        topic.Problem = null;
         Array.ForEach(topic.Partitions, partition => partition.IsOutOfRange = false);
         (_reader ??= new SourceReader(_pipeline.Source, sourceBrokers, Enqueue)).Start(topic, sourceId);
     }
@@ -157,7 +161,9 @@ internal sealed class MirrorSession : IAsyncDisposable
         }
 
         _reader?.Stop(topic);
-        (topic.Route, topic.Problem, topic.RetryAtMs) = (null, problem, Environment.TickCount64 + retryMs);
+        topic.Route = null;
+        topic.Problem = problem;
+        topic.RetryAtMs = Environment.TickCount64 + retryMs;
         Committer.MarkStatusOutdated();
     }
 
@@ -227,7 +233,8 @@ internal sealed class MirrorSession : IAsyncDisposable
     {
         try
         {
-            var (name, index) = (result.Run.TopicPartition.Topic, result.Run.TopicPartition.Partition);
+            var name = result.Run.TopicPartition.Topic;
+            var index = result.Run.TopicPartition.Partition;
             if (Topics.GetValueOrDefault(name)?.Partitions.ElementAtOrDefault(index) is not { } partition || partition.Run != result.Run)
             {
                 return;

@@ -24,7 +24,11 @@ internal sealed class RecordCopier : IDisposable
     private MirrorTotals _totals;
     private bool _stopsAfterOne;
 
-    public RecordCopier(TransactionWriter writer) => (_writer, _visit) = (writer, Visit);
+    public RecordCopier(TransactionWriter writer)
+    {
+        _writer = writer;
+        _visit = Visit;
+    }
 
     /// <summary>Whether the open transaction has records.</summary>
     public bool HasRecords => _totals.Records > 0;
@@ -49,7 +53,8 @@ internal sealed class RecordCopier : IDisposable
     /// <exception cref="UnreadableBatchException">A batch is corrupt. The open transaction must then be aborted.</exception>
     public async ValueTask CopyAsync(CopiedPartition partition, CompletedFetch fetched)
     {
-        (_partition, _route) = (partition, partition.Topic.Route!);
+        _partition = partition;
+        _route = partition.Topic.Route!;
 
         // The producer allocates for each record until it has the partition's metadata, so the first record goes alone.
         _stopsAfterOne = partition.Index >= partition.Topic.RoutedPartitions;
@@ -65,14 +70,16 @@ internal sealed class RecordCopier : IDisposable
 
             partition.Advance(position, -1);
             await _writer.FlushAsync();
-            (partition.Topic.RoutedPartitions, _stopsAfterOne) = (partition.Topic.Partitions.Length, false);
+            partition.Topic.RoutedPartitions = partition.Topic.Partitions.Length;
+            _stopsAfterOne = false;
         }
     }
 
     /// <summary>Returns the totals of the open transaction, and resets them.</summary>
     public MirrorTotals TakeTotals()
     {
-        (var totals, _totals) = (_totals, default);
+        var totals = _totals;
+        _totals = default;
         return totals;
     }
 

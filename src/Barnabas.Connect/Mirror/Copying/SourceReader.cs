@@ -53,7 +53,8 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
 
         // A smaller buffer would let the waiting fetches of idle brokers hold back a busy broker.
         var bufferBytes = int.CreateSaturating(Math.Max(options.BufferBytes, 2L * brokers * options.MaxFetchBytes));
-        (_client, _receive) = (new ClientCore(options.ToConnectionSettings()), receive);
+        _client = new ClientCore(options.ToConnectionSettings());
+        _receive = receive;
         _fetcher = new Fetcher(
             _client,
             options.ToSettings() with

@@ -43,7 +43,8 @@ internal sealed class GroupSync(
                 continue;
             }
 
-            (var startedMs, _error) = (WallClock.NowMs, null);
+            var startedMs = WallClock.NowMs;
+            _error = null;
             await GuardAsync("the groups", () => SyncAsync(cancellationToken));
             if (_error is not null && _error != pipeline.Status.GroupsError)
             {
@@ -96,7 +97,8 @@ internal sealed class GroupSync(
             cancellationToken
         );
 
-        (var previous, _translated) = (_translated, new());
+        var previous = _translated;
+        _translated = new();
         await ForEachAsync(
             offsets.GroupBy(each => each.Partition.Topic),
             MaxConcurrentTopics,
@@ -121,7 +123,8 @@ internal sealed class GroupSync(
     )
     {
         // The offsets of a stopped topic may refer to other records than those that were copied.
-        var (route, partitions) = (topic.Route, topic.Partitions);
+        var route = topic.Route;
+        var partitions = topic.Partitions;
         if (
             route is null
             || await target.Topics.DescribeAsync(topic.Target, cancellationToken).At(ClusterCalls.Target) is not { } info
@@ -163,10 +166,8 @@ internal sealed class GroupSync(
         Dictionary<TopicPartition, GroupOffset> changes = [];
         foreach (var (_, partition, origin) in offsets)
         {
-            var (name, offset) = (
-                new TopicPartition(partition.Topic.Target, partition.Index),
-                _translated[(partition, origin.Offset)].Offset
-            );
+            var name = new TopicPartition(partition.Topic.Target, partition.Index);
+            var offset = _translated[(partition, origin.Offset)].Offset;
             var wanted = new GroupOffset(offset, origin.Metadata);
 
             // An offset that the mirror did not write is the progress of a consumer on the target, and is never lowered.
@@ -176,7 +177,8 @@ internal sealed class GroupSync(
                 || (found != wanted && found.Offset == last.GetValueOrDefault($"{name}", -1))
             )
             {
-                (changes[name], last[$"{name}"]) = (wanted, offset);
+                changes[name] = wanted;
+                last[$"{name}"] = offset;
             }
         }
 

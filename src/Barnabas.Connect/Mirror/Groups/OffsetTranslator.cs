@@ -11,14 +11,16 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
     /// <summary>Checks a partition up to the end of a range for records of other writers, and returns false at the first.</summary>
     public async Task<bool> VerifyAsync(WrittenLog written, OffsetRange range, CancellationToken cancellationToken)
     {
-        var (position, lastOrigin) = (Math.Max(written.Verified.End, range.Start), written.Verified.LastOrigin);
+        var position = Math.Max(written.Verified.End, range.Start);
+        var lastOrigin = written.Verified.LastOrigin;
         long? foreign = null;
         while (position < range.End && foreign is null)
         {
             var (start, end) = written.Unbroken;
             if (position >= start && position < end.End)
             {
-                (position, lastOrigin) = (end.End, end.LastOrigin);
+                position = end.End;
+                lastOrigin = end.LastOrigin;
             }
             else
             {
@@ -55,7 +57,9 @@ internal sealed class OffsetTranslator(TargetLog log, TopicRoute route)
         while (low < high)
         {
             var middle = high - low < 1000 ? low : low + ((high - low) / 2);
-            var (position, lastBefore, found) = (middle, -1L, -1L);
+            var position = middle;
+            var lastBefore = -1L;
+            var found = -1L;
             while (position < high && lastBefore < 0 && found < 0)
             {
                 position = await log.ReadAsync(range with { Start = position, End = high }, Visit, cancellationToken);

@@ -66,10 +66,8 @@ internal sealed class TopicDiscovery(
 
     private async Task SyncAsync(CancellationToken cancellationToken)
     {
-        var (sourceView, targetView) = (
-            await source.Calls.GetMetadataAsync([], source.Calls.Begin(cancellationToken)).At(ClusterCalls.Source),
-            await target.Calls.GetMetadataAsync([], target.Calls.Begin(cancellationToken)).At(ClusterCalls.Target)
-        );
+        var sourceView = await source.Calls.GetMetadataAsync([], source.Calls.Begin(cancellationToken)).At(ClusterCalls.Source);
+        var targetView = await target.Calls.GetMetadataAsync([], target.Calls.Begin(cancellationToken)).At(ClusterCalls.Target);
         var clusters = new ClusterPair(sourceView.ClusterId ?? "", targetView.ClusterId ?? "", Math.Max(sourceView.Brokers.Count, 1));
         await CheckIdentityAsync(clusters, cancellationToken);
         var listing = await source.Topics.ListAsync(cancellationToken).At(ClusterCalls.Source);
@@ -110,7 +108,8 @@ internal sealed class TopicDiscovery(
 
     private async Task CheckIdentityAsync(ClusterPair clusters, CancellationToken cancellationToken)
     {
-        var (name, prefix) = (pipeline.Settings.Name, pipeline.Settings.Prefix);
+        var name = pipeline.Settings.Name;
+        var prefix = pipeline.Settings.Prefix;
         if (clusters.Source == clusters.Target)
         {
             throw new ConnectException(

@@ -37,7 +37,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
     public Task SyncAsync(CopiedTopic topic, TopicInfo? source, TopicInfo? target, CancellationToken cancellationToken) =>
         GuardAsync(topic, async () =>
         {
-            var (entry, isCurrent) = (topic.Entry!, IsCurrentTarget(topic, target));
+            var entry = topic.Entry!;
+            var isCurrent = IsCurrentTarget(topic, target);
             if (source is null)
             {
                 var isGone = target is null && topic.Route is null && await targets.FindAsync(topic.Target, cancellationToken) is null;
@@ -113,7 +114,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
             return;
         }
 
-        var (entry, count) = (topic.Entry!, source.Info.Partitions.Count);
+        var entry = topic.Entry!;
+        var count = source.Info.Partitions.Count;
         if (pipeline.Settings.Prefix is [.., '.' or '-' or '_'] prefix && topic.Name.AsSpan().Count(prefix) > 1)
         {
             session.Post(() =>
@@ -261,7 +263,8 @@ internal sealed class TopicStarter(MirrorPipeline pipeline, MirrorSession sessio
     {
         foreach (var partition in topic.Partitions.Take(starts.Length))
         {
-            var (index, offset) = (partition.Index, partition.Offset);
+            var index = partition.Index;
+            var offset = partition.Offset;
             if (offset < starts[index])
             {
                 session.Fail(

@@ -39,7 +39,8 @@ internal static class MirrorRunCommand
         MemoryLimit.ReduceFragmentation();
         using var output = new ConnectorOutput(settings.Name);
         var pipeline = new MirrorPipeline(settings, new ConnectLog(output.Inform, output.Warn));
-        var (source, target) = (settings.Source["bootstrap.servers"], settings.Target["bootstrap.servers"]);
+        var source = settings.Source["bootstrap.servers"];
+        var target = settings.Target["bootstrap.servers"];
         await new ConnectorProcess(ConnectorKind.Mirror, output)
         {
             Description = $"The source is at {source}, and the target is at {target}.",

@@ -21,7 +21,8 @@ internal static class MirrorSkipCommand
             [name, topic, execute],
             async (admin, parsed, cancellationToken) =>
             {
-                var (mirror, source) = (parsed.GetValue(name)!, parsed.GetValue(topic)!);
+                var mirror = parsed.GetValue(name)!;
+                var source = parsed.GetValue(topic)!;
                 var report = (
                     await CopyStatus.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
                 ).FirstOrDefault()

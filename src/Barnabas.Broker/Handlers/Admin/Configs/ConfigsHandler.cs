@@ -60,7 +60,8 @@ public abstract class ConfigsHandler<TRequest, TResource, TResponse>(AdminContex
     /// </summary>
     private void HandleLocalBroker(Request request, TRequest message, TResource localResource)
     {
-        var (caller, changes) = (GetCaller(request), ParseResource(localResource).Changes);
+        var caller = GetCaller(request);
+        var changes = ParseResource(localResource).Changes;
         SendToController(request, CreateValidationRequest(localResource), caller, validation =>
         {
             var config = Context.Config();

@@ -27,7 +27,8 @@ public sealed class DescribeConfigsHandler(AdminContext context) : MessageHandle
             var names = requested.ConfigurationKeys is { Count: > 0 } keys ? keys : null;
             var error = ConfigResourceDescriber.Malformed;
             var entries = isMalformed ? [] : query.Describe(resource, names, out error);
-            (result.ErrorCode, result.ErrorMessage) = (error.Error, error.IsNone ? "" : error.Message);
+            result.ErrorCode = error.Error;
+            result.ErrorMessage = error.IsNone ? "" : error.Message;
             foreach (var entry in entries)
             {
                 result.Configs.Add(Describe(entry, message));

@@ -23,14 +23,14 @@ public sealed class CreateDelegationTokenHandler(AdminContext context)
     /// <inheritdoc/>
     protected override IMessage CreateNotAllowedResponse(Request request, CreateDelegationTokenRequest message)
     {
-        var (response, principal) = (
-            CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed),
-            request.Connection.Principal
-        );
-        (response.PrincipalType, response.PrincipalName) = (principal.Type, principal.Name);
+        var response = CreateErrorResponse(message, ErrorCode.DelegationTokenRequestNotAllowed);
+        var principal = request.Connection.Principal;
+        response.PrincipalType = principal.Type;
+        response.PrincipalName = principal.Name;
         if (request.ApiVersion >= 3)
         {
-            (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = (principal.Type, principal.Name);
+            response.TokenRequesterPrincipalType = principal.Type;
+            response.TokenRequesterPrincipalName = principal.Name;
         }
 
         return response;
@@ -41,7 +41,8 @@ public sealed class CreateDelegationTokenHandler(AdminContext context)
     {
         if (request.ApiVersion < 3)
         {
-            (response.TokenRequesterPrincipalType, response.TokenRequesterPrincipalName) = ("", "");
+            response.TokenRequesterPrincipalType = "";
+            response.TokenRequesterPrincipalName = "";
         }
 
         base.Respond(request, message, response);

@@ -47,7 +47,8 @@ public sealed class DescribeDelegationTokenHandler(AdminContext context)
         short version
     )
     {
-        var (owner, requester) = (DelegationTokens.ParsePrincipal(token.Owner), DelegationTokens.ParsePrincipal(token.Requester));
+        var owner = DelegationTokens.ParsePrincipal(token.Owner);
+        var requester = DelegationTokens.ParsePrincipal(token.Requester);
         return new()
         {
             PrincipalType = owner.Type,

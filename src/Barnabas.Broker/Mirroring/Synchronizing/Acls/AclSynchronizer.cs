@@ -84,8 +84,10 @@ internal static class AclSynchronizer
         Action done
     )
     {
-        var (image, selectsGroup) = (context.Local.Image, context.Config.CreateMatcher(MirrorKeys.Groups));
-        var (ledger, local) = (new AclLedger(image, context.Config.Name), image.Security.Acls.Select(AclEntry.From).ToHashSet());
+        var image = context.Local.Image;
+        var selectsGroup = context.Config.CreateMatcher(MirrorKeys.Groups);
+        var ledger = new AclLedger(image, context.Config.Name);
+        var local = image.Security.Acls.Select(AclEntry.From).ToHashSet();
         var copies = local.Where(ledger.Contains).ToHashSet();
         var mirrored = image
             .Configs.GetMirrorTopics()

@@ -129,7 +129,8 @@ internal sealed class CommittedOffsetStore(TargetCluster local) : IOffsetStore
 
     private static GroupPositions Convert(OffsetFetchResponse.OffsetFetchResponseGroup group)
     {
-        var (positions, error) = (new Dictionary<TopicPartition, GroupPosition>(), group.ErrorCode);
+        var positions = new Dictionary<TopicPartition, GroupPosition>();
+        var error = group.ErrorCode;
         foreach (var (topic, each) in group.Topics.SelectMany(topic => topic.Partitions, (topic, each) => (topic.Name, each)))
         {
             error = error == ErrorCode.None ? each.ErrorCode : error;

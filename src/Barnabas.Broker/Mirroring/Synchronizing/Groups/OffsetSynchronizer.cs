@@ -194,7 +194,8 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
             }
 
             var group = Track(source.Group);
-            var (changed, deleted) = (FindChanged(context, topics, reports, source, local), FindDeleted(context, topics, source, local));
+            var changed = FindChanged(context, topics, reports, source, local);
+            var deleted = FindDeleted(context, topics, source, local);
             Write(context, source.Group, group, topics, changed, () =>
             {
                 if (deleted.Count == 0)
@@ -219,7 +220,8 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
         GroupPositions local
     )
     {
-        var (group, changed) = (_known[source.Group], new Dictionary<TopicPartition, GroupPosition>());
+        var group = _known[source.Group];
+        var changed = new Dictionary<TopicPartition, GroupPosition>();
 
         // Kafka also reports no start offset while a share coordinator is unavailable, so such a position changes nothing.
         foreach (var (partition, original) in source.Positions.Where(position => position.Value.Offset >= 0))
@@ -259,7 +261,9 @@ internal sealed class OffsetSynchronizer(IOffsetStore store)
     // A position that is not known to be a copy may belong to a group that reads only in this cluster.
     private List<TopicPartition> FindDeleted(SyncContext context, Topics topics, GroupPositions source, GroupPositions local)
     {
-        var (group, deleted, isNoted) = (_known[source.Group], new List<TopicPartition>(), false);
+        var group = _known[source.Group];
+        var deleted = new List<TopicPartition>();
+        var isNoted = false;
         foreach (var (partition, current) in local.Positions.Where(position => position.Value.Offset >= 0))
         {
             if (

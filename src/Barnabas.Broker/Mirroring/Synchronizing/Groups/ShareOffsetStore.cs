@@ -113,7 +113,8 @@ internal sealed class ShareOffsetStore(TargetCluster local) : IOffsetStore
 
     private static GroupPositions Convert(ResponseGroup group)
     {
-        var (positions, error) = (new Dictionary<TopicPartition, GroupPosition>(), group.ErrorCode);
+        var positions = new Dictionary<TopicPartition, GroupPosition>();
+        var error = group.ErrorCode;
         foreach (var (topic, each) in group.Topics.SelectMany(topic => topic.Partitions, (topic, each) => (topic.TopicName, each)))
         {
             error = error == ErrorCode.None ? each.ErrorCode : error;

@@ -17,7 +17,8 @@ internal static class SourceGroups
     /// <summary>Lists the groups that match the mirror's patterns. No broker lists a group while its coordinator moves.</summary>
     public static void List(SyncContext context, MetadataResponse metadata, Action<List<ListGroupsResponse.ListedGroup>> done)
     {
-        var (groups, request) = (new List<ListGroupsResponse.ListedGroup>(), new ListGroupsRequest());
+        var groups = new List<ListGroupsResponse.ListedGroup>();
+        var request = new ListGroupsRequest();
         var isSelected = context.Config.CreateMatcher(MirrorKeys.Groups);
         SyncContext.ForEach(
             metadata.Brokers.Select(broker => SourceCluster.ToAddress(broker.Host, broker.Port)).OfType<HostAndPort>(),

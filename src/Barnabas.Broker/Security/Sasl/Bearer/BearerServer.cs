@@ -80,7 +80,8 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     /// </summary>
     private string? ValidateClaims(BearerToken token, long nowMs)
     {
-        var (endMs, issuedMs) = (token.GetTimeMs("exp"), token.GetTimeMs("iat"));
+        var endMs = token.GetTimeMs("exp");
+        var issuedMs = token.GetTimeMs("iat");
         return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token has an unsupported crit header"
             : ClaimedUser.Length == 0 ? $"the token has no principal in its claim {rules.UserClaim}"
             : endMs is null ? "the token has no exp claim"

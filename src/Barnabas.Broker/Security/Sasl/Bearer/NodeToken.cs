@@ -103,7 +103,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
         if (cached is not null)
         {
             Volatile.Write(ref _token, cached);
-            (var onFirstToken, _onFirstToken) = (_onFirstToken, null);
+            var onFirstToken = _onFirstToken;
+            _onFirstToken = null;
             onFirstToken?.Invoke();
         }
 
@@ -122,7 +123,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     private CachedToken? Read(string text, out string? problem)
     {
         var token = BearerToken.TryRead(text, out var read) ? read : null;
-        var (user, endMs) = (token?.GetString(config.UserClaim), token?.GetTimeMs("exp"));
+        var user = token?.GetString(config.UserClaim);
+        var endMs = token?.GetTimeMs("exp");
         problem =
             token is null ? $"{config} did not return a valid token"
             : string.IsNullOrEmpty(user) ? $"the token from {config} has no principal in its claim {config.UserClaim}"
@@ -161,7 +163,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
     /// <summary>Returns the delay until the next refresh, using Kafka's formula so that the keys have the same meaning.</summary>
     private long RenewalMs(CachedToken cached)
     {
-        var (renewal, nowMs) = (config.Renewal, loop.NowWallMs);
+        var renewal = config.Renewal;
+        var nowMs = loop.NowWallMs;
         var fraction = renewal.WindowFactor + (renewal.Jitter * randomness.Next(1000) / 1000);
         var dueMs =
             nowMs + renewal.MinPeriodMs + renewal.BufferMs > cached.EndMs

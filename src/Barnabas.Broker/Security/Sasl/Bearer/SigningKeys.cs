@@ -113,7 +113,8 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
                 return;
             }
 
-            (_isFetching, _lastFetchMs) = (true, NowMs);
+            _isFetching = true;
+            _lastFetchMs = NowMs;
         }
 
         fetch(OnFetched);
@@ -174,7 +175,8 @@ internal sealed class SigningKeys(FetchDocument fetch, Loop loop, IClock clock, 
                 );
             }
 
-            (LastError, _isFetching) = (problem, false);
+            LastError = problem;
+            _isFetching = false;
             waiting = [.. _waiting];
             _waiting.Clear();
         }

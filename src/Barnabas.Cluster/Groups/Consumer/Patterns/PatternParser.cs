@@ -183,25 +183,30 @@ internal sealed class PatternParser
             return _names.Add(name) ? true : throw new PatternException(PatternErrors.ReusedGroupName);
         }
 
-        var (isOn, isEmpty) = (true, true);
+        var isOn = true;
+        var isEmpty = true;
         while (!_reader.AtEnd)
         {
             switch (_reader.Take())
             {
                 case 'i':
-                    (_ignoresCase, isEmpty) = (isOn, false);
+                    _ignoresCase = isOn;
+                    isEmpty = false;
                     break;
                 case 's':
-                    (_dotAll, isEmpty) = (isOn, false);
+                    _dotAll = isOn;
+                    isEmpty = false;
                     break;
                 case 'm':
-                    (_multiline, isEmpty) = (isOn, false);
+                    _multiline = isOn;
+                    isEmpty = false;
                     break;
                 case 'U':
                     isEmpty = false;
                     break;
                 case '-' when isOn:
-                    (isOn, isEmpty) = (false, true);
+                    isOn = false;
+                    isEmpty = true;
                     break;
                 case ':' when isOn || !isEmpty:
                     return true;

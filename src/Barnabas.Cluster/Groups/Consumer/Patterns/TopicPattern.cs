@@ -10,7 +10,11 @@ public sealed class TopicPattern
 {
     private readonly PatternNode? _expression;
 
-    private TopicPattern(PatternNode? expression, long size) => (_expression, Size) = (expression, size);
+    private TopicPattern(PatternNode? expression, long size)
+    {
+        _expression = expression;
+        Size = size;
+    }
 
     /// <summary>The maximum number of steps per character of a name.</summary>
     public long Size { get; }

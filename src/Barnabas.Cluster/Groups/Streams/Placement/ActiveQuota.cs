@@ -13,7 +13,8 @@ internal sealed class ActiveQuota
     public ActiveQuota(List<Worker> workers, int tasks)
     {
         var extras = tasks % workers.Count;
-        (Minimum, _unreserved) = (tasks / workers.Count, extras);
+        Minimum = tasks / workers.Count;
+        _unreserved = extras;
         foreach (var (process, size) in workers.CountBy(worker => worker.ProcessIndex))
         {
             var (reserved, remainder) = Math.DivRem((long)extras * size, workers.Count);

@@ -24,7 +24,8 @@ internal sealed class StandbyPlacement
     /// <summary>Starts from the active tasks. There must be more processes than <paramref name="replicas"/>.</summary>
     public StandbyPlacement(List<Worker> workers, List<PlacedTask> tasks, int replicas)
     {
-        (_tasks, _replicas) = (tasks, replicas);
+        _tasks = tasks;
+        _replicas = replicas;
         _averageLoad = (workers.Sum(worker => worker.Load) + ((long)tasks.Count * replicas)) / workers.Count;
         _processes = workers.GroupBy(each => each.ProcessIndex).ToDictionary(each => each.Key, each => new SortedSet<Worker>(each, ByLoad));
         _lightest = new SortedSet<Worker>(_processes.Values.Select(process => process.Min!), ByLoad);

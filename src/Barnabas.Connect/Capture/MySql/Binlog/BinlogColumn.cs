@@ -42,7 +42,8 @@ internal sealed class BinlogColumn
     public Column ToColumn()
     {
         var isBinary = CharacterSet?.IsBinary ?? true;
-        var (text, characters) = (isBinary ? ColumnType.Binary : ColumnType.Text, Length / (CharacterSet?.MaxBytes ?? 1));
+        var text = isBinary ? ColumnType.Binary : ColumnType.Text;
+        var characters = Length / (CharacterSet?.MaxBytes ?? 1);
         var fraction = Scale > 0 ? $"({Scale})" : "";
         var (type, typeText, length) = Type switch
         {

@@ -33,7 +33,9 @@ internal readonly struct BinlogEvent
     public BinlogEvent(ReadOnlyMemory<byte> bytes, long position, long endPosition)
     {
         Bytes = bytes.Length >= HeaderBytes ? bytes : throw new BinlogException($"the binlog event at offset {position} is truncated");
-        (Position, EndPosition, Type) = (position, endPosition, (EventType)bytes.Span[4]);
+        Position = position;
+        EndPosition = endPosition;
+        Type = (EventType)bytes.Span[4];
     }
 
     public ReadOnlyMemory<byte> Bytes { get; }

@@ -21,8 +21,12 @@ internal sealed class BinlogStream : IDisposable
     private readonly TimeSpan _silenceLimit;
     private bool _hasStarted;
 
-    private BinlogStream(MySqlSession session, bool hasChecksums, TimeSpan silenceLimit) =>
-        (_session, _framer, _silenceLimit) = (session, new EventFramer(hasChecksums), silenceLimit);
+    private BinlogStream(MySqlSession session, bool hasChecksums, TimeSpan silenceLimit)
+    {
+        _session = session;
+        _framer = new EventFramer(hasChecksums);
+        _silenceLimit = silenceLimit;
+    }
 
     /// <summary>The name of the binlog file of the last event.</summary>
     public string File => _framer.File;
@@ -70,7 +74,8 @@ internal sealed class BinlogStream : IDisposable
         next = _framer.Read(packet[1..]);
         if (!_hasStarted && next.Kind != BinlogEventKind.Other)
         {
-            (_hasStarted, _session.ReadTimeout) = (true, _silenceLimit);
+            _hasStarted = true;
+            _session.ReadTimeout = _silenceLimit;
         }
 
         return true;

@@ -25,7 +25,9 @@ internal sealed class CharacterSet
 
     private CharacterSet(string name, string description)
     {
-        (Name, Description, (_codePage, MaxBytes)) = (name, description, GetCodePage(name));
+        Name = name;
+        Description = description;
+        (_codePage, MaxBytes) = GetCodePage(name);
         (_from, _to) = CodePageCorrections.GetReplacements(name);
         _corrected = SearchValues.Create(_from);
         _extendsAscii = _codePage is not (1200 or 1201 or 12001);

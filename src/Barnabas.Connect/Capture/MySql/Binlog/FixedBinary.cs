@@ -43,7 +43,8 @@ internal static class FixedBinary
     /// <summary>Unlike .NET and RFC 5952, MariaDB also shortens a single zero group.</summary>
     private static int WriteIPv6(ReadOnlySpan<byte> address, Span<byte> text)
     {
-        var (gap, gapLength) = (-1, 0);
+        var gap = -1;
+        var gapLength = 0;
         for (int i = 0, run = 0; i < Groups; i++)
         {
             run = (address[2 * i] | address[(2 * i) + 1]) == 0 ? run + 1 : 0;
@@ -57,7 +58,8 @@ internal static class FixedBinary
             if (i == gap)
             {
                 "::"u8.CopyTo(text[length..]);
-                (length, i) = (length + 2, i + gapLength - 1);
+                length = length + 2;
+                i = i + gapLength - 1;
                 continue;
             }
 

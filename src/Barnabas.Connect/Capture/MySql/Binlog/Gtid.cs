@@ -3,9 +3,19 @@ namespace Barnabas.Connect.Capture.MySql.Binlog;
 /// <summary>The global ID of one transaction. MySQL's has a <see cref="Source"/> and a tag; MariaDB's has a domain and a server.</summary>
 internal readonly record struct Gtid
 {
-    public Gtid(Guid source, string tag, ulong number) => (Source, Tag, Number) = (source, tag, number);
+    public Gtid(Guid source, string tag, ulong number)
+    {
+        Source = source;
+        Tag = tag;
+        Number = number;
+    }
 
-    public Gtid(uint domain, uint serverId, ulong number) => (Domain, ServerId, Number) = (domain, serverId, number);
+    public Gtid(uint domain, uint serverId, ulong number)
+    {
+        Domain = domain;
+        ServerId = serverId;
+        Number = number;
+    }
 
     public Guid Source { get; }
 

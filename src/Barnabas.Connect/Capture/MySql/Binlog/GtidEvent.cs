@@ -58,7 +58,9 @@ internal readonly record struct GtidEvent
             CompletedXa = 128,
             StartAlter = 2,
             RollbackAlter = 8;
-        var (number, domain, flags) = (fields.ReadUInt64(), fields.ReadUInt32(), fields.ReadByte());
+        var number = fields.ReadUInt64();
+        var domain = fields.ReadUInt32();
+        var flags = fields.ReadByte();
         fields.ReadBytes((flags & HasCommitId) != 0 ? 8 : 0);
         return new GtidEvent
         {
@@ -77,7 +79,9 @@ internal readonly record struct GtidEvent
             TimeBytes = 7;
         const ulong HasOriginalTime = 1UL << 55;
         fields.ReadByte();
-        var (source, number, time) = (new Guid(fields.ReadBytes(16), bigEndian: true), fields.ReadUInt64(), 0UL);
+        var source = new Guid(fields.ReadBytes(16), bigEndian: true);
+        var number = fields.ReadUInt64();
+        var time = 0UL;
         if (fields.Remaining.Length >= LogicalClockBytes + TimeBytes)
         {
             fields.ReadBytes(LogicalClockBytes);
@@ -107,7 +111,9 @@ internal readonly record struct GtidEvent
         }
 
         Span<byte> source = stackalloc byte[16];
-        var (number, tag, time) = (0UL, "", 0UL);
+        var number = 0UL;
+        var tag = "";
+        var time = 0UL;
         while (!fields.IsEmpty && ReadVariable(ref fields) is <= OriginalTimeField and var field)
         {
             if (field == SourceField)

@@ -207,7 +207,8 @@ internal static class JsonText
     {
         if (type == FieldType.Decimal)
         {
-            var (precision, scale) = (fields.ReadByte(), fields.ReadByte());
+            var precision = fields.ReadByte();
+            var scale = fields.ReadByte();
             output.Advance(
                 precision is > 0 and <= PackedDecimal.MaxPrecision && scale <= precision
                     ? PackedDecimal.Read(ref fields, precision, scale, output.GetSpan(PackedDecimal.MaxTextBytes))

@@ -150,7 +150,8 @@ internal sealed class MySqlGtidSet : GtidSet
     /// <summary>Returns the index of the first interval that ends at or after a number.</summary>
     private static int Find(List<(ulong First, ulong Last)> intervals, ulong number)
     {
-        var (low, high) = (0, intervals.Count);
+        var low = 0;
+        var high = intervals.Count;
         while (low < high)
         {
             var middle = (low + high) / 2;
@@ -177,7 +178,8 @@ internal sealed class MySqlGtidSet : GtidSet
             end = start;
         for (; end < intervals.Count && intervals[end].First <= last + 1; end++)
         {
-            (first, last) = (Math.Min(first, intervals[end].First), Math.Max(last, intervals[end].Last));
+            first = Math.Min(first, intervals[end].First);
+            last = Math.Max(last, intervals[end].Last);
         }
 
         intervals.RemoveRange(start, end - start);

@@ -26,7 +26,8 @@ internal static class PackedDecimal
         var source = fields.ReadBytes(GetSize(whole) + GetSize(scale));
         var isNegative = source[0] < 0x80;
         Span<byte> digits = stackalloc byte[MaxPrecision];
-        var (offset, isZero) = (0, true);
+        var offset = 0;
+        var isZero = true;
         for (var done = 0; done < precision; )
         {
             var count = done == 0 && whole % GroupDigits != 0 ? whole % GroupDigits : Math.Min(GroupDigits, precision - done);

@@ -26,7 +26,9 @@ internal readonly record struct QueryEvent(string Database, string Sql, uint Thr
             var fields = new FieldReader(source.Body);
             var thread = fields.ReadUInt32();
             fields.ReadUInt32();
-            var (databaseLength, error, statusLength) = (fields.ReadByte(), fields.ReadUInt16(), fields.ReadUInt16());
+            var databaseLength = fields.ReadByte();
+            var error = fields.ReadUInt16();
+            var statusLength = fields.ReadUInt16();
             fields.ReadBytes(source.Type == EventType.ExecuteLoadQuery ? LoadFieldsBytes : 0);
             var (mode, collation, hasXid) = ReadStatus(new FieldReader(fields.ReadBytes(statusLength)));
             var database = Encoding.UTF8.GetString(fields.ReadBytes(databaseLength + 1)[..^1]);

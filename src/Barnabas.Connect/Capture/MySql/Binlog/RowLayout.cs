@@ -15,10 +15,12 @@ internal sealed class RowLayout
     /// <exception cref="BinlogException">A required column has an unsupported character set.</exception>
     public RowLayout(BinlogColumn[] stored, Table table)
     {
-        (Table, Columns) = (table, new ColumnLayout[stored.Length]);
+        Table = table;
+        Columns = new ColumnLayout[stored.Length];
         for (var i = 0; i < stored.Length; i++)
         {
-            var (source, column) = (stored[i], i < table.Columns.Length ? table.Columns[i] : null);
+            var source = stored[i];
+            var column = i < table.Columns.Length ? table.Columns[i] : null;
             var isSkipped = column is null || (column.IsExcluded && !table.Key.Contains(i));
             if (!isSkipped && source.CharacterSet is { IsSupported: false } unsupported)
             {

@@ -36,7 +36,8 @@ internal sealed class RowsDecoder
     public void Open(in BinlogEvent source, RowLayout layout)
     {
         _event = source;
-        (_layout, _rows) = (layout, default);
+        _layout = layout;
+        _rows = default;
         (Operation, var hasExtraData) = source.Type switch
         {
             EventType.WriteRowsV1 or EventType.CompressedWriteRowsV1 => (ChangeKind.Insert, false),
@@ -136,13 +137,15 @@ internal sealed class RowsDecoder
 
     private static long ReadInteger(ref FieldReader fields, int bytes, bool isUnsigned)
     {
-        var (value, unused) = ((long)fields.ReadUnsigned(bytes), 64 - (8 * bytes));
+        var value = (long)fields.ReadUnsigned(bytes);
+        var unused = 64 - (8 * bytes);
         return isUnsigned ? value : value << unused >> unused;
     }
 
     private static long ReadLabels(ref FieldReader fields, in ColumnLayout column)
     {
-        var (value, count) = (fields.ReadUnsigned(column.Stored.Length), column.Stored.Labels.Count);
+        var value = fields.ReadUnsigned(column.Stored.Length);
+        var count = column.Stored.Labels.Count;
         var isValid = column.Stored.Type == FieldType.Enum ? value <= (ulong)count : count == 64 || value >> count == 0;
         return isValid || column.Form == StringForm.Skipped
             ? (long)value

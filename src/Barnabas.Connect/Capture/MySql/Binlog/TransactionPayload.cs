@@ -50,7 +50,8 @@ internal sealed class TransactionPayload : IDisposable
             throw new InvalidDataException($"its payload of {fields.Remaining.Length} bytes declares {size} and compression {compression}");
         }
 
-        (_input, _isCompressed) = (body[^(int)size..], compression == Zstd);
+        _input = body[^(int)size..];
+        _isCompressed = compression == Zstd;
         _remainingBytes = _isCompressed ? uncompressedSize : size;
         _zstd.ResetStream();
     }

@@ -10,7 +10,9 @@ internal readonly record struct XaId(string GlobalId, string Branch, int Format)
     /// <summary>Reads an ID whose two lengths have <paramref name="lengthBytes"/> bytes each.</summary>
     public static XaId Read(ref FieldReader fields, int lengthBytes)
     {
-        var (format, global, branch) = ((int)fields.ReadUInt32(), fields.ReadUnsigned(lengthBytes), fields.ReadUnsigned(lengthBytes));
+        var format = (int)fields.ReadUInt32();
+        var global = fields.ReadUnsigned(lengthBytes);
+        var branch = fields.ReadUnsigned(lengthBytes);
         return global > MaxPartBytes || branch > MaxPartBytes
             ? throw new InvalidDataException($"the parts of an XA ID have {global} and {branch} bytes")
             : new XaId(

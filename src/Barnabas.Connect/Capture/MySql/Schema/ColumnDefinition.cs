@@ -86,7 +86,8 @@ internal sealed record ColumnDefinition(string Name, string TypeText, string? Co
     /// </summary>
     public Column? TryRefine(BinlogColumn stored)
     {
-        var (logged, own) = (stored.ToColumn(), ToColumn());
+        var logged = stored.ToColumn();
+        var own = ToColumn();
         var agrees =
             Name == logged.Name
             && BaseType switch

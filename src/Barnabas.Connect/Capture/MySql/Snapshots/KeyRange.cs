@@ -53,7 +53,8 @@ internal sealed class KeyRange(TableDefinition table)
         }
 
         // The servers use an index range for this form, but not for a comparison of rows such as (a, b) > (1, 2).
-        var (alternatives, equal) = (new List<string>(), "");
+        var alternatives = new List<string>();
+        var equal = "";
         foreach (var (part, value) in table.Key.Zip(values))
         {
             var column = table.Columns[part.Ordinal];

@@ -39,8 +39,12 @@ internal sealed class SnapshotReader : ISnapshotReader
         }
 
         var table = definition.ToTable(filter);
-        (_connector, _session, _range, Current) = (connector, session, new KeyRange(definition), change);
-        (change.Table, change.After) = (table, _row);
+        _connector = connector;
+        _session = session;
+        _range = new KeyRange(definition);
+        Current = change;
+        change.Table = table;
+        change.After = _row;
         _isRead = [.. table.Columns.Select((column, i) => !column.IsExcluded || table.Key.Contains(i))];
         _characterSets = [.. definition.Columns.Select(column => column.CharacterSet is { } name ? CharacterSet.Get(name) : null)];
         _unclearLabels =
@@ -141,7 +145,8 @@ internal sealed class SnapshotReader : ISnapshotReader
 
     private void CorrectLabels(int ordinal, ReadOnlySpan<byte> bytes)
     {
-        var (table, value) = (Current.Table, (ulong)_row.GetInteger(ordinal));
+        var table = Current.Table;
+        var value = (ulong)_row.GetInteger(ordinal);
         var column = table.Columns[ordinal];
         var text = (_characterSets[ordinal] ?? CharacterSet.Utf8Mb4).GetString(bytes);
         var labels = column.Labels.ToArray();

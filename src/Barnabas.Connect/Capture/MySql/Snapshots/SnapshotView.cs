@@ -31,7 +31,9 @@ internal sealed class SnapshotView : ISnapshotView
         CancellationToken cancellationToken
     )
     {
-        (_connector, _session, _columns) = (connector, session, columns);
+        _connector = connector;
+        _session = session;
+        _columns = columns;
         session.Execute(ShortLockWait);
         session.Execute("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ");
         string? position = null;
@@ -67,7 +69,8 @@ internal sealed class SnapshotView : ISnapshotView
             var status = session
                 .Query("SHOW SESSION STATUS LIKE 'binlog_snapshot_%'")
                 .ToDictionary(row => row[0]!, row => row[1]!, StringComparer.OrdinalIgnoreCase);
-            (_file, _filePosition) = (status["binlog_snapshot_file"], long.Parse(status["binlog_snapshot_position"]));
+            _file = status["binlog_snapshot_file"];
+            _filePosition = long.Parse(status["binlog_snapshot_position"]);
             position = session.QueryValue($"SELECT BINLOG_GTID_POS({SqlText.QuoteString(_file)}, {_filePosition})");
         }
 

@@ -56,7 +56,9 @@ internal sealed class SqlTokenizer
     /// <param name="isMariaDb">Whether the server runs the content of <c>/*M! */</c> comments.</param>
     public SqlTokenizer(string sql, ulong sqlMode, bool isMariaDb)
     {
-        (_sql, _sqlMode, _isMariaDb) = (sql, sqlMode, isMariaDb);
+        _sql = sql;
+        _sqlMode = sqlMode;
+        _isMariaDb = isMariaDb;
         Current = Read();
     }
 

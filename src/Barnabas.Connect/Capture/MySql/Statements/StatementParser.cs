@@ -16,7 +16,12 @@ internal sealed class StatementParser
     private readonly SqlTokenizer _tokens;
     private readonly List<TableName> _tables = [];
 
-    private StatementParser(string sql, string database, SqlTokenizer tokens) => (_sql, _database, _tokens) = (sql, database, tokens);
+    private StatementParser(string sql, string database, SqlTokenizer tokens)
+    {
+        _sql = sql;
+        _database = database;
+        _tokens = tokens;
+    }
 
     /// <param name="sql">The statement.</param>
     /// <param name="database">The default database of the session that ran the statement.</param>

@@ -54,14 +54,19 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
     public void Truncate(long length)
     {
         _bufferStart = Math.Min(_bufferStart, length);
-        (_bufferLength, Length) = ((int)(length - _bufferStart), length);
+        _bufferLength = (int)(length - _bufferStart);
+        Length = length;
     }
 
     /// <summary>Discards all events and the temporary file.</summary>
     public void Clear()
     {
         _file?.Dispose();
-        (_file, _bufferStart, _bufferLength, _readOffset, Length) = (null, 0, 0, 0, 0);
+        _file = null;
+        _bufferStart = 0;
+        _bufferLength = 0;
+        _readOffset = 0;
+        Length = 0;
     }
 
     /// <summary>Reads the next event, which is valid until the next call. Returns false after the last event.</summary>
@@ -69,7 +74,8 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
     {
         if (_readOffset == Length)
         {
-            (bytes, position) = (default, 0);
+            bytes = default;
+            position = 0;
             return false;
         }
 
@@ -142,6 +148,7 @@ internal sealed class EventSpool(int bufferBytes = 4 << 20) : IDisposable
             );
         }
 
-        (_bufferStart, _bufferLength) = (Length, 0);
+        _bufferStart = Length;
+        _bufferLength = 0;
     }
 }

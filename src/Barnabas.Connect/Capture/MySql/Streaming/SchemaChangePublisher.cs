@@ -13,7 +13,11 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
     public void Publish(Change change, QueryEvent query, Statement statement)
     {
         change.MayHaveExisted = statement.MayHaveExisted;
-        (change.Before, change.After, change.Sql, change.Thread, change.RowIndex) = (null, null, query.Sql, query.ThreadId, 0);
+        change.Before = null;
+        change.After = null;
+        change.Sql = query.Sql;
+        change.Thread = query.ThreadId;
+        change.RowIndex = 0;
         var captured = statement.Tables.Where(context.PublishesDdl).ToList();
         if (statement.Kind is not (StatementKind.RenameTable or StatementKind.DefineDatabase))
         {
@@ -216,14 +220,17 @@ internal sealed class SchemaChangePublisher(StreamContext context, TableLayouts 
 
         layouts.Forget(table);
         var sql = change.Sql;
-        (change.Sql, change.IsImpliedByDdl) = (null, true);
+        change.Sql = null;
+        change.IsImpliedByDdl = true;
         Write(change, table, null);
-        (change.Sql, change.IsImpliedByDdl) = (sql, false);
+        change.Sql = sql;
+        change.IsImpliedByDdl = false;
     }
 
     private void Write(Change change, TableName table, DdlKind? kind)
     {
-        (change.Kind, change.Ddl) = (kind is null ? ChangeKind.Truncate : ChangeKind.Ddl, kind.GetValueOrDefault());
+        change.Kind = kind is null ? ChangeKind.Truncate : ChangeKind.Ddl;
+        change.Ddl = kind.GetValueOrDefault();
         change.Table = new Table(table, [], []);
         sink.WriteAsync(change).Wait();
     }

@@ -91,7 +91,8 @@ internal sealed class TableLayouts(StreamContext context, IReadOnlyDictionary<st
 
         context.Columns.Observe(name, [.. logged.Select(column => column.Name).Where(column => !IsHiddenHash(column))]);
         var byName = candidates.ToLookup(definition => definition.Name);
-        var (columns, used) = (new List<Column>(), new List<ColumnDefinition>());
+        var columns = new List<Column>();
+        var used = new List<ColumnDefinition>();
         foreach (var column in logged)
         {
             var definition = byName[column.Name].FirstOrDefault(candidate => candidate.TryRefine(column) is not null);

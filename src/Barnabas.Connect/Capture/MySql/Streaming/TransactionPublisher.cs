@@ -36,14 +36,16 @@ internal sealed class TransactionPublisher(
     /// <param name="filePosition">The offset for all changes, if the events come from another place in the binlog.</param>
     public void Publish(in GtidEvent start, EventSpool events, string file, long? filePosition)
     {
-        (_change.Gtid, _change.File) = (start.Gtid.ToString(), file);
+        _change.Gtid = start.Gtid.ToString();
+        _change.File = file;
         sink.BeginAsync(_change.Gtid).Wait();
         while (events.TryRead(out var bytes, out var position))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var next = new BinlogEvent(bytes, position, position + bytes.Length);
             _change.TimestampUs = start.CommitMicros != 0 ? start.CommitMicros : next.Timestamp * 1_000_000L;
-            (_change.ServerId, _change.FilePosition) = (next.ServerId, filePosition ?? position);
+            _change.ServerId = next.ServerId;
+            _change.FilePosition = filePosition ?? position;
             if (next.Kind == BinlogEventKind.TableMap)
             {
                 // A prepared XA transaction may have been stored under other settings.
@@ -72,7 +74,10 @@ internal sealed class TransactionPublisher(
             );
         }
 
-        (_change.Kind, _change.Table, _change.Sql, _change.Thread) = (_decoder.Operation, layout.Table, null, Thread);
+        _change.Kind = _decoder.Operation;
+        _change.Table = layout.Table;
+        _change.Sql = null;
+        _change.Thread = Thread;
         _change.Before = _change.Kind == ChangeKind.Insert ? null : _before;
         _change.After = _change.Kind == ChangeKind.Delete ? null : _after;
         for (_change.RowIndex = 0; _decoder.Next(_before, _after); _change.RowIndex++)

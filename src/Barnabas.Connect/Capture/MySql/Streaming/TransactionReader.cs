@@ -34,8 +34,11 @@ internal sealed class TransactionReader : IDisposable
 
     public TransactionReader(StreamContext context, SourceCheckpoint checkpoint, IChangeSink sink, CancellationToken cancellationToken)
     {
-        (Position, _context, _sink) = ((GtidPosition)checkpoint.Position, context, sink);
-        (_tables, _layouts) = (new MappedTables(context), new TableLayouts(context, checkpoint.State, sink));
+        Position = (GtidPosition)checkpoint.Position;
+        _context = context;
+        _sink = sink;
+        _tables = new MappedTables(context);
+        _layouts = new TableLayouts(context, checkpoint.State, sink);
         _layouts.AddInitialTables();
         _objects = new OtherObjects(context, _layouts, checkpoint.State, sink);
         _names = new NameFollower(context);
@@ -107,7 +110,10 @@ internal sealed class TransactionReader : IDisposable
         _digest = TransactionDigest.Start(start);
 
         // MariaDB's GTID event replaces BEGIN. In MySQL, a transaction is one statement unless BEGIN follows.
-        (_start, _file, _isOpen, _isSingleStatement) = (start, file, true, start.IsStandalone || !_context.IsMariaDb);
+        _start = start;
+        _file = file;
+        _isOpen = true;
+        _isSingleStatement = start.IsStandalone || !_context.IsMariaDb;
     }
 
     private void ProcessStatement(in BinlogEvent next)
@@ -130,7 +136,8 @@ internal sealed class TransactionReader : IDisposable
         switch (statement.Kind)
         {
             case StatementKind.Begin:
-                (_isSingleStatement, _publisher.Thread) = (false, query.ThreadId);
+                _isSingleStatement = false;
+                _publisher.Thread = query.ThreadId;
                 return;
             case StatementKind.Savepoint:
                 AddSavepoint(statement.Name);

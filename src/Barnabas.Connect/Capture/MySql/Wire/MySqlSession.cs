@@ -35,7 +35,9 @@ internal sealed class MySqlSession : IDisposable
 
     private MySqlSession(MySqlSessionOptions options, CancellationToken cancellationToken)
     {
-        (_options, _cancellationToken, _timeout) = (options, cancellationToken, options.ConnectTimeout);
+        _options = options;
+        _cancellationToken = cancellationToken;
+        _timeout = options.ConnectTimeout;
         _registration = cancellationToken.Register(Close);
         try
         {
@@ -45,7 +47,8 @@ internal sealed class MySqlSession : IDisposable
             _channel = new PacketChannel(new NetworkStream(_socket));
             _greeting = ReadGreeting();
             Authenticate(tls);
-            (_channel.MaxPacketBytes, ReadTimeout) = (MaxPacketBytes, options.ReadTimeout);
+            _channel.MaxPacketBytes = MaxPacketBytes;
+            ReadTimeout = options.ReadTimeout;
         }
         catch (Exception error)
         {

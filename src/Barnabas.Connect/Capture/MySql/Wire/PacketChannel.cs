@@ -85,7 +85,8 @@ internal sealed class PacketChannel(Stream stream)
 
     private int ReadHeader(int offset, int joinedBytes)
     {
-        var (length, sequence) = (GetFrameLength(_buffer.AsSpan(offset)), _buffer[offset + 3]);
+        var length = GetFrameLength(_buffer.AsSpan(offset));
+        var sequence = _buffer[offset + 3];
         if (length > MaxPacketBytes - joinedBytes)
         {
             throw new InvalidDataException($"a packet exceeds the limit of {MaxPacketBytes} bytes");

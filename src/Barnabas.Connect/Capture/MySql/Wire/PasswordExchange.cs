@@ -27,7 +27,8 @@ internal sealed class PasswordExchange(PacketChannel channel, MySqlSessionOption
     public void Run(Greeting greeting, ReadOnlySpan<byte> header)
     {
         // The greeting names the server's default plug-in. The server requests a switch if the account has another one.
-        var (plugin, nonce) = (greeting.Plugin == CachingSha2 ? CachingSha2 : Native, greeting.Nonce);
+        var plugin = greeting.Plugin == CachingSha2 ? CachingSha2 : Native;
+        var nonce = greeting.Nonce;
         var proof = CreateProof(plugin, nonce);
         channel.Write([
             .. header,

@@ -39,7 +39,9 @@ internal sealed class ResultReader : IDisposable
                 throw new InvalidDataException("the column definitions have no end marker");
             }
 
-            (ColumnNames, _values, IsComplete) = (names, new (int, int)[names.Length], names.Length == 0);
+            ColumnNames = names;
+            _values = new (int, int)[names.Length];
+            IsComplete = names.Length == 0;
         }
         catch (InvalidDataException error)
         {

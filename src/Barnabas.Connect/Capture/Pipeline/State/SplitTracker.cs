@@ -56,7 +56,8 @@ internal sealed class SplitTracker(Dictionary<string, Dictionary<string, long>>?
 
         _indexes.Clear();
         _counters.Clear();
-        (TransactionId, _lastTable) = (null, null);
+        TransactionId = null;
+        _lastTable = null;
     }
 
     /// <summary>Returns the counts for <see cref="StoredCheckpoint.Split"/>, or null if no transaction is partly published.</summary>

@@ -82,7 +82,10 @@ internal sealed class TypeCatalog(QueryConnection connection)
 
     private async Task<ServerType> CreateAsync(string[] row, int modifier, CancellationToken cancellationToken)
     {
-        (uint oid, string text, uint baseType, byte delimiter) = (ParseOid(row[0]), row[1], ParseOid(row[2]), (byte)row[5][0]);
+        uint oid = ParseOid(row[0]);
+        string text = row[1];
+        uint baseType = ParseOid(row[2]);
+        byte delimiter = (byte)row[5][0];
         if (baseType != 0)
         {
             return await ResolveAsync(baseType, ParseInt(row[3]), null, cancellationToken);

@@ -25,7 +25,9 @@ internal sealed class RelationCache(QueryConnection connection, CatalogScope sco
     /// <summary>Reads a Type message, which precedes a Relation message. An empty schema means a domain over a built-in type.</summary>
     public void ReadType(MessageReader reader)
     {
-        (uint oid, string schema, string name) = (reader.ReadUInt32(), reader.ReadString(), reader.ReadString());
+        uint oid = reader.ReadUInt32();
+        string schema = reader.ReadString();
+        string name = reader.ReadString();
         if (schema == "")
         {
             _baseTypes[oid] = name;
