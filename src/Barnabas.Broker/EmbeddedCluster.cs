@@ -1,8 +1,8 @@
 using System.ComponentModel;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Embedding;
 using Barnabas.Broker.Faults;
-using Barnabas.Broker.Faults.Nodes;
 using Barnabas.Broker.LocalCluster;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Platform;

@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol;
 
 namespace Barnabas.App.KafkaScripts;

@@ -9,7 +9,6 @@ using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Client;
-using Barnabas.Client.Options;
 using Barnabas.Protocol.Certificates;
 using Barnabas.WebConsole;
 

@@ -5,7 +5,6 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Cluster.Controller.Security;
-using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Schedules;

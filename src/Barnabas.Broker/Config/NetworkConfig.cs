@@ -2,8 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Network;
-using Barnabas.Broker.Quotas;
 
 namespace Barnabas.Broker.Config;
 

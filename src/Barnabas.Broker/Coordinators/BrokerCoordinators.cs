@@ -1,9 +1,8 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
-using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Node;
-using Barnabas.Broker.Shares;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 
 namespace Barnabas.Broker.Coordinators;
 

@@ -5,7 +5,7 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Broker.Coordinators;

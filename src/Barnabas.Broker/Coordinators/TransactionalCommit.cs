@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers;

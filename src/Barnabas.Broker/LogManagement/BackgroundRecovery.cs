@@ -1,5 +1,5 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;

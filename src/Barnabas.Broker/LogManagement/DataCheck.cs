@@ -2,14 +2,15 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Inspection;
+using Barnabas.Log.Journal;
 using Barnabas.Log.Recovery;
-using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Broker.LogManagement;
 

@@ -4,7 +4,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Membership.Bootstrap;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Directories;

@@ -2,6 +2,8 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.LogManagement;

@@ -5,14 +5,15 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Membership;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
+using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.LogManagement.Moves;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.WriteAhead;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;

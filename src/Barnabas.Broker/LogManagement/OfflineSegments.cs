@@ -1,7 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log.Directories;
-using Barnabas.Log.WriteAhead;
+using Barnabas.Log.Journal;
 
 namespace Barnabas.Broker.LogManagement;
 

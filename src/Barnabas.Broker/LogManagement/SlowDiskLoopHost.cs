@@ -1,5 +1,5 @@
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Broker.LogManagement;
 

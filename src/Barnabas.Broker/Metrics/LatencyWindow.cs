@@ -1,3 +1,5 @@
+using Barnabas.Broker.Network;
+
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>A histogram of one API's latencies since the previous reading. Owned by one consumer of metrics.</summary>

@@ -1,3 +1,4 @@
+using Barnabas.Broker.Network;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Metrics;

@@ -1,9 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Replication;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Admin;

@@ -1,6 +1,7 @@
 using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Cluster.Quotas;

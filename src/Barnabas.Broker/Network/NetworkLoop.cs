@@ -1,5 +1,5 @@
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Tls;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Tls;
 

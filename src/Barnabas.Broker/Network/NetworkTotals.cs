@@ -1,5 +1,3 @@
-using Barnabas.Broker.Metrics;
-
 namespace Barnabas.Broker.Network;
 
 /// <summary>Sums the counters of a node's client network and controller network. Immutable; any thread may use it.</summary>

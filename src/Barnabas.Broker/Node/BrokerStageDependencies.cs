@@ -1,3 +1,4 @@
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;

@@ -10,6 +10,7 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Authorization;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Broker.Node;

@@ -2,7 +2,6 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Broker.Security.Tls;

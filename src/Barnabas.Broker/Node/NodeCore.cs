@@ -4,7 +4,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership.Bootstrap;
-using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Authorization;

@@ -1,7 +1,8 @@
+using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 
 namespace Barnabas.Broker.Node;
 

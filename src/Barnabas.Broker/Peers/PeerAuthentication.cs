@@ -1,7 +1,7 @@
 using System.Security.Authentication;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Broker.OAuth;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 using Barnabas.Protocol.Sasl;

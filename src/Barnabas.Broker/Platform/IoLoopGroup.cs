@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Platform.Sockets;
 

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Text;
+using Barnabas.Broker.Config;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Quotas;
 

@@ -5,7 +5,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.LogManagement;
-using Barnabas.Broker.Node;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;

@@ -2,7 +2,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;

@@ -109,7 +109,7 @@ public sealed class QuorumDriver
     public long NowMs => _context.NowMs;
 
     /// <summary>Why the last controller operation could not be written, such as a full disk. Read it on the metadata loop.</summary>
-    internal IOException? WriteFailure => Node.Journal.Failure;
+    internal IOException? WriteFailure => Node.StateLog.Failure;
 
     /// <summary>The background loop that reads the log and its snapshots for other nodes. It may block.</summary>
     internal Loop ReadLoop { get; }
@@ -227,7 +227,7 @@ public sealed class QuorumDriver
         Loop.CheckOwned();
         Node.Controller.StateMachine.NowUs = Loop.NowUs;
         Node.Controller.Submit(operation, Loop.NowWallMs);
-        OnWriteResult(Node.Journal.Failure);
+        OnWriteResult(Node.StateLog.Failure);
         Drain();
         _timers.Update();
     }
@@ -375,7 +375,7 @@ public sealed class QuorumDriver
     private void BeginLeading()
     {
         Node.Controller.StateMachine.NowUs = Loop.NowUs;
-        Node.Controller.BeginLoad(Node.Journal.EndOffset);
+        Node.Controller.BeginLoad(Node.StateLog.EndOffset);
         Node.Controller.EndLoad(Loop.NowWallMs);
         Node.Controller.Submit(
             new ControllerOperation<object>(
@@ -387,7 +387,7 @@ public sealed class QuorumDriver
         _timers.Update();
         Post(() => _deadBrokers?.CheckAllBrokers());
         Post(RepairTopicSettings);
-        if (Node.Journal.Failure is { } failure)
+        if (Node.StateLog.Failure is { } failure)
         {
             Fail(failure);
         }

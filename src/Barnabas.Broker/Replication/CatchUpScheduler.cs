@@ -1,5 +1,5 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 
 namespace Barnabas.Broker.Replication;
 

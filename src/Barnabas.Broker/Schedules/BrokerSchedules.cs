@@ -3,6 +3,7 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;

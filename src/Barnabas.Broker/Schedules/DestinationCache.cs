@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schedules;
 

@@ -1,12 +1,13 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Handlers.Fetching;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Broker.Shares;

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;

@@ -3,11 +3,11 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Schedules;
+using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schedules;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.Shares;

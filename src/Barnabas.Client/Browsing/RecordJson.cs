@@ -17,7 +17,7 @@ internal static class RecordJson
         Aborted = "aborted",
         Unresolved = "unresolved";
 
-    /// <summary>The JSON property that has the type of a schedule topic's journal record in a log dump.</summary>
+    /// <summary>The JSON property that has the type of a schedule topic's progress record in a log dump.</summary>
     public const string Journal = "journal";
 
     /// <summary>Leaves text that is not ASCII readable.</summary>

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Controller;

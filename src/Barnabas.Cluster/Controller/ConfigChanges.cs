@@ -1,9 +1,8 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Controller.Partitions;
-using Barnabas.Cluster.Controller.Topics;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol;

@@ -42,7 +42,7 @@ public sealed class ControllerStateMachine(ControllerSettings settings, ImageHis
     /// <inheritdoc/>
     public void Replay(in MetadataRecord record, long offset)
     {
-        // The journal already applied the record to the image when it appended it.
+        // The state log already applied the record to the image when it appended it.
     }
 
     /// <inheritdoc/>

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.Transactions;
 
 namespace Barnabas.Cluster.Controller;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;
@@ -53,14 +54,14 @@ public sealed class MetadataNode
             dependencies.Raft,
             new RaftStart(StateFile.Load(), Replica.Log.EndOffset, Replica.LastEpoch, loaded.Quorum, Replica.LastSnapshot.EndOffset)
         );
-        Journal = new MetadataJournal(Raft, Replica);
+        StateLog = new MetadataStateLog(Raft, Replica);
         var errors = new StateMachineErrors(ErrorCode.NotController, ErrorCode.NotController, ErrorCode.ThrottlingQuotaExceeded);
         var stateMachine = new ControllerStateMachine(dependencies.Controller, Replica.Images)
         {
             KRaftVersion = () => Raft.KRaftVersion,
             ValidateKRaftUpgrade = () => Raft.VoterChanges!.ValidateKRaftUpgrade(),
         };
-        Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(stateMachine, Journal, errors);
+        Controller = new StateMachineHost<ControllerStateMachine, MetadataRecord>(stateMachine, StateLog, errors);
         Bootstrap = LoadBootstrapRecords(dependencies, loaded);
         Committed = new CommittedMetadata(dependencies, Replica, Raft);
     }
@@ -75,7 +76,7 @@ public sealed class MetadataNode
     /// <summary>Runs the controller on the Raft log.</summary>
     public StateMachineHost<ControllerStateMachine, MetadataRecord> Controller { get; }
 
-    public MetadataJournal Journal { get; }
+    public MetadataStateLog StateLog { get; }
 
     public QuorumStateFile StateFile { get; }
 

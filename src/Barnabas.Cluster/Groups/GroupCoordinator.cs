@@ -9,7 +9,7 @@ using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Groups.Streams;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups;

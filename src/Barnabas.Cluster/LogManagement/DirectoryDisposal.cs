@@ -1,6 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 

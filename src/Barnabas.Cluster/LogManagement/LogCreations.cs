@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 

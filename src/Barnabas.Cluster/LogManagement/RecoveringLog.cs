@@ -4,7 +4,7 @@ namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
 /// A log that is recovered after a crash while the broker already serves others. Owned by the loop of
-/// <see cref="Partitions.LocalReplicas"/>; any thread may read <see cref="IsPending"/>.
+/// <see cref="LocalReplicas"/>; any thread may read <see cref="IsPending"/>.
 /// </summary>
 public sealed class RecoveringLog(ReplicaDirectory directory, PartitionDirectory found)
 {

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 

@@ -3,7 +3,6 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 

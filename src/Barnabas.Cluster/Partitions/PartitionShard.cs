@@ -2,9 +2,10 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Journal;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Cluster.Replication;
-using Barnabas.Cluster.WriteAhead;
 using Barnabas.Log;
 
 namespace Barnabas.Cluster.Partitions;

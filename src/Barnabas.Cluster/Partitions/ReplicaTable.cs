@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Cluster.Partitions;
 
@@ -46,7 +46,7 @@ public sealed class TopicReplicas(string name, Uuid id)
 }
 
 /// <summary>
-/// A lock-free lookup of replicas by topic name or ID. Owned by <see cref="LocalReplicas"/>, the only writer, with one volatile write per
+/// A lock-free lookup of replicas by topic name or ID. Owned by <c>LocalReplicas</c>, the only writer, with one volatile write per
 /// bucket; any thread may read.
 /// </summary>
 public sealed class ReplicaTable

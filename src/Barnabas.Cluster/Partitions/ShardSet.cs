@@ -1,7 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 
 namespace Barnabas.Cluster.Partitions;
 

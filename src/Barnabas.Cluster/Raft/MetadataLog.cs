@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Controller;
 using Barnabas.Log;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Recovery;

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Raft;

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
 
 namespace Barnabas.Cluster.Raft;
 

@@ -18,7 +18,7 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     public bool IsBusy { get; private set; }
 
     /// <summary>Starts to copy records of the state, unless the previous copy failed just now. Returns whether it started.</summary>
-    public bool TryCopy(ScheduleEntry[] entries, bool parks) => TryRead(entries, (state, records) => leader.Journal.TryAppend(writer =>
+    public bool TryCopy(ScheduleEntry[] entries, bool parks) => TryRead(entries, (state, records) => leader.Progress.TryAppend(writer =>
             {
                 foreach (var record in records)
                 {
@@ -40,7 +40,7 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
     {
         ScheduleEntry[] entries = [.. release];
         TryRead(entries, (state, records) => records.TrueForAll(record => CanCopy(state, record))
-            && leader.Journal.TryAppend(writer =>
+            && leader.Progress.TryAppend(writer =>
             {
                 records.ForEach(record => Write(writer, state, record, Park(record.Entry)));
                 writer.AppendDone(ReleaseOutcome.Rejected);
@@ -70,7 +70,7 @@ internal sealed class RecordCarrier(ScheduleLeader leader)
         var isCopy = entry.Location.Offset != entry.OriginalOffset;
         var leadMs = leader.Clock.IsInDoubt ? 0 : leader.Clock.GetLeadMs(entry.OriginalOffset);
         var appendMs =
-            isCopy && ScheduleJournal.TryReadCarry(parsed.Journal.Span, out var earlier) ? earlier.AppendMs : record.AppendMs - leadMs;
+            isCopy && ProgressRecords.TryReadCarry(parsed.Progress.Span, out var earlier) ? earlier.AppendMs : record.AppendMs - leadMs;
         var isDueByHeaders = parsed.Error is null && parsed.GetDueMs(appendMs, state.Settings.DelayMs) >= entry.DueMs;
         writer.AppendCarried(
             record.Parse(),

@@ -8,7 +8,7 @@ using Barnabas.Protocol.Schedules;
 namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
-/// Selects the records that are due for the target or for the check topic, and journals their release under its producer ID. Records that
+/// Selects the records that are due for the target or for the check topic, and records their release under its producer ID. Records that
 /// cannot be delivered are parked instead. A record that an action of an open transaction names waits for the marker, because the producer
 /// may already know that the transaction is committed. Owned by the replica's shard.
 /// </summary>
@@ -169,7 +169,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     {
         var limits = destination.GetLimits(isCheck);
         var nowMs = leader.Clock.NowMs;
-        var maxBytes = Math.Min(leader.Journal.MaxBatchBytes, destination.GetSafeLimits(isCheck).MaxBatchBytes);
+        var maxBytes = Math.Min(leader.Progress.MaxBatchBytes, destination.GetSafeLimits(isCheck).MaxBatchBytes);
         long bytes = RecordBatchHeader.HeaderBytes;
         _due.Clear();
         _undeliverable.Clear();
@@ -231,7 +231,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     {
         Check.That(_producerId >= 0 && _due.Count is > 0 and <= ScheduleRelease.MaxRecords);
         var identity = new ReleaseIdentity(isCheck, partition, _producerId, _nextSequence);
-        var isAppended = leader.Journal.TryAppend(writer =>
+        var isAppended = leader.Progress.TryAppend(writer =>
             writer.AppendRelease(identity, state.Waiting.FirstKey, state.Settings.DelayMs, CollectionsMarshal.AsSpan(_due))
         );
         _nextSequence = (_nextSequence + (isAppended ? _due.Count : 0)) & int.MaxValue;

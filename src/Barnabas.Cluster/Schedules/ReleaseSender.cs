@@ -7,7 +7,7 @@ using Barnabas.Protocol.Schedules;
 namespace Barnabas.Cluster.Schedules;
 
 /// <summary>
-/// Completes the open release: sends its batch until the destination acknowledges or permanently rejects it, and journals the outcome.
+/// Completes the open release: sends its batch until the destination acknowledges or permanently rejects it, and records the outcome.
 /// Every attempt, on any leader, has the same producer ID and sequence numbers, so the destination stores the batch once. A check can be
 /// repeated safely, so a failing check is abandoned, and does not hold up the partition's releases. Owned by the replica's shard.
 /// </summary>
@@ -67,7 +67,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
             _error = ErrorCode.None;
         }
 
-        // If the journal record were lost after the batch is sent, the next leader would release the same records again.
+        // If the progress record were lost after the batch is sent, the next leader would release the same records again.
         if (release.Offset >= leader.Replica.View.HighWatermark)
         {
             return;
@@ -260,7 +260,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
         }
 
         leader.Scheduler.ReleasedCount += release.Identity.IsCheck ? 0 : sentCount;
-        leader.Journal.TryAppend(writer => writer.AppendDone(outcome));
+        leader.Progress.TryAppend(writer => writer.AppendDone(outcome));
     }
 
     private void BackOff(string problem)

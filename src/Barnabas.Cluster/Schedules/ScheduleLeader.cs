@@ -34,7 +34,7 @@ internal sealed class ScheduleLeader
         Clock = new ScheduleClock(Replica, loop => Dependencies.GetTrustedMs(loop));
         _timer = new LoopTimer(Loop, Wake);
         _run = new ActionTask(Run);
-        Journal = new ScheduleJournalWriter(this);
+        Progress = new ProgressWriter(this);
         _loader = new ScheduleLoader(this);
         _carrier = new RecordCarrier(this);
         var releases = new ReleaseOpener(this, _carrier, isCheck: false);
@@ -53,7 +53,7 @@ internal sealed class ScheduleLeader
 
     public ScheduleClock Clock { get; }
 
-    public ScheduleJournalWriter Journal { get; }
+    public ProgressWriter Progress { get; }
 
     public Replica Replica => Scheduler.Replica;
 
@@ -129,7 +129,7 @@ internal sealed class ScheduleLeader
         Volatile.Write(ref _isStopped, true);
         _timer.Cancel();
 
-        // A failed write of the journal stops the leader during a decision, which still uses the state.
+        // A failed write of a progress record stops the leader during a decision, which still uses the state.
         Loop.Post(new ActionTask(_loader.Reset));
     }
 

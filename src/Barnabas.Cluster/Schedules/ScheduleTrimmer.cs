@@ -45,7 +45,7 @@ internal sealed class ScheduleTrimmer(ScheduleLeader leader, ScheduleLoader load
             if (state.TryFind(_survivors[^1], out var entry))
             {
                 bytes += entry.PayloadBytes + TrimPlan.CopyOverheadBytes;
-                if (bytes > leader.Journal.MaxBatchBytes && entries.Count > 0)
+                if (bytes > leader.Progress.MaxBatchBytes && entries.Count > 0)
                 {
                     break;
                 }

@@ -39,7 +39,7 @@ public sealed class Scheduler(Replica replica, SchedulerDependencies dependencie
     /// <inheritdoc/>
     public override void OnStateChanged(ReplicaState state)
     {
-        // The source of a mirror topic writes its journal.
+        // The source of a mirror topic writes its progress records.
         var leads =
             state is { IsLeader: true, Config: { Schedule: not null, Mirror: not { IsReadOnly: true } } } && replica.Failure is null;
 

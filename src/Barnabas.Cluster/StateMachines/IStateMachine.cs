@@ -19,7 +19,7 @@ public interface IStateMachine<TRecord>
     /// <summary>Clears all replicated and soft state before a load.</summary>
     void Reset();
 
-    /// <summary>Called after the whole journal is replayed and before the first request. Start timers here.</summary>
+    /// <summary>Called after the whole state log is replayed and before the first request. Start timers here.</summary>
     void OnLoaded(long nowMs);
 
     /// <summary>

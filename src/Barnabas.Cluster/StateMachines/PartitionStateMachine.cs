@@ -2,8 +2,8 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Cluster.StateMachines;
 
@@ -20,7 +20,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         RetryUs = 500_000;
 
     private readonly Replica _replica;
-    private readonly PartitionJournal<TRecord> _journal;
+    private readonly PartitionStateLog<TRecord> _stateLog;
     private readonly PartitionReplay<TRecord> _replay;
     private readonly RecordCodec<TRecord> _codec;
     private readonly Loop _background;
@@ -47,9 +47,9 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         _background = background;
         _report = report;
         _codec = codec;
-        _journal = new PartitionJournal<TRecord>(replica, codec);
+        _stateLog = new PartitionStateLog<TRecord>(replica, codec);
         _replay = new PartitionReplay<TRecord>(replica, codec, ChunkBytes);
-        Host = new StateMachineHost<TStateMachine, TRecord>(stateMachine, _journal, errors)
+        Host = new StateMachineHost<TStateMachine, TRecord>(stateMachine, _stateLog, errors)
         {
             Torn = () => Unload(ErrorCode.KafkaStorageError),
             Failed = Reload,
@@ -74,7 +74,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
             _leaderEpoch = state.LeaderEpoch;
             var start = _replica.View.LogStartOffset;
             Host.BeginLoad(start);
-            if (start >= _journal.EndOffset)
+            if (start >= _stateLog.EndOffset)
             {
                 // An empty partition loads synchronously, before any client can be directed to it.
                 Host.EndLoad(Loop.NowWallMs);
@@ -94,7 +94,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     /// <inheritdoc/>
     public override void OnHighWatermarkAdvanced()
     {
-        _journal.ReleaseWritten();
+        _stateLog.ReleaseWritten();
         Host.Release();
     }
 
@@ -114,7 +114,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     public override void OnRemoved()
     {
         Unload(ErrorCode.NotLeaderOrFollower);
-        _journal.Dispose();
+        _stateLog.Dispose();
     }
 
     /// <summary>Fails all waiting operations and abandons any load, at shutdown. Call on the owning loop.</summary>
@@ -199,7 +199,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
             return;
         }
 
-        if (chunk.IsLast && chunk.NextOffset >= _journal.EndOffset)
+        if (chunk.IsLast && chunk.NextOffset >= _stateLog.EndOffset)
         {
             Host.EndLoad(Loop.NowWallMs);
             if (_progressDueUs > _loadBeganUs + ProgressIntervalUs)
@@ -219,7 +219,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
         if (Loop.NowUs >= _progressDueUs)
         {
             _progressDueUs = Loop.NowUs + ProgressIntervalUs;
-            Progress($"loading {_replica.Partition}: at offset {offset} of {_journal.EndOffset}");
+            Progress($"loading {_replica.Partition}: at offset {offset} of {_stateLog.EndOffset}");
         }
     }
 

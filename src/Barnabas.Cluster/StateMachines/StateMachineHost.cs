@@ -9,7 +9,7 @@ public enum StateMachineStatus
     /// <summary>This node is not the leader, and every operation is rejected.</summary>
     Unloaded,
 
-    /// <summary>The journal is being replayed.</summary>
+    /// <summary>The state log is being replayed.</summary>
     Loading,
 
     /// <summary>Operations are accepted.</summary>
@@ -18,29 +18,30 @@ public enum StateMachineStatus
 
 /// <summary>The errors that a host returns when it cannot accept an operation.</summary>
 /// <param name="Unloaded">Returned when this node is not the leader.</param>
-/// <param name="Loading">Returned while the journal is being replayed.</param>
+/// <param name="Loading">Returned while the state log is being replayed.</param>
 /// <param name="Overloaded">Returned when <paramref name="MaxParked"/> replies are parked.</param>
 /// <param name="MaxParked">The maximum number of replies that wait for the high watermark.</param>
 public sealed record StateMachineErrors(ErrorCode Unloaded, ErrorCode Loading, ErrorCode Overloaded, int MaxParked = 10_000);
 
 /// <summary>
-/// Runs a state machine on its journal: decides each operation, appends and replays its records, and parks its reply until the records are
-/// committed. There is no rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one loop.
+/// Runs a state machine on its state log: decides each operation, appends and replays its records, and parks its reply until the records
+/// are committed. There is no rollback: after a lost leadership or a torn append, the state is discarded and loaded again. Owned by one
+/// loop.
 /// </summary>
 public sealed class StateMachineHost<TStateMachine, TRecord>
     where TStateMachine : class, IStateMachine<TRecord>
 {
     private readonly ParkedQueue<TStateMachine, TRecord> _parked = new();
     private readonly Decision<TRecord> _decision = new();
-    private readonly IJournal<TRecord> _journal;
+    private readonly IStateLog<TRecord> _stateLog;
     private readonly StateMachineErrors _errors;
     private bool _deciding;
 
     /// <summary>Creates an unloaded host.</summary>
-    public StateMachineHost(TStateMachine stateMachine, IJournal<TRecord> journal, StateMachineErrors errors)
+    public StateMachineHost(TStateMachine stateMachine, IStateLog<TRecord> stateLog, StateMachineErrors errors)
     {
         StateMachine = stateMachine;
-        _journal = journal;
+        _stateLog = stateLog;
         _errors = errors;
     }
 
@@ -78,8 +79,8 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         }
 
         _deciding = true;
-        _decision.Begin(_journal.EndOffset);
-        JournalAppend appended;
+        _decision.Begin(_stateLog.EndOffset);
+        StateLogAppend appended;
         try
         {
             operation.Decide(StateMachine, _decision, nowMs);
@@ -125,7 +126,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
     /// <summary>Sends the parked replies whose records are now committed.</summary>
     public void Release()
     {
-        while (_parked.TakeBelow(_journal.HighWatermark) is { } operation)
+        while (_parked.TakeBelow(_stateLog.HighWatermark) is { } operation)
         {
             try
             {
@@ -158,8 +159,8 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
     /// <summary>Ends the load and starts accepting operations.</summary>
     public void EndLoad(long nowMs)
     {
-        Check.That(State == StateMachineStatus.Loading && ReplayedOffset <= _journal.EndOffset);
-        ReplayedOffset = _journal.EndOffset;
+        Check.That(State == StateMachineStatus.Loading && ReplayedOffset <= _stateLog.EndOffset);
+        ReplayedOffset = _stateLog.EndOffset;
         State = StateMachineStatus.Active;
         StateMachine.OnLoaded(nowMs);
     }
@@ -194,7 +195,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
             _ => _parked.Count >= _errors.MaxParked && !operation.IsInternal ? _errors.Overloaded : ErrorCode.None,
         };
 
-    private JournalAppend AppendAndReplay(Operation<TStateMachine, TRecord> operation, long nowMs)
+    private StateLogAppend AppendAndReplay(Operation<TStateMachine, TRecord> operation, long nowMs)
     {
         if (_decision.Count == 0)
         {
@@ -202,7 +203,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
             return default;
         }
 
-        var appended = _journal.Append(_decision.Records, nowMs);
+        var appended = _stateLog.Append(_decision.Records, nowMs);
         if (appended.Error != ErrorCode.None)
         {
             return appended;
@@ -228,7 +229,7 @@ public sealed class StateMachineHost<TStateMachine, TRecord>
         }
     }
 
-    private void OnAppendFailed(Operation<TStateMachine, TRecord> operation, JournalAppend appended)
+    private void OnAppendFailed(Operation<TStateMachine, TRecord> operation, StateLogAppend appended)
     {
         operation.Finish(appended.Error);
         if (appended.IsTorn)

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.ExceptionServices;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Log.WriteAhead;
+using Barnabas.Log.Journal;
 
 namespace Barnabas.Log.Directories;
 

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Log.Journal;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Segments;
-using Barnabas.Log.WriteAhead;
 
 namespace Barnabas.Log.Directories;
 

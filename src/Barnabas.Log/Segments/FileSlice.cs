@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Log.WriteAhead;
+using Barnabas.Log.Journal;
 
 namespace Barnabas.Log.Segments;
 

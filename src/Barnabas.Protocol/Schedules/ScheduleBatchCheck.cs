@@ -62,7 +62,7 @@ public static class ScheduleBatchCheck
     }
 
     private static string? CheckSettings(in ScheduleRecord record, ScheduleSettings settings, long nowMs) =>
-        record.Journal.HasValue ? $"{ScheduleHeaders.Journal} is reserved for the broker"
+        record.Progress.HasValue ? $"{ScheduleHeaders.Journal} is reserved for the broker"
         : record.Action == ScheduleAction.Hold && settings.CheckTopic is null
             ? $"hold needs a check topic; set {ScheduleSettings.CheckTopicKey} on the schedule topic"
         : record.GetDueMs(nowMs, defaultDelayMs: 0) - nowMs is var delayMs && delayMs > settings.MaxDelayMs

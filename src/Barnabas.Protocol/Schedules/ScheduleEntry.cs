@@ -1,7 +1,7 @@
 namespace Barnabas.Protocol.Schedules;
 
 /// <summary>
-/// The properties of a scheduled record. A record that is neither held nor parked is waiting. The journal stores the values.
+/// The properties of a scheduled record. A record that is neither held nor parked is waiting. Progress records store the values.
 /// </summary>
 [Flags]
 public enum ScheduleTraits : byte

@@ -12,7 +12,7 @@ internal enum ScheduleHeader : byte
     DelayLevel,
     Id,
     Action,
-    Journal,
+    Progress,
 
     /// <summary>A header that the broker added in an earlier release or check.</summary>
     Added,
@@ -31,7 +31,7 @@ internal static class ScheduleHeaderNames
         : Ascii.Equals(key, ScheduleHeaders.DelayLevel) ? ScheduleHeader.DelayLevel
         : Ascii.Equals(key, ScheduleHeaders.Id) ? ScheduleHeader.Id
         : Ascii.Equals(key, ScheduleHeaders.Action) ? ScheduleHeader.Action
-        : Ascii.Equals(key, ScheduleHeaders.Journal) ? ScheduleHeader.Journal
+        : Ascii.Equals(key, ScheduleHeaders.Journal) ? ScheduleHeader.Progress
         : key.StartsWith("barnabas.scheduled."u8) || Ascii.Equals(key, ScheduleHeaders.CheckAttempt) ? ScheduleHeader.Added
         : key.StartsWith("barnabas.delay"u8) || key.StartsWith("barnabas.deliver"u8) ? ScheduleHeader.Misspelled
         : ScheduleHeader.Other;
@@ -41,9 +41,9 @@ internal static class ScheduleHeaderNames
 
     /// <summary>Returns whether the header asks for a delay or an action, which only a schedule topic can provide.</summary>
     public static bool IsInstruction(ScheduleHeader header) =>
-        !IsKept(header) && header is not (ScheduleHeader.Journal or ScheduleHeader.Added);
+        !IsKept(header) && header is not (ScheduleHeader.Progress or ScheduleHeader.Added);
 
     /// <summary>Returns false for a header on which a schedule topic would act, or which a topic would reject.</summary>
     public static bool IsForwardable(string name) =>
-        Identify(Encoding.UTF8.GetBytes(name)) is not ScheduleHeader.Journal and var header && !IsInstruction(header);
+        Identify(Encoding.UTF8.GetBytes(name)) is not ScheduleHeader.Progress and var header && !IsInstruction(header);
 }

@@ -1,6 +1,8 @@
 namespace Barnabas.Protocol.Schedules;
 
-/// <summary>The names of the record headers that schedule topics use. All values are UTF-8 text, except the journal's. Stateless.</summary>
+/// <summary>
+/// The names of the record headers that schedule topics use. All values are UTF-8 text, except the progress header's. Stateless.
+/// </summary>
 public static class ScheduleHeaders
 {
     /// <summary>The headers that a producer sets. A record has at most one of the first three, which are the time headers.</summary>

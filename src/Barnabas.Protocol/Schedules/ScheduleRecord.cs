@@ -42,8 +42,8 @@ public ref struct ScheduleRecord
 
     public ScheduleAction Action { get; private set; }
 
-    /// <summary>The value of the journal header, or null if the record has none.</summary>
-    public OptionalBytes Journal { get; private set; }
+    /// <summary>The value of the progress header, or null if the record has none.</summary>
+    public OptionalBytes Progress { get; private set; }
 
     /// <summary>The reason that the headers are invalid, or null.</summary>
     public string? Error { get; private set; }
@@ -90,9 +90,9 @@ public ref struct ScheduleRecord
                 parsed.Name = value;
                 hasId = true;
             }
-            else if (header == ScheduleHeader.Journal)
+            else if (header == ScheduleHeader.Progress)
             {
-                parsed.Journal = value.Span;
+                parsed.Progress = value.Span;
             }
         }
 

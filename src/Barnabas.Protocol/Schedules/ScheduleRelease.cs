@@ -13,7 +13,7 @@ namespace Barnabas.Protocol.Schedules;
 public readonly record struct ReleaseIdentity(bool IsCheck, int Partition, long ProducerId, int BaseSequence);
 
 /// <summary>
-/// A journal record that lists the records of one batch to the target or the check topic. It has everything that is needed to build that
+/// A progress record that lists the records of one batch to the target or the check topic. It has everything that is needed to build that
 /// batch again, because a replay may no longer have the records in its index. Immutable.
 /// </summary>
 public sealed class ScheduleRelease
@@ -25,7 +25,7 @@ public sealed class ScheduleRelease
 
     private ScheduleRelease(byte[] entries) => _entries = entries;
 
-    /// <summary>The offset of the journal record.</summary>
+    /// <summary>The offset of the progress record.</summary>
     public long Offset { get; private init; }
 
     public ReleaseIdentity Identity { get; private init; }
@@ -42,7 +42,7 @@ public sealed class ScheduleRelease
     /// <summary>The due time of the first record.</summary>
     public long FirstDueMs { get; private set; }
 
-    /// <summary>Writes the value of the journal header.</summary>
+    /// <summary>Writes the value of the progress header.</summary>
     public static void Write(
         ByteWriter output,
         in ReleaseIdentity identity,
@@ -51,7 +51,7 @@ public sealed class ScheduleRelease
         ReadOnlySpan<ScheduleEntry> entries
     )
     {
-        output.WriteUInt8((byte)JournalType.Release);
+        output.WriteUInt8((byte)ProgressRecordType.Release);
         output.WriteBool(identity.IsCheck);
         output.WriteVarInt(identity.Partition);
         output.WriteVarLong(identity.ProducerId);
@@ -72,17 +72,17 @@ public sealed class ScheduleRelease
         }
     }
 
-    /// <summary>Decodes the journal header of the record at an offset, or returns null if it is not a valid release.</summary>
-    public static ScheduleRelease? TryRead(ReadOnlySpan<byte> journal, long offset)
+    /// <summary>Decodes the progress header of the record at an offset, or returns null if it is not a valid release.</summary>
+    public static ScheduleRelease? TryRead(ReadOnlySpan<byte> progress, long offset)
     {
-        if (ScheduleJournal.ReadType(journal) != JournalType.Release)
+        if (ProgressRecords.ReadType(progress) != ProgressRecordType.Release)
         {
             return null;
         }
 
         try
         {
-            var reader = new ByteReader(journal[1..]);
+            var reader = new ByteReader(progress[1..]);
             var identity = new ReleaseIdentity(reader.ReadBool(), reader.ReadVarInt(), reader.ReadVarLong(), reader.ReadVarInt());
             var firstWaitingKey = new ScheduleKey(reader.ReadVarLong(), reader.ReadVarLong());
             var defaultDelayMs = reader.ReadVarLong();

@@ -23,7 +23,7 @@ public sealed class ScheduleState : IDisposable
     private readonly long _nameSeed;
     private readonly List<long> _matches = [];
     private readonly ScheduleFloor _floor;
-    private ScheduleFloor _journalFloor;
+    private ScheduleFloor _progressFloor;
 
     /// <summary>Creates an empty state.</summary>
     /// <param name="settings">The topic's settings. If they change, a new state must replay the log.</param>
@@ -32,14 +32,14 @@ public sealed class ScheduleState : IDisposable
     public ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed)
         : this(settings, logStartOffset, nameSeed, default, default) { }
 
-    private ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed, ScheduleFloor floor, ScheduleFloor journalFloor)
+    private ScheduleState(ScheduleSettings settings, long logStartOffset, long nameSeed, ScheduleFloor floor, ScheduleFloor progressFloor)
     {
         Settings = settings;
         NextOffset = logStartOffset;
         _nameSeed = nameSeed;
         _floor = floor;
-        _journalFloor = journalFloor;
-        Waiting = new WaitingRecords(floor, journalFloor);
+        _progressFloor = progressFloor;
+        Waiting = new WaitingRecords(floor, progressFloor);
     }
 
     public ScheduleSettings Settings { get; }
@@ -140,7 +140,7 @@ public sealed class ScheduleState : IDisposable
     }
 
     private ScheduleState CreateEmpty(long logStartOffset, ScheduleFloor floor) =>
-        new(Settings, logStartOffset, _nameSeed, floor, _journalFloor) { OnlyName = OnlyName, GetClockLeadMs = GetClockLeadMs };
+        new(Settings, logStartOffset, _nameSeed, floor, _progressFloor) { OnlyName = OnlyName, GetClockLeadMs = GetClockLeadMs };
 
     private void ApplyRecords(ReadOnlySpan<byte> records, in RecordBatchHeader header)
     {
@@ -170,13 +170,13 @@ public sealed class ScheduleState : IDisposable
     {
         var now = new Moment(record.Offset, appendMs);
         ref readonly var parsed = ref record.Parsed;
-        if (parsed.Journal.HasValue && !header.HasProducerId && TryApplyJournal(record, now))
+        if (parsed.Progress.HasValue && !header.HasProducerId && TryApplyProgress(record, now))
         {
             return;
         }
 
         // Only a Kafka leader stores invalid records. They are parked immediately, and their actions have no effect.
-        var isValid = parsed.Error is null && !parsed.Journal.HasValue;
+        var isValid = parsed.Error is null && !parsed.Progress.HasValue;
         var action = isValid ? parsed.Action : ScheduleAction.None;
         var name = action is ScheduleAction.None or ScheduleAction.Hold ? 0 : HashName(parsed.Name);
         if (header.IsTransactional)
@@ -300,10 +300,10 @@ public sealed class ScheduleState : IDisposable
         }
     }
 
-    private bool TryApplyJournal(in StoredRecord record, Moment now)
+    private bool TryApplyProgress(in StoredRecord record, Moment now)
     {
-        var journal = record.Parsed.Journal.Span;
-        if (ScheduleJournal.TryReadCarry(journal, out var carried) && carried.OriginalOffset < record.Offset)
+        var progress = record.Parsed.Progress.Span;
+        if (ProgressRecords.TryReadCarry(progress, out var carried) && carried.OriginalOffset < record.Offset)
         {
             // The due time is derived again, so that a change of the default delay also affects copies.
             var dueMs = record.Parsed.Error is null ? record.Parsed.GetDueMs(carried.AppendMs, Settings.DelayMs) : carried.AppendMs;
@@ -316,11 +316,11 @@ public sealed class ScheduleState : IDisposable
 
             CarriedEndOffset = now.Offset + 1;
         }
-        else if (ScheduleRelease.TryRead(journal, now.Offset) is { } release)
+        else if (ScheduleRelease.TryRead(progress, now.Offset) is { } release)
         {
             BeginRelease(release);
         }
-        else if (ScheduleJournal.TryReadDone(journal, out var outcome))
+        else if (ProgressRecords.TryReadDone(progress, out var outcome))
         {
             EndRelease(outcome, now);
         }
@@ -335,9 +335,9 @@ public sealed class ScheduleState : IDisposable
     private void BeginRelease(ScheduleRelease release)
     {
         OpenRelease = release;
-        if (release.DefaultDelayMs == Settings.DelayMs && release.Offset >= _journalFloor.EndOffset)
+        if (release.DefaultDelayMs == Settings.DelayMs && release.Offset >= _progressFloor.EndOffset)
         {
-            _journalFloor = new ScheduleFloor(release.FirstWaitingKey, release.Offset);
+            _progressFloor = new ScheduleFloor(release.FirstWaitingKey, release.Offset);
         }
 
         if (!release.Identity.IsCheck)

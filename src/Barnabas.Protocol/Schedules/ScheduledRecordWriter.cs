@@ -5,7 +5,7 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Protocol.Schedules;
 
 /// <summary>
-/// Appends the records that a schedule partition's leader writes to a batch: released records, checks, copies and other journal records.
+/// Appends the records that a schedule partition's leader writes to a batch: released records, checks, copies and other progress records.
 /// Owned by the owner of the batch builder.
 /// </summary>
 /// <param name="batch">A batch that has begun.</param>
@@ -47,12 +47,12 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
             AddHeader(ScheduleHeaders.Id);
         }
 
-        ScheduleJournal.WriteCarry(_value, carried);
+        ProgressRecords.WriteCarry(_value, carried);
         AddHeader(ScheduleHeaders.Journal);
         Append(record.Key, record.Value);
     }
 
-    /// <summary>Appends the journal record that opens a release. See <see cref="ScheduleRelease.Write"/>.</summary>
+    /// <summary>Appends the progress record that opens a release. See <see cref="ScheduleRelease.Write"/>.</summary>
     public void AppendRelease(
         in ReleaseIdentity identity,
         ScheduleKey firstWaitingKey,
@@ -65,10 +65,10 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
         Append(OptionalBytes.Null, OptionalBytes.Null);
     }
 
-    /// <summary>Appends the journal record that ends the open release.</summary>
+    /// <summary>Appends the progress record that ends the open release.</summary>
     public void AppendDone(ReleaseOutcome outcome)
     {
-        ScheduleJournal.WriteDone(_value, outcome);
+        ProgressRecords.WriteDone(_value, outcome);
         AddHeader(ScheduleHeaders.Journal);
         Append(OptionalBytes.Null, OptionalBytes.Null);
     }
@@ -85,7 +85,7 @@ public sealed class ScheduledRecordWriter(RecordBatchBuilder batch, string topic
         while (headers.TryRead(out var key, out var value))
         {
             var header = ScheduleHeaderNames.Identify(key);
-            if (isReleased ? ScheduleHeaderNames.IsKept(header) : header != ScheduleHeader.Journal)
+            if (isReleased ? ScheduleHeaderNames.IsKept(header) : header != ScheduleHeader.Progress)
             {
                 RecordHeaders.Write(_headers, key, value);
                 _headerCount++;

@@ -24,12 +24,12 @@ public sealed class WaitingRecords : IDisposable
     public const int MinLimit = 8;
 
     private readonly ScheduleFloor _floor,
-        _journalFloor;
+        _progressFloor;
 
-    internal WaitingRecords(ScheduleFloor floor, ScheduleFloor journalFloor)
+    internal WaitingRecords(ScheduleFloor floor, ScheduleFloor progressFloor)
     {
         _floor = floor;
-        _journalFloor = journalFloor;
+        _progressFloor = progressFloor;
     }
 
     /// <summary>Every waiting record whose key is before <see cref="Horizon"/>.</summary>
@@ -81,7 +81,7 @@ public sealed class WaitingRecords : IDisposable
     internal bool Keeps(ScheduleKey key, long locationOffset, long sinceOffset) =>
         (key.IsBefore(Horizon) || locationOffset < CompleteBelowOffset)
         && !_floor.Covers(key, sinceOffset)
-        && !_journalFloor.Covers(key, sinceOffset);
+        && !_progressFloor.Covers(key, sinceOffset);
 
     internal void Add(in ScheduleEntry entry, long sinceOffset)
     {

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Protocol.Certificates;
 

@@ -4,7 +4,7 @@ using Barnabas.Cluster.StateMachines;
 namespace Barnabas.Simulation.Faults;
 
 /// <summary>Wraps a state machine's journal to plant a bug. Owned by the state machine's loop.</summary>
-internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJournal<TRecord>
+internal sealed class BrokenJournal<TRecord>(IStateLog<TRecord> journal) : IStateLog<TRecord>
 {
     /// <summary>Whether to treat records as committed as soon as they are appended.</summary>
     public bool CommitsImmediately { get; init; }
@@ -27,16 +27,16 @@ internal sealed class BrokenJournal<TRecord>(IJournal<TRecord> journal) : IJourn
     /// <summary>Replaces the journal of a state machine host.</summary>
     public static void Plant<TStateMachine>(
         StateMachineHost<TStateMachine, TRecord> host,
-        Func<IJournal<TRecord>, BrokenJournal<TRecord>> wrap
+        Func<IStateLog<TRecord>, BrokenJournal<TRecord>> wrap
     )
         where TStateMachine : class, IStateMachine<TRecord>
     {
-        var original = PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Get(host);
-        PrivateField<StateMachineHost<TStateMachine, TRecord>, IJournal<TRecord>>.Set(host, wrap(original));
+        var original = PrivateField<StateMachineHost<TStateMachine, TRecord>, IStateLog<TRecord>>.Get(host);
+        PrivateField<StateMachineHost<TStateMachine, TRecord>, IStateLog<TRecord>>.Set(host, wrap(original));
     }
 
     /// <inheritdoc/>
-    public JournalAppend Append(ReadOnlySpan<TRecord> records, long nowMs)
+    public StateLogAppend Append(ReadOnlySpan<TRecord> records, long nowMs)
     {
         OnDecision();
         var decided = MemoryMarshal.CreateSpan(ref MemoryMarshal.GetReference(records), records.Length);

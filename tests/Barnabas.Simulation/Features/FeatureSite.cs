@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Protocol.Schedules;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;

@@ -1,7 +1,6 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Node;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Compaction;

@@ -1,12 +1,14 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
+using Barnabas.Broker.Reading;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Raft;

@@ -1,5 +1,4 @@
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Node;
 using Barnabas.Simulation.Seams;
 
 namespace Barnabas.Simulation.Nodes;

@@ -18,8 +18,8 @@ internal static class ScheduleLogText
         var journal = Encoding.Latin1.GetBytes(record[ScheduleHeaders.Journal] ?? "");
         if (ScheduleRelease.TryRead(journal, offset) is not { } release)
         {
-            return ScheduleJournal.TryReadCarry(journal, out var carried) ? $"{offset}: Carry {carried.OriginalOffset} ({carried.Traits})"
-                : ScheduleJournal.TryReadDone(journal, out var outcome) ? $"{offset}: Done ({outcome})"
+            return ProgressRecords.TryReadCarry(journal, out var carried) ? $"{offset}: Carry {carried.OriginalOffset} ({carried.Traits})"
+                : ProgressRecords.TryReadDone(journal, out var outcome) ? $"{offset}: Done ({outcome})"
                 : $"{offset}: {record}";
         }
 

@@ -174,11 +174,11 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
 
     private void ApplyJournal(byte[] journal, TextRecord record, long offset, in RecordBatchHeader header, LeaderContext? context)
     {
-        if (ScheduleJournal.TryReadCarry(journal, out var carried))
+        if (ProgressRecords.TryReadCarry(journal, out var carried))
         {
             ApplyCarry(carried, record.Without(ScheduleHeaders.Journal), offset, context);
         }
-        else if (ScheduleJournal.TryReadDone(journal, out var outcome))
+        else if (ProgressRecords.TryReadDone(journal, out var outcome))
         {
             EndRelease(outcome, offset, header);
         }

@@ -1,5 +1,5 @@
 using Barnabas.Base.Seams;
-using Barnabas.Log.WriteAhead;
+using Barnabas.Log.Journal;
 
 namespace Barnabas.Simulation.Seams;
 

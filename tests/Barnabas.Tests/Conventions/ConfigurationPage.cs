@@ -4,7 +4,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Config.Tables;
-using Barnabas.Broker.Network;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Tests.Conventions;

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
+using Barnabas.Log.Journal;
 using Barnabas.Log.Retention;
-using Barnabas.Log.WriteAhead;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Corruption;

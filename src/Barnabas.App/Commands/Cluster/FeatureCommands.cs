@@ -5,6 +5,7 @@ using Barnabas.App.Output;
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol;
 
 namespace Barnabas.App.Commands.Cluster;

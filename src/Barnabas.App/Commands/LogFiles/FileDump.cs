@@ -247,8 +247,8 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
         var offset = batch.BaseOffset + record.OffsetDelta;
         var timestampMs = GetTimestamp(batch, record);
         var kind = batch.IsControl ? null : InternalRecordJson.FindSchemas(topicPartition.Topic, record);
-        var journal = batch.HasProducerId ? OptionalBytes.Null : ScheduleRecord.Parse(record).Journal;
-        if (kind is null && !batch.IsControl && !journal.HasValue && topicPartition.Topic != MetadataTopic)
+        var progress = batch.HasProducerId ? OptionalBytes.Null : ScheduleRecord.Parse(record).Progress;
+        if (kind is null && !batch.IsControl && !progress.HasValue && topicPartition.Topic != MetadataTopic)
         {
             // This is the format that 'barnabas produce -i jsonl' reads.
             RecordJson.Write(ToPlainRecord(record, topicPartition, offset, timestampMs), transaction, _line);
@@ -270,9 +270,9 @@ internal sealed class FileDump(bool isJson, CancellationToken cancellationToken)
             {
                 InternalRecordJson.Write(json, known, record);
             }
-            else if (journal.HasValue)
+            else if (progress.HasValue)
             {
-                ScheduleJournalJson.Write(json, journal.Span, ToPlainRecord(record, topicPartition, offset, timestampMs));
+                ProgressRecordJson.Write(json, progress.Span, ToPlainRecord(record, topicPartition, offset, timestampMs));
             }
             else
             {

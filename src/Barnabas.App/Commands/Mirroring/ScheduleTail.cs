@@ -29,14 +29,14 @@ internal sealed class ScheduleTail(
     // The original offsets of the records whose copies are saved.
     private readonly HashSet<long> _carried = [];
 
-    /// <summary>Returns whether a record of a schedule topic is part of its journal.</summary>
-    public static bool IsJournal(in RecordBatchHeader header, in PlainRecord record) =>
+    /// <summary>Returns whether a record of a schedule topic is a progress record.</summary>
+    public static bool IsProgress(in RecordBatchHeader header, in PlainRecord record) =>
         !header.HasProducerId
-        && ScheduleJournal.ReadType(record.Headers.FirstOrDefault(each => each.Key == ScheduleHeaders.Journal).Value)
-            != JournalType.Unknown;
+        && ProgressRecords.ReadType(record.Headers.FirstOrDefault(each => each.Key == ScheduleHeaders.Journal).Value)
+            != ProgressRecordType.Unknown;
 
-    /// <summary>Reads the journal records of a batch, writes the copies that must be saved, and returns their number.</summary>
-    public int ReadJournal(in RecordBatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
+    /// <summary>Reads the progress records of a batch, writes the copies that must be saved, and returns their number.</summary>
+    public int ReadProgress(in RecordBatchHeader header, ReadOnlySpan<byte> batch, IBufferWriter<byte> output)
     {
         if (header.HasProducerId || header.Compression != CompressionType.None)
         {
@@ -47,13 +47,13 @@ internal sealed class ScheduleTail(
         for (var reader = new RecordReader(batch, header); reader.TryRead(out var record); )
         {
             var offset = header.BaseOffset + reader.Index - 1;
-            var journal = offset < logStartOffset ? [] : ScheduleRecord.Parse(record).Journal.Span;
-            if (ScheduleJournal.TryReadCarry(journal, out var carried) && IsUnsaved(carried.OriginalOffset))
+            var progress = offset < logStartOffset ? [] : ScheduleRecord.Parse(record).Progress.Span;
+            if (ProgressRecords.TryReadCarry(progress, out var carried) && IsUnsaved(carried.OriginalOffset))
             {
                 _carried.Add(carried.OriginalOffset);
                 Write(record, carried, output);
             }
-            else if (ScheduleRelease.TryRead(journal, offset) is { } release)
+            else if (ScheduleRelease.TryRead(progress, offset) is { } release)
             {
                 ScheduleEntry[] entries = release.Identity.IsCheck ? [] : [.. release];
                 releases.Add(release.Identity, [.. entries.Select(entry => entry.OriginalOffset).Where(IsUnsaved)]);
@@ -98,7 +98,7 @@ internal sealed class ScheduleTail(
         ScheduledRecordJson.Write(listed, state.ToString().ToLowerInvariant(), output);
     }
 
-    /// <summary>The releases that only this cluster has journaled. Used by one caller.</summary>
+    /// <summary>The releases that only this cluster has recorded. Used by one caller.</summary>
     internal sealed class Releases
     {
         private readonly Dictionary<(long ProducerId, int BaseSequence), HashSet<long>> _unsaved = [];

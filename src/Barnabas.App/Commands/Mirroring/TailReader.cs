@@ -12,7 +12,7 @@ namespace Barnabas.App.Commands.Mirroring;
 
 /// <summary>
 /// Formats the records that a failback removes, as <c>barnabas log dump -o jsonl</c> does. They include the earlier records of the
-/// transactions that the promotion aborted, which the old source may have committed. <see cref="ScheduleTail"/> selects among the journal
+/// transactions that the promotion aborted, which the old source may have committed. <see cref="ScheduleTail"/> selects among the progress
 /// records of a schedule topic and the releases in it. Used by one caller.
 /// </summary>
 /// <param name="local">The old source, whose topics are read-only.</param>
@@ -94,7 +94,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
                     decoder.ReadBatch(header, batch, range, (in record) =>
                     {
                         var copy = record.Copy(topic.Name, int.MaxValue).Record;
-                        if (!(schedule is null ? _releases.IsDuplicate(header, copy) : ScheduleTail.IsJournal(header, copy)))
+                        if (!(schedule is null ? _releases.IsDuplicate(header, copy) : ScheduleTail.IsProgress(header, copy)))
                         {
                             RecordJson.Write(copy, outcome, _line);
                             RecordCount++;
@@ -102,7 +102,7 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
 
                         return true;
                     });
-                    RecordCount += schedule?.ReadJournal(header, batch, _line) ?? 0;
+                    RecordCount += schedule?.ReadProgress(header, batch, _line) ?? 0;
                     if (_line.WrittenCount >= FetchBytes)
                     {
                         Flush(output);

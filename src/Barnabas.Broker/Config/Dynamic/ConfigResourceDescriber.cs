@@ -1,6 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Config.Dynamic;

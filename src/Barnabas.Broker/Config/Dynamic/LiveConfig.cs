@@ -1,7 +1,6 @@
-using Barnabas.Broker.Node;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.Config.Dynamic;

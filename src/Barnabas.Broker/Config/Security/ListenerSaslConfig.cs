@@ -1,5 +1,3 @@
-using Barnabas.Broker.Security.Sasl.Bearer;
-
 namespace Barnabas.Broker.Config.Security;
 
 /// <summary>The SASL settings of a listener. Immutable.</summary>

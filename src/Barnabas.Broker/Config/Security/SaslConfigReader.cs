@@ -1,6 +1,5 @@
 using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Security.Tokens;
 using Barnabas.Protocol.Sasl;

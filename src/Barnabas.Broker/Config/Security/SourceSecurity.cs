@@ -1,7 +1,6 @@
 using Barnabas.Base.Text;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Security.Tls;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Sasl;
 

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;

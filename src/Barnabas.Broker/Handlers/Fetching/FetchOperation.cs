@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Quotas;
+using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;

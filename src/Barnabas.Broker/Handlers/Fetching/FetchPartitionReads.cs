@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Segments;

@@ -3,7 +3,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups.Share;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
 using Barnabas.Messages;
 

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 

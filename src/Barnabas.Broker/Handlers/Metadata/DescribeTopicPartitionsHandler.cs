@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Authorization;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;

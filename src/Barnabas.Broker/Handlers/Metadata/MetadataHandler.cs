@@ -4,7 +4,7 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Log;
 using Barnabas.Messages;
 

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Controller;
+using Barnabas.Broker.Replication;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 

@@ -1,9 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.LogManagement;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Messages;
 

@@ -1,9 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
-using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;

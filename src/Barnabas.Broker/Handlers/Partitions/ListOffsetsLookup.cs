@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
+using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;

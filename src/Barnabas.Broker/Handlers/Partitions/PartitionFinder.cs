@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;

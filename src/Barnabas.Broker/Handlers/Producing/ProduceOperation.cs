@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;

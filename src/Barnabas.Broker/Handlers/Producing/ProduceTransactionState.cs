@@ -1,3 +1,4 @@
+using Barnabas.Broker.Coordinators;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

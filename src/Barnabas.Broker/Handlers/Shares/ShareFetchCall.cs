@@ -4,7 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

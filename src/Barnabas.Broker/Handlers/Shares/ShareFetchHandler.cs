@@ -3,7 +3,7 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

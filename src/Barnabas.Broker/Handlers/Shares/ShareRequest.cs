@@ -4,7 +4,7 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Security.Authorization;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 
 namespace Barnabas.Broker.Handlers.Shares;
 

@@ -1,8 +1,7 @@
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Shares;
-using Barnabas.Broker.Shares.Wire;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

@@ -1,6 +1,5 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Handlers.Producing;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Messages;

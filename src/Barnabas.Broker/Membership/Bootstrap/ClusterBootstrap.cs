@@ -1,8 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Peers;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership.Bootstrap;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base.Failures;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
@@ -10,10 +11,10 @@ using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Shares;
+using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.WriteAhead;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 

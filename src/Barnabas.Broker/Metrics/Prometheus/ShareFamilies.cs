@@ -1,8 +1,8 @@
 using System.Globalization;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Metrics.Lag;
-using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring.Synchronizing;

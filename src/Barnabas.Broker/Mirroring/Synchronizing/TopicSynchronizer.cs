@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Broker.Mirroring.Synchronizing.Groups;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;

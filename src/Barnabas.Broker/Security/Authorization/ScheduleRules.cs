@@ -1,4 +1,4 @@
-using Barnabas.Cluster.Controller.Topics;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Protocol.Schedules;

@@ -75,7 +75,7 @@ internal sealed class ListedEntryLoader(ScheduleLog log, IEnumerable<ListedEntry
         for (var position = 0; reader.TryRead(out var record); position = reader.Position)
         {
             if (
-                ScheduleJournal.TryReadCarry(ScheduleRecord.Parse(record).Journal.Span, out var carried)
+                ProgressRecords.TryReadCarry(ScheduleRecord.Parse(record).Progress.Span, out var carried)
                 && _missing.Remove(carried.OriginalOffset, out var listed)
             )
             {

@@ -1,6 +1,6 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 

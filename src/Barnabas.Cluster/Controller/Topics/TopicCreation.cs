@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;

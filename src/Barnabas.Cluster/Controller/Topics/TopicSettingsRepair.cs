@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Protocol.Schedules;

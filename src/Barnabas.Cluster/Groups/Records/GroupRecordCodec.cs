@@ -6,7 +6,7 @@ using Barnabas.Protocol.Records;
 
 namespace Barnabas.Cluster.Groups.Records;
 
-/// <summary>Encodes the records of <c>__consumer_offsets</c> in Kafka 4.3's format. Owned by the journal's loop.</summary>
+/// <summary>Encodes the records of <c>__consumer_offsets</c> in Kafka 4.3's format. Owned by the state log's loop.</summary>
 public sealed class GroupRecordCodec : RecordCodec<GroupRecord>
 {
     private const short GroupMetadataVersion = 3;

@@ -3,7 +3,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups.Assignors;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 
 namespace Barnabas.Cluster.Groups.Share;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 

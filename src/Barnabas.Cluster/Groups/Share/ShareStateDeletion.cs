@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 
 namespace Barnabas.Cluster.Groups.Share;

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Messages;
 

@@ -3,6 +3,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
 

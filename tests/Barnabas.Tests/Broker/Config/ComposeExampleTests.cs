@@ -4,7 +4,6 @@ using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Node;
 using Barnabas.Client;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Config;
 

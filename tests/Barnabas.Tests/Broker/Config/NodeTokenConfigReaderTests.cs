@@ -1,7 +1,7 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
-using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Broker.OAuth;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;

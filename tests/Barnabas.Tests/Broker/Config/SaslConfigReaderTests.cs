@@ -3,7 +3,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Config;
 

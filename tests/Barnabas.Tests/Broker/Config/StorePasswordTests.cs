@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Shared;

@@ -7,7 +7,6 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Metadata;
 
 namespace Barnabas.Tests.Broker.Config;

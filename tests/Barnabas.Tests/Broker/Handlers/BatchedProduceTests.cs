@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Network;

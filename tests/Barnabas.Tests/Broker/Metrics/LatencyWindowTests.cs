@@ -1,4 +1,5 @@
 using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Network;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Metrics;

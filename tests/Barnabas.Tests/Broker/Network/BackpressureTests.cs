@@ -1,4 +1,5 @@
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;

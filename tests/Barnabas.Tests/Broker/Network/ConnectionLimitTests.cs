@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Sockets;

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Platform;
 using Barnabas.Messages;
 

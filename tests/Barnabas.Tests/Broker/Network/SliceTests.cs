@@ -5,7 +5,6 @@ using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Messages;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Network;
 

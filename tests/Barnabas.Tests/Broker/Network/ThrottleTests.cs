@@ -1,4 +1,4 @@
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;
 using Barnabas.Messages;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Quotas;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

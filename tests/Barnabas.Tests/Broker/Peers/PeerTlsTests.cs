@@ -2,6 +2,7 @@ using System.Text;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Peers;
@@ -11,7 +12,6 @@ using Barnabas.Broker.Security.Tls;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Broker.Security.Tls;
 
 namespace Barnabas.Tests.Broker.Peers;

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Text;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Quotas;
 using Barnabas.Messages;
 

@@ -1,12 +1,11 @@
 using System.Net;
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Corruption;

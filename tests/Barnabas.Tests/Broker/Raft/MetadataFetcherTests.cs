@@ -1,7 +1,6 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Node;
 using Barnabas.Shared;
-using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 

@@ -6,7 +6,6 @@ using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Raft;
 

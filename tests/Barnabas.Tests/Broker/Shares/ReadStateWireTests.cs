@@ -1,5 +1,5 @@
-using Barnabas.Broker.Shares.Wire;
-using Barnabas.Cluster.Shares;
+using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Broker.Shares;

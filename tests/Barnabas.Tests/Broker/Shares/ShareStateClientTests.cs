@@ -1,12 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Tests.Cluster.Controller;
 using Records = Barnabas.Tests.Cluster.Metadata.Records;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 using Barnabas.Tests.Broker.Platform;

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
-using Barnabas.Cluster.Controller.Topics;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Messages;

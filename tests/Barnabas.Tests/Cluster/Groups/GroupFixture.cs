@@ -7,7 +7,7 @@ using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Offsets;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
 

@@ -178,7 +178,7 @@ public sealed class MigrationGuardTests
         _fixture.Advance(1_000);
         _fixture.JoinConsumerGroup("g", "c2", "a");
         KeepAlive(m, epoch, seconds: 28);
-        _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
+        _fixture.Log.Fails = new StateLogAppend(ErrorCode.NotEnoughReplicas, -1);
         KeepAlive(m, epoch, seconds: 4);
         _fixture.Log.Fails = null;
         KeepAlive(m, epoch, seconds: 2);

@@ -155,7 +155,7 @@ public sealed class SessionTests
     public void Failed_write_of_a_static_rejoin_leaves_the_member_unchanged()
     {
         var (a, _) = _fixture.CreateStableGroup("g", Request("g", instance: "i1", protocols: ("range", [1])));
-        _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
+        _fixture.Log.Fails = new StateLogAppend(ErrorCode.NotEnoughReplicas, -1);
         _fixture.Join(Request("g", instance: "i1", sessionMs: 1_000, protocols: ("range", [2])));
         _fixture.Log.Fails = null;
         Assert.Equal([1], _fixture.Describe("g").Members.Single().MemberMetadata);

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Groups.Share;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.StateMachines;
 

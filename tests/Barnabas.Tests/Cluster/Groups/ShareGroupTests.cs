@@ -97,7 +97,7 @@ public sealed class ShareGroupTests
     [Fact]
     public void Failed_write_does_not_block_the_initialization()
     {
-        _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
+        _fixture.Log.Fails = new StateLogAppend(ErrorCode.NotEnoughReplicas, -1);
         Assert.Equal("CoordinatorNotAvailable", Heartbeat("a", 0, "t"));
         _fixture.Log.Fails = null;
         JoinAndAssign();

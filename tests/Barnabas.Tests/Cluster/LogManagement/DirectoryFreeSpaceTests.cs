@@ -1,4 +1,4 @@
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 

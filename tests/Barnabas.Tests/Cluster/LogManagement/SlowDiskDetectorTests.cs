@@ -1,6 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.Partitions.DiskHealth;
 
 namespace Barnabas.Tests.Cluster.LogManagement;
 

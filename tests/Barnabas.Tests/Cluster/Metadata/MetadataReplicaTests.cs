@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Replay;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

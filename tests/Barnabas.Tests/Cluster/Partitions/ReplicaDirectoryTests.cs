@@ -2,9 +2,9 @@ using Barnabas.Base;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log.Directories;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Cluster.Partitions;

@@ -1,7 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;

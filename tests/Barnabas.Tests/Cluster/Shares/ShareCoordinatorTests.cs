@@ -1,8 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Shares;

@@ -6,8 +6,7 @@ using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.Delivery;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Tests.Cluster.Controller;
@@ -231,7 +230,7 @@ internal sealed class ShareFixture : IDisposable
             },
             WriteDeadLetters = (letters, done) => Letters.Enqueue((letters, done)),
             RunInBackground = new Loop("background", Host, Host).Post,
-            LoadIntoPageCache = Barnabas.Broker.Handlers.Fetching.ColdReads.LoadIntoPageCache,
+            LoadIntoPageCache = Barnabas.Broker.Reading.ColdReads.LoadIntoPageCache,
             HasValidSession = () => HasValidSession,
             Report = Reports.Add,
         };

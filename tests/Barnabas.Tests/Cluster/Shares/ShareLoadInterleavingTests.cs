@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Shares;

@@ -1,8 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.Delivery;
-using Barnabas.Cluster.Shares.State;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 

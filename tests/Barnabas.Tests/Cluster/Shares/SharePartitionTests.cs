@@ -1,9 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Shares;
-using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Shared;
 using Barnabas.Tests.Log;
-using static Barnabas.Cluster.Shares.Delivery.AcknowledgeType;
+using static Barnabas.Cluster.Shares.AcknowledgeType;
 using static Barnabas.Tests.Cluster.Shares.ShareFixture;
 
 namespace Barnabas.Tests.Cluster.Shares;

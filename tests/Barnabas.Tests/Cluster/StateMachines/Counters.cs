@@ -35,18 +35,18 @@ internal sealed class Counters : IStateMachine<Add>
     }
 }
 
-/// <summary>An in-memory journal whose high watermark and failures the test controls.</summary>
-internal sealed class MemoryJournal : IJournal<Add>
+/// <summary>An in-memory state log whose high watermark and failures the test controls.</summary>
+internal sealed class MemoryStateLog : IStateLog<Add>
 {
     public List<Add> Records { get; } = [];
 
-    public JournalAppend? Fails { get; set; }
+    public StateLogAppend? Fails { get; set; }
 
     public long EndOffset => Records.Count;
 
     public long HighWatermark { get; set; }
 
-    public JournalAppend Append(ReadOnlySpan<Add> records, long nowMs)
+    public StateLogAppend Append(ReadOnlySpan<Add> records, long nowMs)
     {
         if (Fails is { } failure)
         {
@@ -59,7 +59,7 @@ internal sealed class MemoryJournal : IJournal<Add>
         }
 
         Records.AddRange(records);
-        return new JournalAppend(ErrorCode.None, EndOffset - 1);
+        return new StateLogAppend(ErrorCode.None, EndOffset - 1);
     }
 }
 

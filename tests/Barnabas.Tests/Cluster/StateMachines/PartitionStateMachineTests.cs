@@ -3,14 +3,14 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Log;
 using Barnabas.Log.Recovery;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.StateMachines;
 

@@ -25,7 +25,7 @@ internal sealed class Awaited<T>
 }
 
 /// <summary>
-/// Runs a coordinator with a loop, clock and journal that the test controls. Time advances only when the test advances it.
+/// Runs a coordinator with a loop, clock and state log that the test controls. Time advances only when the test advances it.
 /// </summary>
 internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, ILoopHost
     where TStateMachine : class, IStateMachine<TRecord>
@@ -143,13 +143,13 @@ internal abstract class StateMachineFixture<TStateMachine, TRecord> : IClock, IL
     }
 }
 
-/// <summary>A journal that encodes and decodes every record, so that a load reads what a real log would contain.</summary>
-internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<TRecord>
+/// <summary>A state log that encodes and decodes every record, so that a load reads what a real log would contain.</summary>
+internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IStateLog<TRecord>
     where TRecord : class
 {
     public List<TRecord> Records { get; } = [];
 
-    public JournalAppend? Fails { get; set; }
+    public StateLogAppend? Fails { get; set; }
 
     /// <summary>The largest number of records in one append so far.</summary>
     public int MaxAppendCount { get; private set; }
@@ -158,7 +158,7 @@ internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<
 
     public long HighWatermark { get; set; }
 
-    public JournalAppend Append(ReadOnlySpan<TRecord> records, long nowMs)
+    public StateLogAppend Append(ReadOnlySpan<TRecord> records, long nowMs)
     {
         if (Fails is { } failure)
         {
@@ -167,7 +167,7 @@ internal sealed class MemoryLog<TRecord>(RecordCodec<TRecord> codec) : IJournal<
 
         MaxAppendCount = Math.Max(MaxAppendCount, records.Length);
         Records.AddRange(RoundTrip(records, nowMs));
-        return new JournalAppend(ErrorCode.None, EndOffset - 1);
+        return new StateLogAppend(ErrorCode.None, EndOffset - 1);
     }
 
     /// <summary>Encodes the records and decodes them again.</summary>

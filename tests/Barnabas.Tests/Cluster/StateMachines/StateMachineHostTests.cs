@@ -5,7 +5,7 @@ namespace Barnabas.Tests.Cluster.StateMachines;
 
 public sealed class StateMachineHostTests
 {
-    private readonly MemoryJournal _journal = new();
+    private readonly MemoryStateLog _stateLog = new();
     private readonly StateMachineHost<Counters, Add> _host;
 
     public StateMachineHostTests()
@@ -16,7 +16,7 @@ public sealed class StateMachineHostTests
             ErrorCode.ThrottlingQuotaExceeded,
             8
         );
-        _host = new StateMachineHost<Counters, Add>(new Counters(), _journal, errors);
+        _host = new StateMachineHost<Counters, Add>(new Counters(), _stateLog, errors);
     }
 
     [Fact]
@@ -74,25 +74,25 @@ public sealed class StateMachineHostTests
     public void Rejected_append_changes_nothing_and_returns_its_error()
     {
         Load();
-        _journal.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
+        _stateLog.Fails = new StateLogAppend(ErrorCode.NotEnoughReplicas, -1);
         var operation = Submit(Adding(("a", 1)));
         Assert.Equal([ErrorCode.NotEnoughReplicas], operation.Results);
         Assert.Empty(_host.StateMachine.Sums);
         Assert.Equal(StateMachineStatus.Active, _host.State);
 
-        _journal.Fails = null;
+        _stateLog.Fails = null;
         Submit(Adding(("a", 1)));
         Assert.Equal(1, _host.StateMachine.Sums["a"].Sum);
     }
 
     [Fact]
-    public void Torn_append_unloads_and_the_reload_replays_the_journal()
+    public void Torn_append_unloads_and_the_reload_replays_the_state_log()
     {
         Load();
         var before = Submit(Adding(("a", 1)));
         var reloads = 0;
         _host.Torn = () => reloads++;
-        _journal.Fails = new JournalAppend(ErrorCode.KafkaStorageError, -1, IsTorn: true);
+        _stateLog.Fails = new StateLogAppend(ErrorCode.KafkaStorageError, -1, IsTorn: true);
         var torn = Submit(Adding(("a", 10), ("a", 100)));
         Assert.Equal(1, reloads);
         Assert.Equal([ErrorCode.KafkaStorageError], torn.Results);
@@ -118,7 +118,7 @@ public sealed class StateMachineHostTests
             )
         );
         _host.Unload(ErrorCode.NotController);
-        _journal.HighWatermark = 1;
+        _stateLog.HighWatermark = 1;
         _host.Release();
         Assert.Equal([ErrorCode.NotController], parked.Results);
         Assert.Equal([ErrorCode.NotController], deferred.Results);
@@ -188,12 +188,12 @@ public sealed class StateMachineHostTests
         Commit(1);
         Assert.NotNull(second);
         Assert.Equal(3, _host.StateMachine.Sums["a"].Sum);
-        _journal.Fails = new JournalAppend(ErrorCode.NotController, -1);
+        _stateLog.Fails = new StateLogAppend(ErrorCode.NotController, -1);
         var rejected = new TestOperation((_, decision, _) => decision.Add(new Add("a", 9)));
         TestOperation? third = null;
         rejected.WhenDone = () =>
         {
-            _journal.Fails = null;
+            _stateLog.Fails = null;
             third = Submit(Adding(("a", 4)));
         };
         Submit(rejected);
@@ -205,14 +205,14 @@ public sealed class StateMachineHostTests
     [Fact]
     public void External_record_is_replayed_once_whether_or_not_a_load_is_running()
     {
-        _journal.Records.Add(new Add("a", 1));
+        _stateLog.Records.Add(new Add("a", 1));
         _host.BeginLoad(0);
-        _host.ReplayExternal(_journal.Records[0], 0);
+        _host.ReplayExternal(_stateLog.Records[0], 0);
         Assert.Empty(_host.StateMachine.Sums);
-        _host.Load(_journal.Records[0], 0);
+        _host.Load(_stateLog.Records[0], 0);
         _host.EndLoad(1);
-        _journal.Records.Add(new Add("a", 2));
-        _host.ReplayExternal(_journal.Records[1], 1);
+        _stateLog.Records.Add(new Add("a", 2));
+        _host.ReplayExternal(_stateLog.Records[1], 1);
         Assert.Equal(3, _host.StateMachine.Sums["a"].Sum);
     }
 
@@ -278,7 +278,7 @@ public sealed class StateMachineHostTests
                 }
             )
         );
-        Assert.Equal([new Add("a", 1)], _journal.Records);
+        Assert.Equal([new Add("a", 1)], _stateLog.Records);
     }
 
     [Fact]
@@ -291,7 +291,8 @@ public sealed class StateMachineHostTests
             switch (random.Next(6))
             {
                 case 0:
-                    _journal.HighWatermark = _journal.HighWatermark + random.Next((int)(_journal.EndOffset - _journal.HighWatermark) + 1);
+                    _stateLog.HighWatermark =
+                        _stateLog.HighWatermark + random.Next((int)(_stateLog.EndOffset - _stateLog.HighWatermark) + 1);
                     _host.Release();
                     break;
                 case 1 when random.Chance(0.2):
@@ -299,9 +300,9 @@ public sealed class StateMachineHostTests
                     Load();
                     break;
                 case 2 when random.Chance(0.2):
-                    _journal.Fails = new JournalAppend(ErrorCode.KafkaStorageError, -1, random.Chance(0.5));
+                    _stateLog.Fails = new StateLogAppend(ErrorCode.KafkaStorageError, -1, random.Chance(0.5));
                     Submit(Adding(("x", random.Next(9)), ("y", 1)));
-                    _journal.Fails = null;
+                    _stateLog.Fails = null;
                     if (_host.State == StateMachineStatus.Unloaded)
                     {
                         Load();
@@ -313,11 +314,11 @@ public sealed class StateMachineHostTests
                     break;
             }
 
-            var model = _journal.Records.GroupBy(r => r.Name).ToDictionary(g => g.Key, g => g.Sum(r => r.Amount));
+            var model = _stateLog.Records.GroupBy(r => r.Name).ToDictionary(g => g.Key, g => g.Sum(r => r.Amount));
             Assert.Equal(model.OrderBy(p => p.Key), _host.StateMachine.Sums.ToDictionary(p => p.Key, p => p.Value.Sum).OrderBy(p => p.Key));
             if (step % 50 == 0)
             {
-                Commit(_journal.EndOffset);
+                Commit(_stateLog.EndOffset);
             }
         }
     }
@@ -354,16 +355,16 @@ public sealed class StateMachineHostTests
 
     private void Commit(long highWatermark)
     {
-        _journal.HighWatermark = highWatermark;
+        _stateLog.HighWatermark = highWatermark;
         _host.Release();
     }
 
     private void Load()
     {
         _host.BeginLoad(0);
-        for (var i = 0; i < _journal.Records.Count; i++)
+        for (var i = 0; i < _stateLog.Records.Count; i++)
         {
-            _host.Load(_journal.Records[i], i);
+            _host.Load(_stateLog.Records[i], i);
         }
 
         _host.EndLoad(0);

@@ -188,7 +188,7 @@ public sealed class InitProducerIdStateTests
     [InlineData(ErrorCode.MessageTooLarge, ErrorCode.UnknownServerError)]
     public void Failed_append_changes_nothing(ErrorCode log, ErrorCode expected)
     {
-        _fixture.Log.Fails = new JournalAppend(log, -1);
+        _fixture.Log.Fails = new StateLogAppend(log, -1);
         Assert.Equal(expected, _fixture.Init("a").Result.ErrorCode);
         Assert.Equal(ErrorCode.TransactionalIdNotFound, _fixture.Describe("a").ErrorCode);
     }

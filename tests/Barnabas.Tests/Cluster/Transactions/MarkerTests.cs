@@ -68,7 +68,7 @@ public sealed class MarkerTests
     public void Failed_completion_record_is_retried_without_new_markers()
     {
         Decide(0);
-        _fixture.Log.Fails = new JournalAppend(ErrorCode.NotEnoughReplicas, -1);
+        _fixture.Log.Fails = new StateLogAppend(ErrorCode.NotEnoughReplicas, -1);
         _fixture.CompleteMarkers();
         Assert.Equal("PrepareCommit", _fixture.GetState("a"));
         _fixture.Advance(100);

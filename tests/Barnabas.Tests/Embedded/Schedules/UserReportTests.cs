@@ -282,7 +282,7 @@ public sealed class UserReportTests
     }
 
     private static bool IsDone(TextRecord journalRecord) =>
-        ScheduleJournal.TryReadDone(Encoding.Latin1.GetBytes(journalRecord.GetHeader("barnabas.journal")), out _);
+        ProgressRecords.TryReadDone(Encoding.Latin1.GetBytes(journalRecord.GetHeader("barnabas.journal")), out _);
 
     // Truncates a stopped broker's log after some of the batches from an offset, and deletes the files that a clean shutdown wrote.
     internal static void CutLog(ScheduleBroker broker, string topic, long fromOffset, double keptBatches, int expectedBatches)

@@ -20,7 +20,7 @@ public sealed class ScheduleStateTests
     }
 
     [Fact]
-    public void Random_journal_records_keep_the_state_consistent()
+    public void Random_progress_records_keep_the_state_consistent()
     {
         var random = new Random(1);
         using var state = new ScheduleState(new("target"), logStartOffset: 0, nameSeed: 1);
@@ -28,7 +28,7 @@ public sealed class ScheduleStateTests
         string[] actions = ["hold", "commit", "rollback", "cancel", "replace"];
         for (var offset = 0; offset < 5_000; offset++)
         {
-            var header = random.Next(3) == 0 ? $"barnabas.action={actions[random.Next(actions.Length)]}" : CreateJournal(random, offset);
+            var header = random.Next(3) == 0 ? $"barnabas.action={actions[random.Next(actions.Length)]}" : CreateProgress(random, offset);
             var batch = TextRecord.Encode([new($"k{random.Next(50)}", "v", header)], offset, new BatchOptions());
             BatchStamp.SetBaseOffset(batch, offset);
             state.Apply(batch);
@@ -36,16 +36,16 @@ public sealed class ScheduleStateTests
         }
     }
 
-    private static string CreateJournal(Random random, long offset)
+    private static string CreateProgress(Random random, long offset)
     {
         long[] times = [long.MinValue, -1, 0, offset, long.MaxValue];
         long Time() => times[random.Next(times.Length)];
         long Earlier() => offset - random.Next(20);
-        using var journal = new ByteWriter();
+        using var progress = new ByteWriter();
         switch (random.Next(4))
         {
             case 0:
-                ScheduleJournal.WriteDone(journal, (ReleaseOutcome)random.Next(4));
+                ProgressRecords.WriteDone(progress, (ReleaseOutcome)random.Next(4));
                 break;
             case 1:
                 var entry = new ScheduleEntry
@@ -54,14 +54,14 @@ public sealed class ScheduleStateTests
                     DueMs = Time(),
                     Location = new(Earlier(), 0, 0),
                 };
-                ScheduleRelease.Write(journal, new(random.Next(2) == 0, 0, 0, 0), new(Time(), Time()), 0, [entry, entry]);
+                ScheduleRelease.Write(progress, new(random.Next(2) == 0, 0, 0, 0), new(Time(), Time()), 0, [entry, entry]);
                 break;
             default:
                 var traits = (ScheduleTraits)random.Next(256);
-                ScheduleJournal.WriteCarry(journal, new(Earlier(), Time(), Time(), Time(), short.MaxValue, traits));
+                ProgressRecords.WriteCarry(progress, new(Earlier(), Time(), Time(), Time(), short.MaxValue, traits));
                 break;
         }
 
-        return $"barnabas.journal={System.Text.Encoding.Latin1.GetString(journal.Written)}";
+        return $"barnabas.journal={System.Text.Encoding.Latin1.GetString(progress.Written)}";
     }
 }

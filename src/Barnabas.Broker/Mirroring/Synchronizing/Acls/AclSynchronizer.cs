@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;

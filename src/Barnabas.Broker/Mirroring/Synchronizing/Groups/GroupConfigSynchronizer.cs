@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Cluster.Groups.Share;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
 using Barnabas.Messages;
 

@@ -4,7 +4,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Config.Answers;

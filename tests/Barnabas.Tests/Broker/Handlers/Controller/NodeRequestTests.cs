@@ -4,7 +4,6 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Handlers.Controller;
 

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;

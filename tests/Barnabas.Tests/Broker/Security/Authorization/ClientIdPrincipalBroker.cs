@@ -5,7 +5,6 @@ using Barnabas.Broker.Node;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 

@@ -7,7 +7,6 @@ using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Node;
 using Barnabas.Protocol.Sasl;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 

@@ -1,7 +1,8 @@
 using System.Text;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.OAuth;
 using Barnabas.Broker.Security.Sasl;
-using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Protocol.Sasl;
 using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Controller;

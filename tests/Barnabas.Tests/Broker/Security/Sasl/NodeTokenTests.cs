@@ -1,7 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config.Security;
-using Barnabas.Broker.Security.Sasl.Bearer;
+using Barnabas.Broker.OAuth;
 using Barnabas.Tests.Cluster.Controller;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;

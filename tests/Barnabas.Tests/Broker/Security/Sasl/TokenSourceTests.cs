@@ -1,8 +1,7 @@
 using Barnabas.Broker.Config.Security;
+using Barnabas.Broker.OAuth;
 using Barnabas.Broker.Platform;
-using Barnabas.Broker.Security.Sasl.Bearer;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Sasl;
 

@@ -1,8 +1,8 @@
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 

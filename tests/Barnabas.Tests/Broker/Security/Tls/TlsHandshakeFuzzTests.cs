@@ -1,4 +1,5 @@
 using System.Text;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Protocol.Certificates;
 using Barnabas.Shared;

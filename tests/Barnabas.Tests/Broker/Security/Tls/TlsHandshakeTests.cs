@@ -3,6 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Quotas;

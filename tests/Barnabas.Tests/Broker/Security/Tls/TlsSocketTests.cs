@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Security.Tls;
@@ -9,7 +10,6 @@ using Barnabas.Messages;
 using Barnabas.Protocol.Certificates;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Broker.Security.Tls;
 

@@ -1,0 +1,26 @@
+namespace Barnabas.Base.Loops;
+
+/// <summary>Provides the threads for a node's loops: those of the process, or the simulator's scheduler. Any thread may use it.</summary>
+public interface INodeThreads
+{
+    /// <summary>The hosts for connections and shards, which must not block.</summary>
+    IReadOnlyList<ILoopHost> Io { get; }
+
+    /// <summary>The host for the controller and Raft, which must never wait for a produce request.</summary>
+    ILoopHost Control { get; }
+
+    /// <summary>The host for loops that may block.</summary>
+    ILoopHost Background { get; }
+
+    /// <summary>The low-priority host for long CPU-bound work, which must not delay requests.</summary>
+    ILoopHost Cleaning { get; }
+
+    /// <summary>Returns a dedicated host for loops that may wait a long time for a disk. Its thread starts with the first turn.</summary>
+    ILoopHost NewDiskHost();
+
+    /// <summary>
+    /// Runs <paramref name="work"/>, which may block, for each index below <paramref name="count"/> on several threads.
+    /// <paramref name="done"/> runs on one of these threads after the last index is processed.
+    /// </summary>
+    void RunInParallel(int count, Action<int> work, Action done);
+}

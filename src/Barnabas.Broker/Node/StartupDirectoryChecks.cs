@@ -1,0 +1,126 @@
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.Membership;
+using Barnabas.Broker.Raft;
+using Barnabas.Cluster.Metadata;
+
+namespace Barnabas.Broker.Node;
+
+/// <summary>
+/// The startup steps that compare a broker's log directories with the cluster metadata, so that foreign or restored directories cause no
+/// data loss. Owned by the metadata loop.
+/// </summary>
+internal sealed class StartupDirectoryChecks
+{
+    private const long RetryMs = 200;
+
+    private readonly NodeDependencies _dependencies;
+    private readonly int _nodeId;
+    private readonly NodeDirectories _directories;
+    private readonly QuorumDriver _driver;
+    private readonly NodeFailure _failure;
+    private readonly Func<DirectoryReporter> _createReports;
+    private readonly RestoreDetector? _restore;
+    private MetadataImage _loadedImage;
+
+    /// <summary>Captures the metadata as it was loaded from disk, so it must run before Raft starts.</summary>
+    public StartupDirectoryChecks(
+        NodeDependencies dependencies,
+        BrokerConfig config,
+        NodeDirectories directories,
+        QuorumDriver driver,
+        NodeFailure failure,
+        Func<DirectoryReporter> createReports
+    )
+    {
+        _dependencies = dependencies;
+        _nodeId = config.NodeId;
+        _directories = directories;
+        _driver = driver;
+        _failure = failure;
+        _createReports = createReports;
+        _loadedImage = driver.Node.Replica.Images.Latest;
+        if (config.HasBroker && config.HasPeers)
+        {
+            _restore = new RestoreDetector(
+                dependencies.Disk,
+                directories,
+                _nodeId,
+                driver.Dependencies.Node.Controller.IncarnationId,
+                _loadedImage
+            );
+        }
+    }
+
+    /// <summary>
+    /// Fails the node if its partitions contradict the metadata, and detects directories that were restored from a backup.
+    /// </summary>
+    public void Validate(Action done)
+    {
+        var image = _driver.Publisher.Image;
+        var error = PartitionOwnership.Check(_nodeId, _directories.Logs, _loadedImage, image);
+
+        // The loaded image can be large, and this object lives as long as the node.
+        _loadedImage = MetadataImage.Empty;
+        if (error is null && _restore is { } restore)
+        {
+            RunInBackground(() => restore.Detect(image), done);
+        }
+        else
+        {
+            _failure.RecordThen(done)(error);
+        }
+    }
+
+    /// <summary>
+    /// Reports the replicas of a restored directory to the controller as outdated, and retries until none of them can be elected.
+    /// </summary>
+    public void MarkOutdatedReplicas(Action done)
+    {
+        if (_restore?.FindElectable(_driver.Publisher.Image) is not { Count: > 0 } replicas)
+        {
+            done();
+            return;
+        }
+
+        _dependencies.Log.Warn(
+            "storage",
+            $"this broker's directories are an old copy, so {replicas.Count} of its replicas will not lead until "
+                + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
+                + "election that it names"
+        );
+        _createReports()
+            .Assign(replicas, _ => new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(MarkOutdatedReplicas)(done)).Set(RetryMs));
+    }
+
+    /// <summary>Records this startup in the directories, so that the next one can detect a restore.</summary>
+    public void RecordStartup(BrokerLifecycle lifecycle, Action done)
+    {
+        if (_restore is { } restore)
+        {
+            RunInBackground(() => restore.Complete(lifecycle.BrokerEpoch), done);
+        }
+        else
+        {
+            done();
+        }
+    }
+
+    private void RunInBackground(Action work, Action done) =>
+        new Loop("start", _dependencies.Threads.Background, _dependencies.Clock).Post(
+            new ActionTask(() =>
+            {
+                try
+                {
+                    work();
+                }
+                catch (IOException e)
+                {
+                    _failure.Set(e);
+                }
+
+                _driver.Post(done);
+            })
+        );
+}

@@ -1,0 +1,255 @@
+using System.Globalization;
+using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Protocol.Mirroring;
+using static Barnabas.Protocol.Mirroring.MirrorTopicSettings;
+
+namespace Barnabas.Cluster.Controller.Policies;
+
+/// <summary>
+/// The controller's rules for the keys of mirrors and mirror topics. They also make a delayed or repeated request of a command or of a
+/// former synchronizer harmless. Stateless.
+/// </summary>
+internal static class MirrorChanges
+{
+    /// <summary>Every promoted topic stores the options, so a long list of names is left out.</summary>
+    private const int MaxOptionsLength = 2_000;
+
+    /// <summary>Validates a change to a resource's settings, and removes the keys that do not belong to a topic's new state.</summary>
+    /// <param name="image">The metadata, including the earlier parts of the request.</param>
+    /// <param name="clusterId">This cluster's ID.</param>
+    /// <param name="nowMs">The wall-clock time.</param>
+    /// <param name="resource">The resource.</param>
+    /// <param name="before">The settings before the change.</param>
+    /// <param name="after">The settings after the change. Each value is valid for its key.</param>
+    public static ApiError Apply(
+        MetadataImage image,
+        string clusterId,
+        long nowMs,
+        ConfigResource resource,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
+    {
+        var problem =
+            resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, nowMs, resource.Name, before, after)
+            : resource == ConfigResource.ClusterDefault ? CheckMirrors(image, clusterId, before, after)
+            : null;
+        return problem is null ? ApiError.None : new ApiError(ErrorCode.InvalidConfig, problem);
+    }
+
+    /// <summary>
+    /// Returns whether a topic's change must bump its leader epochs. No follower then fetches a batch after the promoted end without
+    /// knowing that offset, and no offset is written twice in one epoch after a truncation.
+    /// </summary>
+    public static bool NeedsNewEpochs(PersistentMap<string, string> before, Dictionary<string, string> after) =>
+        ParseState(after.GetValueOrDefault(StateKey)) is { } state and (MirrorState.Promoted or MirrorState.Truncating)
+        && state != ParseState(before.Find(StateKey));
+
+    /// <summary>Rejects new partitions while a topic's stored offsets must cover all partitions.</summary>
+    public static ApiError CheckGrowth(MetadataImage image, string topic) =>
+        image.Configs.FindMirrorTopic(topic) is { State: MirrorState.Promoting or MirrorState.Truncating } settings
+            ? new ApiError(
+                ErrorCode.PolicyViolation,
+                $"The mirror topic '{topic}' is {FormatState(settings.State)}. Add partitions when that has finished."
+            )
+            : ApiError.None;
+
+    private static string? CheckMirrors(
+        MetadataImage image,
+        string clusterId,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
+    {
+        foreach (var (key, value) in after)
+        {
+            if (MirrorKeys.ParseBrokerKey(key) is (var mirror, MirrorKeys.ClusterId) && value.Trim() == clusterId)
+            {
+                return $"The source of the mirror '{mirror}' is this cluster ({clusterId}). Use the address of another cluster.";
+            }
+        }
+
+        foreach (var (key, _) in before.Entries)
+        {
+            if (
+                !after.ContainsKey(key)
+                && MirrorKeys.ParseBrokerKey(key) is (var mirror, MirrorKeys.BootstrapServers)
+                && image.Configs.GetMirrorTopics().FirstOrDefault(found => found.Settings.Mirror == mirror && found.Settings.IsReadOnly)
+                    is { Topic: { } topic }
+            )
+            {
+                return $"The mirror '{mirror}' still has the topic '{topic}'. Promote or delete its topics first.";
+            }
+        }
+
+        return null;
+    }
+
+    private static string? ApplyToTopic(
+        MetadataImage image,
+        long nowMs,
+        string topic,
+        PersistentMap<string, string> before,
+        Dictionary<string, string> after
+    )
+    {
+        var old = Read(before.Find);
+        var next = Read(after.GetValueOrDefault);
+        if (old is not null && !Array.TrueForAll([NameKey, SourceKey, StateKey], after.ContainsKey))
+        {
+            return Detach(image, topic, old, after);
+        }
+
+        if (next is null)
+        {
+            return after.Keys.Any(IsMirrorKey)
+                ? $"A mirror topic needs {NameKey}, {StateKey}, and {SourceKey} as CLUSTER_ID/TOPIC_ID."
+                : null;
+        }
+
+        var existing = image.Topics.Find(topic);
+        var isJoining = next.IsReadOnly && old is not { IsReadOnly: true };
+        var problem = existing is null
+            ? (next.State == MirrorState.Mirroring ? null : "A new mirror topic must have the state mirroring.")
+            : CheckTransition(topic, old?.State, next.State);
+        problem ??=
+            isJoining ? CheckCanJoin(image, topic, next.Mirror)
+            : (old!.Mirror, old.SourceClusterId, old.SourceTopicId) != (next.Mirror, next.SourceClusterId, next.SourceTopicId)
+                ? $"The mirror and the source of '{topic}' cannot be changed. Promote or resync the topic instead."
+            : null;
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        foreach (var key in after.Keys.Where(key => !IsKept(GetBaseKey(key), old?.State, next.State)).ToList())
+        {
+            after.Remove(key);
+        }
+
+        if (!next.IsReadOnly && old is { IsReadOnly: true })
+        {
+            RecordPromotion(image, nowMs, next.Mirror, after);
+        }
+
+        // A log forgets its producers at the promoted end, which must not happen while the source's transactions continue.
+        var stored = Read(after.GetValueOrDefault)!;
+        Check.That(!stored.IsReadOnly || stored.PromotedEnds.Count == 0);
+        return existing is null ? null : CheckOffsets(topic, existing.Partitions.Length, old, stored);
+    }
+
+    private static bool IsMirrorKey(string key) => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal);
+
+    private static string? FindMirrorKey(MetadataImage image, string mirror, string key) =>
+        image.Configs.Find(ConfigResource.ClusterDefault, MirrorKeys.GetBrokerKey(mirror, key));
+
+    private static string? Detach(MetadataImage image, string topic, MirrorTopicSettings old, Dictionary<string, string> after)
+    {
+        if (old.IsReadOnly)
+        {
+            return $"The mirror keys of '{topic}' cannot be removed. To make the topic writable, promote it.";
+        }
+
+        if (FindMirrorKey(image, old.Mirror, MirrorKeys.BootstrapServers) is not null)
+        {
+            return $"The mirror keys of '{topic}' cannot be removed while the mirror '{old.Mirror}' exists. "
+                + $"Run 'barnabas mirror delete {old.Mirror} --detach'.";
+        }
+
+        after.Keys.Where(IsMirrorKey).ToList().ForEach(key => after.Remove(key));
+        return null;
+    }
+
+    // The principal of a failback may read a topic's keys, but usually not the cluster's. An older controller rejects these keys, so the
+    // synchronizer cannot set them.
+    private static void RecordPromotion(MetadataImage image, long nowMs, string mirror, Dictionary<string, string> after)
+    {
+        after[PromotedMsKey] = Math.Max(0, nowMs).ToString(CultureInfo.InvariantCulture);
+        var options = SettingList.Format(
+            from key in MirrorKeys.OptionKeys
+            let value = FindMirrorKey(image, mirror, key)
+            where value is not null
+            select KeyValuePair.Create(key, value.Trim())
+        );
+        if (options.Length <= MaxOptionsLength)
+        {
+            after[OptionsKey] = options;
+        }
+    }
+
+    private static string? CheckTransition(string topic, MirrorState? from, MirrorState to) =>
+        (from, to) switch
+        {
+            _ when from == to => null,
+            (null or MirrorState.Promoted, MirrorState.Paused) => null,
+            (
+                MirrorState.Mirroring
+                    or MirrorState.Paused
+                    or MirrorState.Failed,
+                MirrorState.Mirroring
+                    or MirrorState.Paused
+                    or MirrorState.Failed
+                    or MirrorState.Promoting
+            ) => null,
+            (MirrorState.Paused, MirrorState.Truncating) => null,
+            (MirrorState.Truncating, MirrorState.Mirroring or MirrorState.Failed) => null,
+            (MirrorState.Promoting, MirrorState.Promoted) => null,
+            _ => $"The topic '{topic}' is {(from is { } state ? FormatState(state) : "not a mirror topic")}, "
+                + $"so its state cannot become {FormatState(to)}.",
+        };
+
+    private static string? CheckCanJoin(MetadataImage image, string topic, string mirror) =>
+        TopicNames.IsInternal(topic) ? $"The internal topic '{topic}' cannot be a mirror topic."
+        : FindMirrorKey(image, mirror, MirrorKeys.BootstrapServers) is null ? $"The mirror '{mirror}' does not exist. Create it first."
+        : null;
+
+    private static bool IsKept(string key, MirrorState? from, MirrorState to) =>
+        key switch
+        {
+            ReasonKey => to is MirrorState.Failed or MirrorState.Promoting or MirrorState.Promoted,
+            ForcedKey => to is MirrorState.Promoting or MirrorState.Promoted,
+
+            // The leaders may fetch until they see the state promoting, so an end from the same request would be too low. An interrupted
+            // demotion needs the ends of the promotion.
+            EndsKey => to is MirrorState.Truncating or MirrorState.Promoted
+                || (from, to)
+                    is
+                        (MirrorState.Promoting, MirrorState.Promoting)
+                        or
+                        (MirrorState.Promoted or MirrorState.Paused, MirrorState.Paused),
+            PromotedEndsKey or PromotedMsKey or OptionsKey => to is MirrorState.Promoted,
+            CaughtUpKey => to is not MirrorState.Promoted,
+            _ => true,
+        };
+
+    private static string? CheckOffsets(string topic, int partitions, MirrorTopicSettings? old, MirrorTopicSettings next)
+    {
+        if (next.State == MirrorState.Paused)
+        {
+            return null;
+        }
+
+        var hasEnds =
+            old is { Ends.Count: > 0, State: not MirrorState.Paused }
+            && next.State is MirrorState.Truncating or MirrorState.Promoting or MirrorState.Promoted;
+        if (hasEnds && (!next.Ends.SequenceEqual(old!.Ends) || (!old.IsReadOnly && !next.PromotedEnds.SequenceEqual(old.PromotedEnds))))
+        {
+            return $"The stored end offsets of '{topic}' cannot be changed.";
+        }
+
+        if (!hasEnds && (next.State == MirrorState.Truncating || next.Ends.Count > 0) && next.Ends.Count != partitions)
+        {
+            return $"{EndsKey} must be a comma-separated list with one offset for each of the {partitions} partitions of '{topic}'.";
+        }
+
+        return
+            next.State == MirrorState.Promoted
+            && old!.IsReadOnly
+            && !(
+                hasEnds && next.PromotedEnds.Count == partitions && next.PromotedEnds.Zip(next.Ends).All(pair => pair.First >= pair.Second)
+            )
+            ? $"The promotion of '{topic}' has not finished. The brokers set the state promoted when it has."
+            : null;
+    }
+}

@@ -1,0 +1,427 @@
+using Barnabas.Base;
+using Barnabas.Base.Failures;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.LogManagement.Moves;
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Log;
+using Barnabas.Log.Directories;
+using Barnabas.Protocol.Mirroring;
+
+namespace Barnabas.Cluster.LogManagement;
+
+/// <summary>
+/// Reconciles this node's replicas with the metadata: opens and creates logs, applies leader and configuration changes, and removes deleted
+/// replicas. Owned by a dedicated loop on the background pool; any thread may post a change or read <see cref="Table"/>.
+/// </summary>
+public sealed class LocalReplicas
+{
+    private const long RetryUs = 1_000_000;
+    private static readonly ReplicaFailure Deleted = new(ErrorCode.UnknownTopicOrPartition, "the topic was deleted");
+    private static readonly ReplicaFailure Reassigned = new(ErrorCode.NotLeaderOrFollower, "the partition was reassigned to other brokers");
+    private readonly LocalReplicasDependencies _dependencies;
+    private readonly BusyNames _busy = new();
+    private readonly ChangeRounds _rounds;
+    private readonly DirectoryDisposal _disposal;
+    private readonly ReplicaOpener _opener;
+
+    // The replicas of a topic share one configuration object. Cleared with every metadata change.
+    private readonly Dictionary<string, LogConfig> _configs = new(StringComparer.Ordinal);
+    private MetadataImage _image = MetadataImage.Empty;
+    private bool _isStopping;
+
+    // Changes that arrived while the logs were being opened. Null after startup.
+    private List<MetadataDelta>? _startupDeltas = [];
+
+    public LocalReplicas(LocalReplicasDependencies dependencies)
+    {
+        _dependencies = dependencies;
+        _rounds = new ChangeRounds(dependencies.Loop);
+        _disposal = new DirectoryDisposal(dependencies);
+        Assignments = new DirectoryAssignments(dependencies, () => _image);
+        Placer = new ReplicaPlacer(dependencies, Assignments, () => _image);
+        _opener = new ReplicaOpener(this, _disposal, _busy, dependencies);
+        Moves = new LocalMoves(this, _disposal, dependencies);
+        foreach (var directory in dependencies.Directories.All)
+        {
+            directory.Health.OutOfSpace = replica => Post(() => Rewind(replica, directory));
+            directory.Health.ReplicaFailed = replica => Post(() => ReportOffline(replica));
+        }
+    }
+
+    /// <summary>The moves between log directories.</summary>
+    public LocalMoves Moves { get; }
+
+    /// <summary>The directory assignments to report to the controller. Use only on the owning loop.</summary>
+    internal DirectoryAssignments Assignments { get; }
+
+    /// <summary>Use only on the owning loop.</summary>
+    internal ReplicaPlacer Placer { get; }
+
+    /// <summary>The latest applied metadata. Use only on the owning loop.</summary>
+    internal MetadataImage Image => _image;
+
+    /// <summary>The lookup table for request handlers.</summary>
+    public ReplicaTable Table { get; } = new();
+
+    /// <summary>Invoked on the owning loop when a replica is created or changed (true) or removed (false).</summary>
+    public event Action<Replica, bool>? Changed;
+
+    /// <summary>
+    /// Creates the replicas from the logs found at startup and the first image. <paramref name="done"/> runs on the owning loop. The image
+    /// must assign the <paramref name="recovering"/> logs to this node, and no other directory may have their names.
+    /// </summary>
+    public void Start(IReadOnlyList<FoundLog> logs, IReadOnlyList<RecoveringLog> recovering, MetadataImage image, Action done) =>
+        Post(() =>
+        {
+            foreach (var directory in _dependencies.Directories.All)
+            {
+                foreach (var leftover in directory.Files.PendingDeletions)
+                {
+                    _disposal.RemoveLater(directory, leftover, delayMs: 0);
+                }
+            }
+
+            _image = image;
+            KeepCheckpoints();
+            var round = _rounds.Begin(image.EndOffset);
+            _opener.Start(logs, recovering, () =>
+            {
+                Assignments.Flush();
+                Moves.Resume();
+                var startupDeltas = _startupDeltas!;
+                _startupDeltas = null;
+                startupDeltas.ForEach(Apply);
+                round.Done();
+                done();
+            });
+        });
+
+    /// <summary>
+    /// Marks a partition directory that cannot be opened. The partition is not recreated, and this replica stays offline. Call from any
+    /// thread, before <see cref="Start"/> or instead of <see cref="AddRecovered"/>.
+    /// </summary>
+    public void AddUnopened(ReplicaDirectory directory, PartitionDirectory partition) =>
+        Post(() => _opener.OnUnopened(directory, partition));
+
+    /// <summary>Adds a log that was still being recovered at startup. Call from any thread, before <see cref="Stop"/>.</summary>
+    public void AddRecovered(RecoveringLog recovering, PartitionLog log) => Post(() => _opener.OnRecovered(recovering, log));
+
+    /// <summary>Applies a metadata change. Call from any thread, in order.</summary>
+    public void OnMetadata(MetadataDelta delta) => Post(() => Apply(delta));
+
+    /// <summary>Runs <paramref name="done"/> on the owning loop once the image that ends at <paramref name="offset"/> is applied.</summary>
+    /// <param name="offset">The metadata offset.</param>
+    /// <param name="topics">The topics whose new partitions must also have been created, or null for all.</param>
+    /// <param name="done">The action.</param>
+    public void WhenApplied(long offset, IReadOnlySet<string>? topics, Action done) =>
+        Post(() => _rounds.WhenApplied(offset, () => _opener.Creations.WhenCreated(offset, topics, done)));
+
+    /// <summary>
+    /// Stops applying changes. <paramref name="stopped"/> runs on the owning loop once no disk operation remains. Pending deletions and
+    /// creations are left to the next startup. Stop the moves first.
+    /// </summary>
+    public void Stop(Action stopped) =>
+        Post(() =>
+        {
+            _isStopping = true;
+            _opener.Creations.Stop(() => _rounds.WhenIdle(() => _disposal.Stop(stopped)));
+        });
+
+    /// <summary>
+    /// Moves a replica to another directory, or cancels its move. <paramref name="respond"/> runs on the owning loop when the request is
+    /// accepted or rejected. Thread-safe.
+    /// </summary>
+    public void Move(TopicPartition partition, string path, Action<ErrorCode> respond) =>
+        Post(() => respond(Moves.RequestMove(partition, path)));
+
+    /// <summary>Starts a round that <see cref="Stop"/> waits for. Call on the owning loop.</summary>
+    internal ChangeRound BeginRound() => _rounds.Begin(_image.EndOffset);
+
+    /// <summary>Queues an action on the owning loop. Thread-safe.</summary>
+    public void Post(Action action) => _dependencies.Loop.Post(new ActionTask(action));
+
+    /// <summary>Takes every replica in a failed directory offline.</summary>
+    public void FailAll(DirectoryHealth directory, ReplicaFailure failure) =>
+        Post(() =>
+        {
+            foreach (var replica in Table.Snapshot(directory))
+            {
+                replica.Shard.Loop.Post(new ActionTask(() => replica.Fail(failure)));
+            }
+        });
+
+    // Drop the checkpoint entries of deleted topics, because a topic may have been recreated with the same name while this node was down.
+    private void KeepCheckpoints()
+    {
+        foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
+        {
+            directory.Health.Guard(() =>
+                directory.Files.PruneCheckpoints(
+                    directory
+                        .Files.Partitions.Where(found =>
+                            _image.Topics.Find(found.Partition.Topic) is { } topic
+                            && (found.TopicId == topic.Id || (found.TopicId is null && found.Error is not null))
+                        )
+                        .Select(found => found.Partition)
+                        .ToHashSet()
+                )
+            );
+        }
+    }
+
+    private void Apply(MetadataDelta delta)
+    {
+        _dependencies.Loop.CheckOwned();
+        if (_isStopping)
+        {
+            return;
+        }
+
+        if (_startupDeltas is not null)
+        {
+            _startupDeltas.Add(delta);
+            return;
+        }
+
+        _image = delta.After;
+        _configs.Clear();
+        var round = _rounds.Begin(delta.After.EndOffset);
+        var missing = new List<MissingPartitions>();
+        foreach (var id in delta.ChangedTopics)
+        {
+            var before = delta.Before.Topics.Find(id);
+            if (delta.After.Topics.Find(id) is { } topic)
+            {
+                _opener.Add(missing, topic, ApplyTopic(before, topic, delta.IsFromSnapshot, round));
+            }
+            else if (before is not null)
+            {
+                for (var i = 0; i < before.Partitions.Length; i++)
+                {
+                    Remove(before, i, Deleted, delta.IsFromSnapshot, round);
+                }
+            }
+        }
+
+        ApplyConfigs(delta, round, missing);
+        _opener.Creations.Add(delta.After.EndOffset, missing);
+        Assignments.Flush();
+        round.Done();
+    }
+
+    // Returns the changed partitions that need a replica.
+    private List<int> ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
+    {
+        // A mirror topic's settings change together with its leader epochs, which fence the settings from before a promotion.
+        var isMirror = _image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic.Name), MirrorTopicSettings.StateKey) is not null;
+        var missing = new List<int>();
+        for (var i = 0; i < topic.Partitions.Length; i++)
+        {
+            var partition = topic.Partitions[i];
+            if (before is not null && ReferenceEquals(before.Find(i), partition))
+            {
+                continue;
+            }
+
+            if (!IsLocal(topic, i))
+            {
+                Remove(topic, i, Reassigned, keepsFiles, round);
+            }
+            else if (Table.Find(topic.Id, i) is not { } replica)
+            {
+                missing.Add(i);
+            }
+            else
+            {
+                UpdateState(replica, partition, isMirror ? GetConfig(topic.Name) : null, round);
+                if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
+                {
+                    Placer.ReportDirectory(replica, partition);
+                }
+            }
+        }
+
+        return missing;
+    }
+
+    private void ApplyConfigs(MetadataDelta delta, ChangeRound round, List<MissingPartitions> missing)
+    {
+        foreach (var resource in delta.ChangedConfigs)
+        {
+            var topics = resource.Kind switch
+            {
+                ConfigKind.Topic when delta.After.Topics.Find(resource.Name) is { } single => [single],
+                ConfigKind.Broker => delta.After.Topics.All,
+                _ => [],
+            };
+            foreach (var topic in topics)
+            {
+                var config = GetConfig(topic.Name);
+                var indexes = new List<int>();
+                for (var i = 0; i < topic.Partitions.Length; i++)
+                {
+                    if (Table.Find(topic.Id, i) is { } replica)
+                    {
+                        UpdateState(replica, topic.Partitions[i], config, round);
+                        if (topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
+                        {
+                            Placer.ReportDirectory(replica, topic.Partitions[i]);
+                        }
+                    }
+                    else if (
+                        topic.Partitions[i].GetDirectory(_dependencies.NodeId) == DirectoryIds.Missing
+                        && Placer.MayLackRecords(topic.Name, topic.Partitions[i])
+                    )
+                    {
+                        indexes.Add(i);
+                    }
+                }
+
+                _opener.Add(missing, topic, indexes);
+            }
+        }
+    }
+
+    // The controller then removes the replica from the ISR and elects another leader. The next startup reports its directory again.
+    private void ReportOffline(Replica replica)
+    {
+        if (Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
+        {
+            Assignments.AddOffline(replica.TopicId, replica.Partition.Partition, assigned: default, DirectoryIds.Lost);
+            Assignments.Flush();
+        }
+    }
+
+    // The disk filled up during an append. Rewind the log to its previous state and bring the replica back online.
+    private void Rewind(Replica replica, ReplicaDirectory directory)
+    {
+        try
+        {
+            // A shutdown closes the logs on other threads, and leaves a failed log to the next startup's recovery.
+            if (!_isStopping && directory.IsOnline && Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
+            {
+                replica.Log.Rewind();
+                Replace(replica, replica.Log, directory);
+            }
+        }
+        catch (ResourceExhaustedException e)
+        {
+            directory.Health.OnResourceExhausted(e);
+            _dependencies.Loop.Timers.Set(new ActionTimer(() => Rewind(replica, directory)), _dependencies.Loop.NowUs + RetryUs);
+        }
+        catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
+        {
+            replica.Log.Fail();
+            directory.Health.Failures.Report(FailureKind.Replica, $"{replica.Partition}", e);
+            ReportOffline(replica);
+        }
+        catch (IOException e)
+        {
+            directory.Health.Fail($"truncating {replica.Partition}", e);
+        }
+    }
+
+    // A null configuration keeps the current one. Only the shard knows it, because an earlier change may still be in the shard's queue.
+    private void UpdateState(Replica replica, PartitionImage partition, LogConfig? config, ChangeRound round)
+    {
+        _dependencies.Loop.CheckOwned();
+        round.Begin();
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                replica.TryRun(() =>
+                    replica.UpdateState(ReplicaState.From(partition, config ?? replica.State.Config, _dependencies.NodeId))
+                );
+                round.Done();
+            })
+        );
+        Changed?.Invoke(replica, true);
+    }
+
+    // Files are deleted only for a committed record. If a snapshot lacks the replica, its files are kept as stray, because the snapshot may
+    // come from controllers that were restored from an old backup.
+    private void Remove(TopicImage topic, int index, ReplicaFailure reason, bool keepsFiles, ChangeRound round)
+    {
+        _dependencies.Loop.CheckOwned();
+        if (Table.Find(topic.Id, index) is not { } replica)
+        {
+            _opener.FindRecovering(topic, index)?.IsDeleted = !keepsFiles;
+            return;
+        }
+
+        Table.Remove(replica);
+        Changed?.Invoke(replica, false);
+        _busy.Add(replica.Partition);
+        round.Begin();
+        replica.Shard.Loop.Post(
+            new ActionTask(() =>
+            {
+                // The shard no longer touches the log after this. Readers that hold slices keep its files open until they are sent.
+                replica.Fail(reason);
+                replica.Log.Abandon();
+                DisposeOf(replica.Log, replica.Shard, _dependencies.Directories.GetDirectory(replica), !keepsFiles, round);
+            })
+        );
+    }
+
+    /// <summary>Renames the directory of an abandoned log, then releases its name and ends one part of the round. Thread-safe.</summary>
+    internal void DisposeOf(PartitionLog log, PartitionShard shard, ReplicaDirectory directory, bool isDeleted, ChangeRound round) =>
+        // Jobs refer to files by path, so none may still run when another partition reuses the directory name.
+        shard.AfterLogRemoved(log, () => Post(() =>
+            {
+                directory.PartitionCount--;
+                long? delayMs = isDeleted ? log.Config.FileDeleteDelayMs : null;
+                var unwanted = new UnwantedDirectory(directory, log.Partition, log.DirectoryPath, delayMs);
+
+                // Also wait for any move, whose future log is named after the partition. The move aborts because its replica is now
+                // offline.
+                _disposal.Add(unwanted, () => Moves.WhenEnded(log.Partition, () =>
+                    {
+                        _busy.Release(log.Partition);
+                        round.Done();
+                    }));
+            }));
+
+    /// <summary>Returns whether the partition is assigned to this node.</summary>
+    internal bool IsLocal(TopicImage topic, int index) => topic.Partitions[index].Replicas.Contains(_dependencies.NodeId);
+
+    /// <summary>Returns the current configuration of a topic.</summary>
+    internal LogConfig GetConfig(string topic) =>
+        _configs.TryGetValue(topic, out var config) ? config : _configs[topic] = _dependencies.GetConfig(_image, topic);
+
+    /// <summary>Creates and publishes the replica of a log, for a partition that is assigned to this node.</summary>
+    internal void Open(Uuid topicId, PartitionLog log, ReplicaDirectory directory, long highWatermark, Replica? replaced = null)
+    {
+        var index = log.Partition.Partition;
+        var partition = _image.Topics.Find(topicId)!.Partitions[index];
+        var state = ReplicaState.From(partition, GetConfig(log.Partition.Topic), _dependencies.NodeId);
+        var shard = directory.Shards.GetShard(topicId, index);
+        var replica = new Replica(shard, topicId, log, highWatermark, _dependencies.NodeId, state, replaced);
+        Table.Add(replica);
+        replica.Shard.Loop.Post(new ActionTask(replica.Begin));
+        if (replaced is not null)
+        {
+            Changed?.Invoke(replaced, false);
+        }
+
+        Changed?.Invoke(replica, true);
+        Placer.ReportDirectory(replica, partition);
+    }
+
+    /// <summary>Replaces an offline replica with a new object for the same or another log, possibly on another shard.</summary>
+    internal void Replace(Replica old, PartitionLog log, ReplicaDirectory directory)
+    {
+        // A maintenance job can fail while its replica is offline for a rewind or a move.
+        if (log.HasFailedPermanently)
+        {
+            ReportOffline(old);
+            return;
+        }
+
+        Open(old.TopicId, log, directory, old.View.HighWatermark, old);
+        Assignments.Flush();
+    }
+}

@@ -1,0 +1,195 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+
+namespace Barnabas.Log.Journal;
+
+/// <summary>A range of a segment that is held in a <see cref="JournalBuffer"/>.</summary>
+/// <param name="Position">The position in the segment.</param>
+/// <param name="Offset">The position in the buffer.</param>
+/// <param name="Length">The size in bytes.</param>
+/// <param name="Previous">The index of the segment's previous extent, which is lower than that of this extent, or -1.</param>
+internal readonly record struct Extent(int Position, int Offset, int Length, int Previous);
+
+/// <summary>
+/// One shard's memory for the shared journal. The shard builds each frame here, and the frame then stays as the cache of its segments, so
+/// a batch is copied only once. Owned by the shard's loop; other threads read it through a <see cref="JournaledFile"/>.
+/// </summary>
+/// <param name="capacityBytes">The size of the buffer, up to <see cref="JournalFormat.MaxFrameBytes"/>.</param>
+public sealed class JournalBuffer(int capacityBytes)
+{
+    // A batch has a 61-byte header.
+    private const int MinEntryBytes = JournalEntry.HeaderBytes + 61;
+
+    // Enough for a large write. The limit also bounds the extents that a reader visits.
+    private const int MaxCachedBytesPerFile = 64 << 10;
+
+    private readonly List<(PartitionLog Log, Extent Extent, bool IsDurable)> _frame = [];
+    private readonly List<JournaledFile> _files = [];
+    private readonly List<JournaledFile> _largeFiles = [];
+    private BytePiece[] _pieces = [];
+    private int _extentCount,
+        _frameStart,
+        _end,
+        _entryCount,
+        _writeBackCount;
+
+    /// <summary>Whether any segment has entries in the journal.</summary>
+    public bool HasFiles => _files.Count > 0;
+
+    /// <summary>The size of the largest entry that fits in an empty buffer.</summary>
+    public int MaxEntryBytes => capacityBytes - JournalFormat.FrameOverheadBytes - JournalEntry.HeaderBytes;
+
+    internal byte[] Bytes { get; } = GC.AllocateUninitializedArray<byte>(capacityBytes, pinned: true);
+
+    internal Extent[] Extents { get; } = GC.AllocateUninitializedArray<Extent>(capacityBytes / MinEntryBytes);
+
+    /// <summary>The number of files that have cached bytes.</summary>
+    internal int CachedFileCount { get; set; }
+
+    /// <summary>
+    /// Copies a log's staged batches into the current frame, without changing the log. Returns false if they do not fit.
+    /// <see cref="PartitionLog.JournalableBytes"/> must be positive. With <paramref name="isDurable"/>, a sync of the journal may count as
+    /// a flush of these batches.
+    /// </summary>
+    public bool TryAdd(PartitionLog log, Uuid topicId, bool isDurable)
+    {
+        if (_frame.Count == 0)
+        {
+            (_frameStart, _extentCount) = CachedFileCount == 0 ? (0, 0) : (_frameStart, _extentCount);
+            _end = _frameStart + JournalFormat.FrameHeaderBytes;
+        }
+
+        var writer = log.Writer;
+        var offset = _end + JournalEntry.HeaderBytes;
+        var length = writer.JournalableBytes;
+        if (length >= capacityBytes - offset)
+        {
+            return false;
+        }
+
+        var segment = writer.Active;
+        new JournalEntry(topicId, log.Partition.Partition, segment.BaseOffset, segment.SizeBytes, length).Write(Bytes.AsSpan(_end));
+        writer.CopyStaged(Bytes.AsSpan(offset, length));
+        _frame.Add((log, new Extent(segment.SizeBytes, offset, length, -1), isDurable));
+        _end = offset + length;
+        return true;
+    }
+
+    /// <summary>
+    /// Appends the current frame to the journal, after which its batches count as written. Returns the frame's size, or 0 if it is empty.
+    /// After an <see cref="IOException"/>, the frame is dropped and the batches are still staged.
+    /// </summary>
+    public int WriteFrame(JournalFile journal)
+    {
+        if (_frame.Count == 0)
+        {
+            return 0;
+        }
+
+        try
+        {
+            var frame = Bytes.AsSpan(_frameStart..(_end + 1));
+            journal.Append(frame);
+            foreach (var (log, extent, isDurable) in _frame)
+            {
+                Cache(log, extent, journal.Number, isDurable);
+            }
+
+            _frameStart += frame.Length;
+            _entryCount += _frame.Count;
+            return frame.Length;
+        }
+        finally
+        {
+            _frame.Clear();
+        }
+    }
+
+    /// <summary>
+    /// Moves cached bytes to their segments: all of them, or only those that make a large write. Returns their size. No frame may
+    /// be open. After an <see cref="IOException"/>, the unwritten bytes stay cached.
+    /// </summary>
+    public int WriteBack(bool includesSmall)
+    {
+        Check.That(_frame.Count == 0);
+        var bytes = 0;
+        foreach (var file in includesSmall ? _files : _largeFiles)
+        {
+            bytes += file.CachedBytes;
+            file.WriteBack();
+        }
+
+        _largeFiles.Clear();
+        return bytes;
+    }
+
+    /// <summary>Returns the numbers of entries and of writes to segments since the last call.</summary>
+    public (int Entries, int WriteBacks) TakeCounts()
+    {
+        var counts = (_entryCount, _writeBackCount);
+        _entryCount = 0;
+        _writeBackCount = 0;
+        return counts;
+    }
+
+    /// <summary>Returns the files with entries that may count as flushed. They stay open until <see cref="Release"/>.</summary>
+    public List<IDiskFile> ListDurableFiles() => [.. _files.Where(file => file.HasDurableEntries).Select(file => file.Inner)];
+
+    /// <summary>Releases the segments whose entries were all in the journal's files up to this number, which are now deleted.</summary>
+    public void Release(long lastDeletedNumber) => _files.RemoveAll(file => file.TryDetach(lastDeletedNumber));
+
+    /// <summary>Closes the segments of a failed directory without writing to them. The journal keeps their bytes.</summary>
+    public void Abandon()
+    {
+        _files.ForEach(file => file.Abandon());
+        _files.Clear();
+        _largeFiles.Clear();
+    }
+
+    /// <summary>Writes the extents of one file, given the index of the last one and their number.</summary>
+    internal unsafe void WriteExtents(IDiskFile file, int last, int count)
+    {
+        if (_pieces.Length < count)
+        {
+            _pieces = new BytePiece[count * 2];
+        }
+
+        var position = Extents[last].Position + Extents[last].Length;
+        fixed (byte* start = Bytes)
+        {
+            for (var (index, at) = (last, count - 1); at >= 0; index = Extents[index].Previous, at--)
+            {
+                // The extents of a file are adjacent, and none is left behind.
+                Check.That(Extents[index].Position + Extents[index].Length == position && (Extents[index].Previous < 0) == (at == 0));
+                _pieces[at] = new BytePiece(start + Extents[index].Offset, Extents[index].Length);
+                position = Extents[index].Position;
+            }
+
+            FaultPoint.Here("journal.before-write-back");
+            file.Write(_pieces.AsSpan(0, count), position);
+        }
+
+        _writeBackCount++;
+    }
+
+    private void Cache(PartitionLog log, in Extent extent, long journalNumber, bool isDurable)
+    {
+        var lease = log.Writer.Active.Lease;
+        if (lease.Journaled is not { } file)
+        {
+            file = new JournaledFile(this, lease, log, extent.Position);
+            _files.Add(file);
+        }
+
+        // A frame never overwrites bytes that are still cached.
+        Check.That(_extentCount == 0 || Extents[_extentCount - 1].Offset + Extents[_extentCount - 1].Length <= extent.Offset);
+        Extents[_extentCount] = extent with { Previous = file.LastExtent };
+        file.Add(_extentCount++, journalNumber, isDurable);
+        if (file.CachedBytes >= MaxCachedBytesPerFile)
+        {
+            _largeFiles.Add(file);
+        }
+
+        log.OnJournaled(isDurable);
+    }
+}
