@@ -1,67 +1,57 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators.ShareState;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Features;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.ShareState;
 
 namespace Barnabas.Broker.Coordinators;
 
-/// <summary>
-/// A broker's group, transaction and share coordinators. Create it before the first log is opened, so that it sees every replica.
-/// Immutable.
-/// </summary>
-internal sealed class BrokerCoordinators
+/// <summary>A broker's group, transaction and share coordinators. Immutable.</summary>
+internal sealed class BrokerCoordinators : IBrokerFeature
 {
-    public BrokerCoordinators(BrokerStageDependencies dependencies)
+    public BrokerCoordinators(BrokerContext broker, BrokerCoordinatorsDependencies dependencies)
     {
-        ProducerIds = new ProducerIdAllocator(
-            dependencies.Admin.Controller,
-            dependencies.Config.NodeId,
-            dependencies.BrokerEpoch,
-            dependencies.Quorum.Publisher
-        );
-        Shares = CreateShareCoordinators(dependencies);
-        ShareState = new ShareStateClient(Shares, dependencies.Config.NodeId, dependencies.ShareStateBrokers, dependencies.AutoTopics);
+        ProducerIds = new ProducerIdAllocator(dependencies.Controller, broker.Config.NodeId, dependencies.BrokerEpoch, broker.Metadata);
+        Shares = CreateShareCoordinators(broker, dependencies);
+        ShareState = new ShareStateClient(Shares, broker.Config.NodeId, dependencies.ShareStateBrokers, dependencies.AutoTopics);
         Groups = new GroupCoordinators(
-            dependencies.Logs.Replicas.Table,
-            dependencies.Quorum.Publisher,
-            dependencies.Config.Groups.Coordinator,
-            new Loop("group-loading", dependencies.Threads.Background, dependencies.Clock),
-            dependencies.Randomness.Split(),
-            message => dependencies.Log.Error("groups", message)
+            broker.Replicas.Table,
+            broker.Metadata,
+            broker.Config.Groups.Coordinator,
+            new Loop("group-loading", broker.Threads.Background, broker.Clock),
+            dependencies.Randomness,
+            message => broker.Log.Error("groups", message)
         )
         {
             ShareState = ShareState.Send,
-            Progress = message => dependencies.Log.Info("groups", message),
+            Progress = message => broker.Log.Info("groups", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = dependencies.HasValidSession,
         };
         Transactions = new TransactionCoordinators(
             new TransactionCoordinatorsDependencies
             {
-                Replicas = dependencies.Logs.Replicas.Table,
-                Metadata = dependencies.Quorum.Publisher,
-                Config = dependencies.Config.Transactions.Coordinator,
-                Background = new Loop("transaction-loading", dependencies.Threads.Background, dependencies.Clock),
-                Clock = dependencies.Clock,
+                Replicas = broker.Replicas.Table,
+                Metadata = broker.Metadata,
+                Config = broker.Config.Transactions.Coordinator,
+                Background = new Loop("transaction-loading", broker.Threads.Background, broker.Clock),
+                Clock = broker.Clock,
                 NewProducerId = ProducerIds.Allocate,
                 Brokers = dependencies.Brokers,
-                Report = message => dependencies.Log.Error("transactions", message),
+                Report = message => broker.Log.Error("transactions", message),
             }
         )
         {
-            Progress = message => dependencies.Log.Info("transactions", message),
+            Progress = message => broker.Log.Info("transactions", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = dependencies.HasValidSession,
         };
         Verifier = new TransactionVerifier(
-            new TransactionCoordinatorClient(Transactions, dependencies.Config.NodeId, dependencies.Brokers).Submit,
-            () => dependencies.Live.Broker.Transactions.VerifiesPartitions,
-            dependencies.Config.Transactions.MaxAddPartitionWaitMs
+            new TransactionCoordinatorClient(Transactions, broker.Config.NodeId, dependencies.Brokers).Submit,
+            () => broker.Live.Broker.Transactions.VerifiesPartitions,
+            broker.Config.Transactions.MaxAddPartitionWaitMs
         );
-        dependencies.Logs.Replicas.Changed += Groups.OnReplica;
-        dependencies.Logs.Replicas.Changed += Transactions.OnReplica;
-        dependencies.Logs.Replicas.Changed += Shares.OnReplica;
     }
 
     public ProducerIdAllocator ProducerIds { get; }
@@ -77,6 +67,14 @@ internal sealed class BrokerCoordinators
 
     public TransactionVerifier Verifier { get; }
 
+    /// <inheritdoc/>
+    public void OnReplica(Replica replica, bool isPresent)
+    {
+        Groups.OnReplica(replica, isPresent);
+        Transactions.OnReplica(replica, isPresent);
+        Shares.OnReplica(replica, isPresent);
+    }
+
     /// <summary>Fails the waiting requests with NOT_COORDINATOR.</summary>
     public void Stop()
     {
@@ -86,21 +84,21 @@ internal sealed class BrokerCoordinators
         Shares.Stop();
     }
 
-    private static ShareCoordinators CreateShareCoordinators(BrokerStageDependencies dependencies) =>
+    private static ShareCoordinators CreateShareCoordinators(BrokerContext broker, BrokerCoordinatorsDependencies dependencies) =>
         new(
-            dependencies.Logs.Replicas.Table,
-            dependencies.Quorum.Publisher,
+            broker.Replicas.Table,
+            broker.Metadata,
             new ShareCoordinatorConfig(
-                dependencies.Config.Int("share.coordinator.snapshot.update.records.per.snapshot"),
-                dependencies.Config.Int("share.coordinator.write.timeout.ms"),
-                dependencies.Config.Int("share.coordinator.cold.partition.snapshot.interval.ms"),
-                dependencies.Config.Int("share.coordinator.state.topic.prune.interval.ms")
+                broker.Config.Int("share.coordinator.snapshot.update.records.per.snapshot"),
+                broker.Config.Int("share.coordinator.write.timeout.ms"),
+                broker.Config.Int("share.coordinator.cold.partition.snapshot.interval.ms"),
+                broker.Config.Int("share.coordinator.state.topic.prune.interval.ms")
             ),
-            new Lazy<Loop>(() => new Loop("share-loading", dependencies.Threads.Background, dependencies.Clock)),
-            message => dependencies.Log.Error("shares", message)
+            new Lazy<Loop>(() => new Loop("share-loading", broker.Threads.Background, broker.Clock)),
+            message => broker.Log.Error("shares", message)
         )
         {
-            Progress = message => dependencies.Log.Info("shares", message),
+            Progress = message => broker.Log.Info("shares", message),
             IsLowOnMemory = dependencies.IsLowOnMemory,
             HasValidSession = dependencies.HasValidSession,
         };

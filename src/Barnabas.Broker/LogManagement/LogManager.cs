@@ -1,10 +1,10 @@
+using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.Membership;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Journal;
@@ -24,8 +24,8 @@ namespace Barnabas.Broker.LogManagement;
 /// <param name="Threads">Runs the loops.</param>
 /// <param name="Clock">The broker's clock.</param>
 /// <param name="Randomness">Generates the names of renamed partition directories.</param>
-/// <param name="Lifecycle">Reports failed directories to the controller.</param>
-/// <param name="Reports">Reports the directories of replicas to the controller.</param>
+/// <param name="ReportOffline">Reports failed directories to the controller.</param>
+/// <param name="Assign">Reports the directories of replicas to the controller, and calls back with its response.</param>
 /// <param name="Log">The operator log.</param>
 /// <param name="Failed">Called on any thread with a fatal failure.</param>
 /// <param name="Failures">Receives the failures of single partitions.</param>
@@ -36,8 +36,8 @@ internal sealed record LogManagerDependencies(
     INodeThreads Threads,
     IClock Clock,
     Randomness Randomness,
-    BrokerLifecycle Lifecycle,
-    DirectoryReporter Reports,
+    Action<Uuid> ReportOffline,
+    Action<IReadOnlyList<ReplicaAssignment>, Action<ErrorCode>> Assign,
     OperatorLog Log,
     Action<Exception> Failed,
     ContainedFailures Failures,
@@ -76,7 +76,7 @@ internal sealed class LogManager : IMetadataSubscriber
                 BytesPerSecond = () =>
                     dependencies.Config.Broker.LongOrNull("replica.alter.log.dirs.io.max.bytes.per.second") ?? long.MaxValue,
                 ChunkBytes = dependencies.Overrides.MoveChunkBytes,
-                Assign = (assignment, done) => dependencies.Reports.Assign([assignment], done),
+                Assign = (assignment, done) => dependencies.Assign([assignment], done),
                 Randomness = dependencies.Randomness.Split(),
                 Report = message => dependencies.Log.Warn("replicas", message),
             }
@@ -91,7 +91,7 @@ internal sealed class LogManager : IMetadataSubscriber
                 SmallCreations = new Loop("small creations", dependencies.Threads.Background, dependencies.Clock),
                 LargeCreations = new Loop("large creations", dependencies.Threads.NewDiskHost(), dependencies.Clock),
                 Directories = Directories,
-                Assign = dependencies.Reports.Assign,
+                Assign = assignments => dependencies.Assign(assignments, _ => { }),
                 GetConfig = dependencies.Config.GetLogConfig,
                 AllowsUncleanElection = dependencies.Config.AllowsUncleanElection,
                 Randomness = dependencies.Randomness,
@@ -350,7 +350,7 @@ internal sealed class LogManager : IMetadataSubscriber
         }
         else
         {
-            _dependencies.Lifecycle.ReportOffline(directory.Id);
+            _dependencies.ReportOffline(directory.Id);
         }
     }
 

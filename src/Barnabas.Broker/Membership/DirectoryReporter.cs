@@ -27,9 +27,6 @@ internal sealed class DirectoryReporter(
     public void ReportCordoned() =>
         lifecycle.ReportCordoned([.. directories.Where(directory => isCordoned(directory.Path)).Select(d => d.Id)]);
 
-    /// <summary>Reports replicas whose directory differs from the metadata.</summary>
-    public void Assign(IReadOnlyList<ReplicaAssignment> assignments) => Assign(assignments, _ => { });
-
     /// <summary>
     /// Reports replicas' directories. <paramref name="done"/> runs on the metadata loop once the change is committed or rejected.
     /// </summary>

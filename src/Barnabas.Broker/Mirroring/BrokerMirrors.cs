@@ -1,8 +1,5 @@
 using Barnabas.Base.Loops;
-using Barnabas.Base.Seams;
-using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Node;
-using Barnabas.Broker.Peers;
+using Barnabas.Broker.Features;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
@@ -14,23 +11,14 @@ namespace Barnabas.Broker.Mirroring;
 /// <summary>
 /// A broker's part in exact-mode mirroring. It creates nothing until the cluster has a mirror. Any thread may call it.
 /// </summary>
-/// <param name="broker">The broker's components.</param>
-/// <param name="transport">The transport to source clusters, without TLS.</param>
-/// <param name="groups">This broker's group coordinators.</param>
-/// <param name="connect">Creates connections to the other local brokers.</param>
-internal sealed class BrokerMirrors(
-    BrokerStageDependencies broker,
-    ITransport transport,
-    GroupCoordinators groups,
-    Func<BrokerConnections> connect
-) : IMetadataSubscriber
+internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependencies dependencies) : IBrokerFeature
 {
     private readonly Lock _lock = new();
     private volatile MirrorManager? _manager;
     private bool _isStopped;
 
     /// <summary>Starts mirroring if the current configuration has a mirror.</summary>
-    public void StartIfConfigured()
+    public void Start()
     {
         lock (_lock)
         {
@@ -41,7 +29,7 @@ internal sealed class BrokerMirrors(
             )
             {
                 var loop = new Loop("mirrors", broker.Threads.Background, broker.Clock);
-                _manager = new MirrorManager(new TargetCluster(broker, groups, connect(), loop), transport);
+                _manager = new MirrorManager(new TargetCluster(broker, dependencies, loop), dependencies.Transport);
                 _manager.Refresh();
             }
         }
@@ -52,7 +40,7 @@ internal sealed class BrokerMirrors(
     {
         if (_manager is null && delta.ChangedConfigs.Contains(ConfigResource.ClusterDefault))
         {
-            StartIfConfigured();
+            Start();
         }
         else if (delta.ChangedConfigs.Count > 0 || delta.ChangedTopics.Count > 0 || delta.BrokersChanged)
         {
@@ -60,7 +48,7 @@ internal sealed class BrokerMirrors(
         }
     }
 
-    /// <summary>Handles a local replica that was created, changed or removed.</summary>
+    /// <inheritdoc/>
     public void OnReplica(Replica replica, bool isPresent) => _manager?.Refresh();
 
     /// <summary>Reports the status of one mirror, or of all if the name is empty. <paramref name="respond"/> runs on any thread.</summary>
@@ -81,7 +69,7 @@ internal sealed class BrokerMirrors(
     {
         var reports =
             from partition in partitions
-            let replica = broker.Logs.Replicas.Table.Find(partition.TopicId, partition.Partition)
+            let replica = broker.Replicas.Table.Find(partition.TopicId, partition.Partition)
             where replica is { State.IsLeader: true }
             select new DescribeStatisticsResponse.Mirrored
             {

@@ -116,7 +116,7 @@ internal sealed class Mirror
                     where topic.Settings.State == MirrorState.Mirroring
                     from index in Enumerable.Range(0, topic.Image.Partitions.Length)
                     where topic.Image.Partitions[index].Leader == _local.NodeId
-                    let replica = _local.Broker.Logs.Replicas.Table.Find(topic.Image.Id, index)
+                    let replica = _local.Broker.Replicas.Table.Find(topic.Image.Id, index)
                     where replica is not null
                     select new MirrorAssignment(replica, topic.Image.Partitions[index].LeaderEpoch, topic.Settings.SourceTopicId),
                 ]

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Replication;
 using Barnabas.Cluster;
@@ -20,26 +20,28 @@ using Mirrored = DescribeStatisticsResponse.Mirrored;
 /// The mirrors' requests to their own cluster. A request for this broker is not sent over the network, because a single node has no
 /// credentials for its own listener. Owned by the mirrors' loop, on which all callbacks run.
 /// </summary>
-internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordinators groups, BrokerConnections brokers, Loop loop)
+internal sealed class TargetCluster(BrokerContext broker, BrokerMirrorsDependencies dependencies, Loop loop)
 {
     private const long TimeoutMs = 10_000,
         StatusTimeoutMs = 2_000;
 
-    public BrokerStageDependencies Broker => broker;
+    public BrokerContext Broker => broker;
 
     /// <summary>The mirrors' loop.</summary>
     public Loop Loop => loop;
 
     /// <summary>This broker's group coordinators.</summary>
-    public GroupCoordinators Groups => groups;
+    public GroupCoordinators Groups => dependencies.Groups;
 
     /// <summary>The connections to the other brokers.</summary>
-    public BrokerConnections Brokers => brokers;
+    public BrokerConnections Brokers { get; } = dependencies.CreateConnections();
+
+    public string ClusterId => dependencies.ClusterId;
 
     public int NodeId => broker.Config.NodeId;
 
     /// <summary>The latest metadata.</summary>
-    public MetadataImage Image => broker.Admin.Image;
+    public MetadataImage Image => broker.Metadata.Image;
 
     /// <summary>Queues an action on the mirrors' loop. Any thread may call it.</summary>
     public void Post(Action action) => loop.Post(new ActionTask(action));
@@ -47,7 +49,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     /// <summary>Sends a request to the controller. <paramref name="done"/> receives the response, or null and the error.</summary>
     public void SendToController<TResponse>(IMessage request, Action<TResponse?, ErrorCode> done)
         where TResponse : class, IMessage<TResponse> =>
-        broker.Admin.Controller.Send<TResponse>(
+        dependencies.Controller.Send<TResponse>(
             request,
             ApiTable.Get((ApiKey)request.Schema.Key!).LatestStable,
             TimeoutMs,
@@ -89,7 +91,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     public void DescribeLedPartitions(string mirror, Action<List<Mirrored>> done)
     {
         var replicas = broker
-            .Logs.Replicas.Table.Snapshot()
+            .Replicas.Table.Snapshot()
             .Where(replica =>
                 replica.State is { IsLeader: true, Config.Mirror: { IsReadOnly: true } settings } && settings.Mirror == mirror
             )
@@ -137,7 +139,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     {
         if (Image.Topics.Find(GroupPartition.Topic) is null)
         {
-            broker.AutoTopics.Create([GroupPartition.Topic], () => Post(done));
+            dependencies.AutoTopics.Create([GroupPartition.Topic], () => Post(done));
         }
         else
         {
@@ -167,7 +169,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
         }
         else
         {
-            brokers.Send<TResponse>(coordinator, request, TimeoutMs, response => Post(() => done(response)), maxVersion);
+            Brokers.Send<TResponse>(coordinator, request, TimeoutMs, response => Post(() => done(response)), maxVersion);
         }
     }
 
@@ -178,7 +180,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
         var found = new List<ListGroupsResponse.ListedGroup>();
         var isComplete = true;
         var leaders = (Image.Topics.Find(GroupPartition.Topic)?.Partitions ?? []).Select(partition => partition.Leader).ToList();
-        var led = groups.GetLeaderReplicas();
+        var led = Groups.GetLeaderReplicas();
         IEnumerable<Action<Action<ListGroupsResponse?>>> calls =
         [
             .. led.Select(replica => new Action<Action<ListGroupsResponse?>>(reply =>
@@ -187,7 +189,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
             .. leaders
                 .Where(id => id != NodeId)
                 .Distinct()
-                .Select(id => new Action<Action<ListGroupsResponse?>>(reply => brokers.Send(id, request, StatusTimeoutMs, reply))),
+                .Select(id => new Action<Action<ListGroupsResponse?>>(reply => Brokers.Send(id, request, StatusTimeoutMs, reply))),
         ];
         AsyncSteps.RunConcurrently(
             calls.Select(call => new Action<Action>(next =>
@@ -205,7 +207,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
     }
 
     /// <summary>Closes the connections to other brokers.</summary>
-    public void Close() => brokers.Close();
+    public void Close() => Brokers.Close();
 
     private int FindCoordinator(string group) =>
         Image.Topics.Find(GroupPartition.Topic) is { } topic
@@ -220,7 +222,7 @@ internal sealed class TargetCluster(BrokerStageDependencies broker, GroupCoordin
             return;
         }
 
-        brokers.Send<DescribeStatisticsResponse>(
+        Brokers.Send<DescribeStatisticsResponse>(
             brokerId,
             new DescribeStatisticsRequest { Kind = (sbyte)StatisticsKind.Mirrors, Name = mirror },
             StatusTimeoutMs,

@@ -5,6 +5,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.LogManagement;
@@ -33,9 +34,13 @@ internal sealed class BrokerStage
 {
     private readonly MetadataStage _metadata;
     private readonly DirectoryReporter _reports;
-    private readonly BrokerStageDependencies _dependencies;
+    private readonly BrokerContext _broker;
+    private readonly IBrokerFeature[] _features;
+    private readonly BrokerTraffic _traffic;
+    private readonly BrokerConnections _connections;
+    private readonly AutoTopicCreator _autoTopics;
+    private readonly FetchSessionCache _fetchSessions;
     private readonly BrokerReplication _replication;
-    private readonly BrokerSchedules _schedules;
     private readonly BrokerMirrors _mirrors;
     private readonly ColdReads _coldReads;
     private readonly ContainedFailures _failures;
@@ -64,8 +69,8 @@ internal sealed class BrokerStage
                 threads,
                 clock,
                 random.Split(),
-                lifecycle,
-                _reports,
+                lifecycle.ReportOffline,
+                _reports.Assign,
                 dependencies.Log,
                 failure.Set,
                 _failures,
@@ -84,44 +89,52 @@ internal sealed class BrokerStage
                 Authentication = network.Sasl?.ToBrokers,
             };
         var peers = CreatePeers("coordinator-requests", $"broker-{config.NodeId}-coordinators", random.Split());
-        _dependencies = new BrokerStageDependencies(
-            config,
-            metadata.Live,
-            metadata.Admin,
-            Logs,
-            threads,
-            clock,
-            random.Split(),
-            () => lifecycle.BrokerEpoch,
-            dependencies.Log,
-            new BrokerTraffic(hasMetrics: config.HttpListen is not null)
-        )
+        BrokerConnections CreateConnections() => new(peers, FindAddress);
+        var admin = metadata.Admin;
+        var featureRandom = random.Split();
+        _broker = new BrokerContext(config, metadata.Live, metadata.Driver.Publisher, Logs.Replicas, threads, clock, dependencies.Log);
+        _traffic = new BrokerTraffic(hasMetrics: config.HttpListen is not null);
+        _connections = CreateConnections();
+        _metricsConnections = CreateConnections();
+        _autoTopics = new AutoTopicCreator(admin.Controller, admin.Quorum, () => metadata.Live.Broker, admin.WhenPartitionsReady)
         {
-            IsLowOnMemory = dependencies.IsLowOnMemory,
-            HasValidSession = () => lifecycle.HasValidSession,
-            FindAddress = FindAddress,
-            Brokers = new BrokerConnections(peers, FindAddress),
-            ShareStateBrokers = new BrokerConnections(peers, FindAddress),
-            AutoTopics = new AutoTopicCreator(
-                metadata.Admin.Controller,
-                metadata.Admin.Quorum,
-                () => metadata.Live.Broker,
-                metadata.Admin.WhenPartitionsReady
-            )
-            {
-                OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
-            },
+            OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
         };
         _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
-        _metricsConnections = new BrokerConnections(peers, FindAddress);
-        Coordinators = new BrokerCoordinators(_dependencies);
-        Shares = new BrokerShares(_dependencies, Coordinators.ShareState, _coldReads, new BrokerConnections(peers, FindAddress), _failures);
+
+        Coordinators = new BrokerCoordinators(
+            _broker,
+            new()
+            {
+                Controller = admin.Controller,
+                AutoTopics = _autoTopics,
+                BrokerEpoch = () => lifecycle.BrokerEpoch,
+                Randomness = featureRandom.Split(),
+                IsLowOnMemory = dependencies.IsLowOnMemory,
+                HasValidSession = () => lifecycle.HasValidSession,
+                Brokers = _connections,
+                ShareStateBrokers = CreateConnections(),
+            }
+        );
+        Shares = new BrokerShares(
+            _broker,
+            new()
+            {
+                State = Coordinators.ShareState,
+                ColdReads = _coldReads,
+                AutoTopics = _autoTopics,
+                Traffic = _traffic,
+                HasValidSession = () => lifecycle.HasValidSession,
+                DeadLetterBrokers = CreateConnections(),
+                Failures = _failures,
+            }
+        );
         Statistics = new BrokerStatistics(
             new StatisticsSources(
                 network.Listeners.Clients,
                 Logs.Replicas.Table,
                 Coordinators.Groups,
-                _dependencies.Traffic,
+                _traffic,
                 new RemoteLeaders(_metricsConnections),
                 threads.Background,
                 clock,
@@ -129,17 +142,55 @@ internal sealed class BrokerStage
                 _failures
             )
         );
-        _replication = new BrokerReplication(_dependencies, network.BrokerTransport, network.Sasl?.ToBrokers);
-        Logs.Replicas.Changed += _replication.OnReplica;
+        _replication = new BrokerReplication(
+            _broker,
+            new()
+            {
+                Controller = admin.Controller,
+                BrokerEpoch = () => lifecycle.BrokerEpoch,
+                Randomness = featureRandom.Split(),
+                Transport = network.BrokerTransport,
+                Credentials = network.Sasl?.ToBrokers,
+                FindAddress = FindAddress,
+            }
+        );
         var releaseRandom = random.Split();
         var releaseClientId = ReleaseClientId.Create(config.NodeId, metadata.Driver.Dependencies.Node.Controller.IncarnationId);
-        _schedules = new BrokerSchedules(_dependencies, Coordinators.ProducerIds, () =>
-            new BrokerConnections(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress)
+        var schedules = new BrokerSchedules(
+            _broker,
+            new()
+            {
+                ProducerIds = Coordinators.ProducerIds,
+                Traffic = _traffic,
+                NameSeed = (long)featureRandom.NextUInt64(),
+                CreateConnections = () => new(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress),
+            }
         );
-        _mirrors = new BrokerMirrors(_dependencies, dependencies.Transport, Coordinators.Groups, () =>
-            new BrokerConnections(peers, FindAddress)
+        _mirrors = new BrokerMirrors(
+            _broker,
+            new()
+            {
+                ClusterId = admin.ClusterId,
+                Controller = admin.Controller,
+                AutoTopics = _autoTopics,
+                Groups = Coordinators.Groups,
+                Transport = dependencies.Transport,
+                CreateConnections = CreateConnections,
+            }
         );
-        Logs.Replicas.Changed += _mirrors.OnReplica;
+        _fetchSessions = new FetchSessionCache(config.Network.FetchSessionSlots, clock, featureRandom.Split());
+
+        // Share partitions stop before the coordinators, so that they do not take a failed write for an outage.
+        _features = [Shares, Coordinators, _replication, schedules, _mirrors, Statistics];
+        foreach (var feature in _features)
+        {
+            Logs.Replicas.Changed += feature.OnReplica;
+        }
+
+        foreach (var directory in Logs.Directories.All)
+        {
+            directory.Shards.SetSchedulerFactory(schedules.Create);
+        }
     }
 
     public LogManager Logs { get; }
@@ -164,10 +215,12 @@ internal sealed class BrokerStage
                 publisher.SubscribeToChanges(Logs);
                 publisher.SubscribeToChanges(_reports);
                 publisher.SubscribeToChanges(_metadata.Lifecycle);
-                publisher.SubscribeToChanges(_replication.IsrProposals);
-                publisher.SubscribeToChanges(_schedules);
-                publisher.SubscribeToChanges(_mirrors);
-                _mirrors.StartIfConfigured();
+                foreach (var feature in _features)
+                {
+                    publisher.SubscribeToChanges(feature);
+                    feature.Start();
+                }
+
                 if (watcher is not null)
                 {
                     publisher.SubscribeToChanges(watcher);
@@ -185,7 +238,7 @@ internal sealed class BrokerStage
     public void RegisterHandlers(HandlerTable table)
     {
         var publisher = _metadata.Driver.Publisher;
-        var deletedTopics = new RecentlyDeletedTopics(_dependencies.Clock);
+        var deletedTopics = new RecentlyDeletedTopics(_broker.Clock);
         _metadata.Driver.Loop.Post(
             new ActionTask(() =>
             {
@@ -197,28 +250,24 @@ internal sealed class BrokerStage
             table,
             new BrokerHandlerDependencies
             {
-                Admin = _dependencies.Admin,
-                Replicas = _dependencies.Logs.Replicas,
-                Directories = _dependencies.Logs.Directories,
+                Admin = _metadata.Admin,
+                Replicas = Logs.Replicas,
+                Directories = Logs.Directories,
                 Groups = Coordinators.Groups,
                 Transactions = Coordinators.Transactions,
                 Shares = Shares,
                 ShareCoordinators = Coordinators.Shares,
                 Verifier = Coordinators.Verifier,
                 ProducerIds = Coordinators.ProducerIds,
-                AutoTopics = _dependencies.AutoTopics,
-                Brokers = _dependencies.Brokers,
+                AutoTopics = _autoTopics,
+                Brokers = _connections,
                 DeletedTopics = deletedTopics,
-                FetchSessions = new FetchSessionCache(
-                    _dependencies.Config.Network.FetchSessionSlots,
-                    _dependencies.Clock,
-                    _dependencies.Randomness.Split()
-                ),
+                FetchSessions = _fetchSessions,
                 ColdReads = _coldReads,
                 SlowBatches = CreateBackgroundLoops("produce-slow", 2),
                 Lookups = CreateBackgroundLoops("lookups", 1)[0],
-                Clock = _dependencies.Clock,
-                Traffic = _dependencies.Traffic,
+                Clock = _broker.Clock,
+                Traffic = _traffic,
                 Statistics = Statistics,
                 Mirrors = _mirrors,
                 IsrProposals = _replication.IsrProposals,
@@ -236,7 +285,7 @@ internal sealed class BrokerStage
                 if (error is not null)
                 {
                     // The controller is unreachable, or the metadata log has failed. The shutdown still closes everything that is open.
-                    _dependencies.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
+                    _broker.Log.Warn("broker", $"controlled shutdown failed: {error.Message}");
                 }
 
                 done();
@@ -244,14 +293,14 @@ internal sealed class BrokerStage
         );
 
     /// <summary>Fails the requests that wait for a coordinator or for another broker.</summary>
-    public void StopCoordinators()
+    public void StopFeatures()
     {
-        Shares.Stop();
-        Coordinators.Stop();
-        _schedules.Stop();
-        _mirrors.Stop();
-        _dependencies.Brokers.Close();
-        Statistics.Stop();
+        foreach (var feature in _features)
+        {
+            feature.Stop();
+        }
+
+        _connections.Close();
         _metricsConnections.Close();
     }
 
@@ -259,7 +308,7 @@ internal sealed class BrokerStage
     public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
         _coldReads.Blocks.Close();
-        _replication.Stop(() => Logs.Close(closed));
+        _replication.Close(() => Logs.Close(closed));
     }
 
     // These loops only serve requests, so they continue after an exception.
@@ -267,6 +316,6 @@ internal sealed class BrokerStage
         [
             .. Enumerable
                 .Range(0, count)
-                .Select(i => new Loop($"{name}-{i}", _dependencies.Threads.Background, _dependencies.Clock) { Failures = _failures }),
+                .Select(i => new Loop($"{name}-{i}", _broker.Threads.Background, _broker.Clock) { Failures = _failures }),
         ];
 }

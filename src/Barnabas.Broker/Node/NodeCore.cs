@@ -304,7 +304,7 @@ internal sealed class NodeCore
     private void StopNetwork(Action done)
     {
         Network.Stop(done);
-        _broker?.StopCoordinators();
+        _broker?.StopFeatures();
     }
 
     private void CloseLogs(Action done)

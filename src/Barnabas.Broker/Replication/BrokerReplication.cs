@@ -1,8 +1,9 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Replication;
@@ -11,9 +12,9 @@ namespace Barnabas.Broker.Replication;
 /// A broker's replication: the fetchers for its follower replicas and the ISR changes for its leader replicas. They stay idle in a
 /// single-broker cluster. Owned by the caller that starts and stops the node; replica changes arrive on the replicas' loop.
 /// </summary>
-internal sealed class BrokerReplication
+internal sealed class BrokerReplication : IBrokerFeature
 {
-    private readonly BrokerStageDependencies _dependencies;
+    private readonly BrokerContext _broker;
     private readonly PeerAuthentication? _credentials;
     private readonly ReplicaFetchers _fetchers;
     private readonly Loop _loop;
@@ -21,41 +22,35 @@ internal sealed class BrokerReplication
     private int _fetcherCount;
     private bool _hasSeenOtherBrokers;
 
-    public BrokerReplication(BrokerStageDependencies dependencies, ITransport transport, PeerAuthentication? credentials)
+    public BrokerReplication(BrokerContext broker, BrokerReplicationDependencies dependencies)
     {
-        _dependencies = dependencies;
-        _credentials = credentials;
-        var config = new ReplicationConfig(dependencies.Config);
-        var random = dependencies.Randomness.Split();
+        _broker = broker;
+        _credentials = dependencies.Credentials;
+        var config = new ReplicationConfig(broker.Config);
         ReplicationThrottle CreateThrottle(string side) =>
-            new(
-                side,
-                dependencies.Config.NodeId,
-                key => dependencies.Admin.Config().LongOrNull(key),
-                () => dependencies.Quorum.Publisher.Image
-            );
-        _loop = new Loop("replication", dependencies.Threads.Io[0], dependencies.Clock);
+            new(side, broker.Config.NodeId, key => broker.Live.Broker.LongOrNull(key), () => broker.Metadata.Image);
+        _loop = new Loop("replication", broker.Threads.Io[0], broker.Clock);
         LeaderThrottle = CreateThrottle("leader");
         _fetchers = new ReplicaFetchers(
             new ReplicaFetcherDependencies(
-                dependencies.Config.NodeId,
+                broker.Config.NodeId,
                 dependencies.BrokerEpoch,
                 config,
                 CreateThrottle("follower"),
                 dependencies.FindAddress,
                 LostLeaders,
-                warning => dependencies.Log.Warn("replication", warning)
+                warning => broker.Log.Warn("replication", warning)
             ),
             _loop,
-            () => CreateFetcherLoop(transport, random.Split())
+            () => CreateFetcherLoop(dependencies.Transport, dependencies.Randomness.Split())
         );
         IsrProposals = new IsrProposals(
-            dependencies.Config.NodeId,
+            broker.Config.NodeId,
             dependencies.BrokerEpoch,
-            dependencies.Admin.Controller,
-            dependencies.Quorum.Publisher,
+            dependencies.Controller,
+            broker.Metadata,
             config.MaxLagTimeMs,
-            new Loop("isr", dependencies.Threads.Io[0], dependencies.Clock)
+            new Loop("isr", broker.Threads.Io[0], broker.Clock)
         );
     }
 
@@ -68,11 +63,14 @@ internal sealed class BrokerReplication
     /// <summary>The leader-side replication throttle.</summary>
     public ReplicationThrottle LeaderThrottle { get; }
 
-    /// <summary>Handles a local replica that was created, changed or removed.</summary>
+    /// <inheritdoc/>
+    public void OnMetadata(MetadataDelta delta) => IsrProposals.OnMetadata(delta);
+
+    /// <inheritdoc/>
     public void OnReplica(Replica replica, bool isPresent)
     {
         // The flag stays set, so that fetchers and ISR tracking still see changes after the last other broker is gone.
-        _hasSeenOtherBrokers |= _dependencies.Quorum.Publisher.Image.Brokers.Count > 1;
+        _hasSeenOtherBrokers |= _broker.Metadata.Image.Brokers.Count > 1;
         if (_hasSeenOtherBrokers)
         {
             _fetchers.OnReplicaChanged(replica, isPresent);
@@ -83,19 +81,19 @@ internal sealed class BrokerReplication
     /// <summary>Waits for the followers to replicate the acknowledged records before leadership moves.</summary>
     public void HandOver(Action done)
     {
-        List<Replica> replicated = [.. _dependencies.Logs.Replicas.Table.Snapshot().Where(replica => replica.State.ReplicaCount > 1)];
+        List<Replica> replicated = [.. _broker.Replicas.Table.Snapshot().Where(replica => replica.State.ReplicaCount > 1)];
         if (replicated.Count == 0)
         {
             done();
             return;
         }
 
-        _handOver = new ShutdownReplicationWait(_loop, _dependencies.Logs.Replicas.Table);
+        _handOver = new ShutdownReplicationWait(_loop, _broker.Replicas.Table);
         _handOver.Begin(replicated, isCaughtUp =>
         {
             if (!isCaughtUp)
             {
-                _dependencies.Log.Warn(
+                _broker.Log.Warn(
                     "replication",
                     "shutting down although a follower is behind: the last records written with acks=1 may be lost"
                 );
@@ -105,8 +103,8 @@ internal sealed class BrokerReplication
         });
     }
 
-    /// <summary>Stops fetching and proposing ISR changes.</summary>
-    public void Stop(Action stopped)
+    /// <summary>Stops fetching and proposing ISR changes. Call it directly before the logs close.</summary>
+    public void Close(Action stopped)
     {
         _handOver?.Cancel();
         IsrProposals.Stop();
@@ -117,8 +115,8 @@ internal sealed class BrokerReplication
     private PeerConnectionPool CreateFetcherLoop(ITransport transport, Randomness random)
     {
         var number = _fetcherCount++;
-        var loop = new Loop($"fetcher-{number}", _dependencies.Threads.Io[number % _dependencies.Threads.Io.Count], _dependencies.Clock);
-        return new PeerConnectionPool(transport, loop, random, $"broker-{_dependencies.Config.NodeId}-fetcher-{number}")
+        var loop = new Loop($"fetcher-{number}", _broker.Threads.Io[number % _broker.Threads.Io.Count], _broker.Clock);
+        return new PeerConnectionPool(transport, loop, random, $"broker-{_broker.Config.NodeId}-fetcher-{number}")
         {
             Authentication = _credentials,
         };

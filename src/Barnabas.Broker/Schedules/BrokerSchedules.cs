@@ -1,7 +1,6 @@
 using Barnabas.Base.Loops;
-using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Mirroring;
-using Barnabas.Broker.Node;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
@@ -14,35 +13,15 @@ namespace Barnabas.Broker.Schedules;
 /// Creates the schedulers of a broker's schedule partitions, and connects them to the metadata and to other brokers. Nothing is set up
 /// until the first such partition appears. Thread-safe.
 /// </summary>
-internal sealed class BrokerSchedules : IMetadataSubscriber
+internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDependencies dependencies) : IBrokerFeature
 {
     private const long MaxTrimIntervalMs = 30_000;
 
     private readonly List<Scheduler> _schedulers = [];
-    private readonly BrokerStageDependencies _broker;
-    private readonly ProducerIdAllocator _producerIds;
-    private readonly Func<BrokerConnections> _createConnections;
-    private readonly long _nameSeed;
-    private SchedulerDependencies? _dependencies;
+    private SchedulerDependencies? _shared;
     private BrokerConnections? _connections;
     private long _memoryBytes,
         _trimDelayMs;
-
-    /// <summary>Call it before the first log is opened.</summary>
-    /// <param name="broker">The broker's components.</param>
-    /// <param name="producerIds">Allocates the producer IDs of releases.</param>
-    /// <param name="createConnections">Creates separate connections, so that a slow target does not delay transaction markers.</param>
-    public BrokerSchedules(BrokerStageDependencies broker, ProducerIdAllocator producerIds, Func<BrokerConnections> createConnections)
-    {
-        _broker = broker;
-        _producerIds = producerIds;
-        _createConnections = createConnections;
-        _nameSeed = (long)broker.Randomness.NextUInt64();
-        foreach (var directory in broker.Logs.Directories.All)
-        {
-            directory.Shards.SetSchedulerFactory(Create);
-        }
-    }
 
     /// <summary>
     /// Retries waiting releases as soon as the local replicas reflect the change, which may have restored their destination.
@@ -52,7 +31,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
         lock (_schedulers)
         {
             _schedulers.RemoveAll(scheduler => scheduler.Replica.Failure is not null);
-            if (_dependencies is null)
+            if (_shared is null)
             {
                 return;
             }
@@ -61,7 +40,7 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
             if (delta.ChangedTopics.Count > 0 || delta.ChangedConfigs.Count > 0 || delta.BrokersChanged)
             {
                 var schedulers = _schedulers.ToArray();
-                _broker.Logs.Replicas.WhenApplied(delta.After.EndOffset, null, () =>
+                broker.Replicas.WhenApplied(delta.After.EndOffset, null, () =>
                     Array.ForEach(schedulers, scheduler => scheduler.RetryNow())
                 );
             }
@@ -77,11 +56,11 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
         }
     }
 
-    private Scheduler Create(Replica replica)
+    public Scheduler Create(Replica replica)
     {
         lock (_schedulers)
         {
-            var scheduler = new Scheduler(replica, _dependencies ??= CreateDependencies());
+            var scheduler = new Scheduler(replica, _shared ??= CreateDependencies());
             _schedulers.Add(scheduler);
             return scheduler;
         }
@@ -90,10 +69,10 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
     private SchedulerDependencies CreateDependencies()
     {
         ReadSettings();
-        _connections = _createConnections();
+        _connections = dependencies.CreateConnections();
 
         // The partitions share one clock, so that a partition that arrives after a jump does not trust it.
-        var clock = new AgeClock(_broker.Clock.WallMs, _broker.Clock.MonotonicUs);
+        var clock = new AgeClock(broker.Clock.WallMs, broker.Clock.MonotonicUs);
         long GetTrustedMs(Loop loop)
         {
             lock (clock)
@@ -103,27 +82,27 @@ internal sealed class BrokerSchedules : IMetadataSubscriber
         }
 
         // With one task per turn, these loops do not keep the background threads from other work.
-        var replays = new Loop("schedule-replays", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1);
+        var replays = new Loop("schedule-replays", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
         return new SchedulerDependencies
         {
             Replays = replays,
-            Reads = new Loop("schedule-reads", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1),
+            Reads = new Loop("schedule-reads", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1),
             Memory = new ScheduleMemory(() => Volatile.Read(ref _memoryBytes)),
             GetTrustedMs = GetTrustedMs,
-            NameSeed = _nameSeed,
-            TrimIntervalMs = Math.Min(MaxTrimIntervalMs, _broker.Config.Logs.RetentionCheckIntervalMs),
+            NameSeed = dependencies.NameSeed,
+            TrimIntervalMs = Math.Min(MaxTrimIntervalMs, broker.Config.Logs.RetentionCheckIntervalMs),
             GetTrimDelayMs = () => Volatile.Read(ref _trimDelayMs),
-            FindDestination = new DestinationCache(_broker.Quorum.Publisher, _broker.Live).Find,
-            Send = new ReleaseWriter(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, _broker.Traffic).Write,
-            FindMirroredReleases = new MirroredReleases(_broker.Config.NodeId, _broker.Logs.Replicas.Table, _connections, replays).Find,
-            AllocateProducerId = _producerIds.Allocate,
-            Report = message => _broker.Log.Warn("schedules", message),
+            FindDestination = new DestinationCache(broker.Metadata, broker.Live).Find,
+            Send = new ReleaseWriter(broker.Config.NodeId, broker.Replicas.Table, _connections, dependencies.Traffic).Write,
+            FindMirroredReleases = new MirroredReleases(broker.Config.NodeId, broker.Replicas.Table, _connections, replays).Find,
+            AllocateProducerId = dependencies.ProducerIds.Allocate,
+            Report = message => broker.Log.Warn("schedules", message),
         };
     }
 
     private void ReadSettings()
     {
-        Volatile.Write(ref _memoryBytes, _broker.Live.Broker.Long("barnabas.schedule.memory.bytes"));
-        Volatile.Write(ref _trimDelayMs, _broker.Live.Broker.Long("barnabas.schedule.trim.delay.ms"));
+        Volatile.Write(ref _memoryBytes, broker.Live.Broker.Long("barnabas.schedule.memory.bytes"));
+        Volatile.Write(ref _trimDelayMs, broker.Live.Broker.Long("barnabas.schedule.trim.delay.ms"));
     }
 }

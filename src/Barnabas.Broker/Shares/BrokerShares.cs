@@ -1,9 +1,6 @@
-using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Coordinators.ShareState;
-using Barnabas.Broker.Node;
-using Barnabas.Broker.Peers;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Shares;
@@ -16,18 +13,7 @@ namespace Barnabas.Broker.Shares;
 /// The partition leader's side of share groups on a broker: one <see cref="ShareShard"/> for each I/O thread. Nothing is set up until the
 /// first share request. Thread-safe.
 /// </summary>
-/// <param name="broker">The broker's components.</param>
-/// <param name="state">Reaches the share coordinators.</param>
-/// <param name="coldReads">Provides the loops that wait for the disk.</param>
-/// <param name="deadLetterBrokers">Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</param>
-/// <param name="failures">Lists the dead letters that cannot be written.</param>
-internal sealed class BrokerShares(
-    BrokerStageDependencies broker,
-    ShareStateClient state,
-    ColdReads coldReads,
-    BrokerConnections deadLetterBrokers,
-    ContainedFailures failures
-)
+internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencies dependencies) : IBrokerFeature
 {
     private readonly Lock _lock = new();
     private ShareShard[] _shards = [];
@@ -36,7 +22,7 @@ internal sealed class BrokerShares(
     public ShareSessionSlots SessionSlots { get; } = new(broker.Config.Int("group.share.max.share.sessions"));
 
     /// <summary>Whether the feature <c>share.version</c> enables share groups.</summary>
-    public bool IsEnabled => broker.Quorum.Publisher.Image.Features.GetLevel(SupportedFeatures.ShareVersion) > 0;
+    public bool IsEnabled => broker.Metadata.Image.Features.GetLevel(SupportedFeatures.ShareVersion) > 0;
 
     /// <summary>Returns the shard that serves a group.</summary>
     public ShareShard GetShard(string groupId)
@@ -77,7 +63,7 @@ internal sealed class BrokerShares(
     {
         _isStopped = true;
         ForEachShard(shard => shard.Stop());
-        deadLetterBrokers.Close();
+        dependencies.DeadLetterBrokers.Close();
     }
 
     private void ForEachShard(Action<ShareShard> action)
@@ -94,18 +80,18 @@ internal sealed class BrokerShares(
         {
             if (_shards.Length == 0)
             {
-                var dependencies = new ShareDependencies
+                var shardDependencies = new ShareDependencies
                 {
-                    Replicas = broker.Logs.Replicas.Table,
-                    Image = () => broker.Quorum.Publisher.Image,
+                    Replicas = broker.Replicas.Table,
+                    Image = () => broker.Metadata.Image,
                     Config = broker.Config.Groups.Coordinator.Share,
                     GetMaxStateBytes = image => broker.Live.GetLogConfig(image, SharePartitionKey.StateTopic).MaxMessageBytes,
                     SessionSlots = SessionSlots,
-                    SendState = state.Send,
-                    WriteDeadLetters = new DeadLetterWriter(broker, deadLetterBrokers, failures, () => _isStopped).Write,
-                    RunInBackground = coldReads.Post,
+                    SendState = dependencies.State.Send,
+                    WriteDeadLetters = new DeadLetterWriter(broker, dependencies, () => _isStopped).Write,
+                    RunInBackground = dependencies.ColdReads.Post,
                     LoadIntoPageCache = ColdReads.LoadIntoPageCache,
-                    HasValidSession = broker.HasValidSession,
+                    HasValidSession = dependencies.HasValidSession,
                     Report = message => broker.Log.Warn("shares", message),
                 };
 
@@ -118,7 +104,7 @@ internal sealed class BrokerShares(
                             (host, index) =>
                                 new ShareShard(
                                     new Loop($"shares-{index}", host, broker.Clock),
-                                    dependencies,
+                                    shardDependencies,
                                     new Randomness(seed + (ulong)index)
                                 )
                         ),

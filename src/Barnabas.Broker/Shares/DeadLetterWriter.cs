@@ -1,8 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Node;
-using Barnabas.Broker.Peers;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
@@ -17,12 +16,7 @@ namespace Barnabas.Broker.Shares;
 /// a valid topic is unavailable or rejects them, they are retried for as long as their share partition is loaded, and are listed
 /// among the broker's failures. Owned by a background loop; any thread may call <see cref="Write"/>.
 /// </summary>
-internal sealed class DeadLetterWriter(
-    BrokerStageDependencies broker,
-    BrokerConnections brokers,
-    ContainedFailures failures,
-    Func<bool> isStopped
-)
+internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDependencies dependencies, Func<bool> isStopped)
 {
     private const string EnableKey = "errors.deadletterqueue.group.enable",
         PrefixKey = "errors.deadletterqueue.topic.name.prefix";
@@ -33,14 +27,19 @@ internal sealed class DeadLetterWriter(
         FailuresPerReport = 12;
 
     private readonly Loop _loop = new("dead-letters", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
-    private readonly ReleaseWriter _writer = new(broker.Config.NodeId, broker.Logs.Replicas.Table, brokers, broker.Traffic);
+    private readonly ReleaseWriter _writer = new(
+        broker.Config.NodeId,
+        broker.Replicas.Table,
+        dependencies.DeadLetterBrokers,
+        dependencies.Traffic
+    );
 
     /// <inheritdoc cref="ShareDependencies.WriteDeadLetters"/>
     public void Write(DeadLetters letters, Action<long> done) => _loop.Post(new ActionTask(() => Continue(new Job(letters, done))));
 
     private void Continue(Job job)
     {
-        var image = broker.Quorum.Publisher.Image;
+        var image = broker.Metadata.Image;
         var letters = job.Letters;
         if (isStopped())
         {
@@ -69,7 +68,7 @@ internal sealed class DeadLetterWriter(
         }
         else
         {
-            broker.AutoTopics.Create(name, [(EnableKey, "true"), ("message.timestamp.type", "LogAppendTime")], error =>
+            dependencies.AutoTopics.Create(name, [(EnableKey, "true"), ("message.timestamp.type", "LogAppendTime")], error =>
                 _loop.Post(new ActionTask(() => OnCreated(job, error)))
             );
         }
@@ -154,7 +153,7 @@ internal sealed class DeadLetterWriter(
     {
         if (job.Failures >= FirstReportedFailure)
         {
-            failures.Track(FailureKind.DeadLetter, job.Subject, $"cannot write to the topic '{job.Topic}': {problem}");
+            dependencies.Failures.Track(FailureKind.DeadLetter, job.Subject, $"cannot write to the topic '{job.Topic}': {problem}");
         }
 
         if (job.Failures % FailuresPerReport == FirstReportedFailure)
@@ -173,7 +172,7 @@ internal sealed class DeadLetterWriter(
     {
         if (job.Failures > FirstReportedFailure)
         {
-            failures.Resolve(FailureKind.DeadLetter, job.Subject);
+            dependencies.Failures.Resolve(FailureKind.DeadLetter, job.Subject);
         }
 
         job.Failures = 0;

@@ -1,4 +1,5 @@
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Features;
 
 namespace Barnabas.Broker.Metrics.Statistics;
 
@@ -6,7 +7,7 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// The entry point to a broker's statistics. Its loop and everything on it are created by the first call of <see cref="Post"/>, so unused
 /// statistics cost no timer and no memory. Thread-safe.
 /// </summary>
-internal sealed class BrokerStatistics(StatisticsSources sources)
+internal sealed class BrokerStatistics(StatisticsSources sources) : IBrokerFeature
 {
     private Loop? _loop;
     private StatisticsQueries? _queries;

@@ -2,7 +2,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Security;
-using Barnabas.Broker.Node;
+using Barnabas.Broker.Features;
 using Barnabas.Broker.OAuth;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Security.Sasl;
@@ -43,7 +43,7 @@ internal sealed class SourceAccess
     /// Reads a mirror's secrets and certificates. Returns <paramref name="previous"/>, with reloaded certificates, if its connections can
     /// stay open. Blocks.
     /// </summary>
-    public static SourceAccess Open(MirrorConfig mirror, BrokerStageDependencies broker, ITransport transport, SourceAccess? previous)
+    public static SourceAccess Open(MirrorConfig mirror, BrokerContext broker, ITransport transport, SourceAccess? previous)
     {
         var access = new SourceAccess(mirror.Addresses, transport);
         var now = DateTimeOffset.FromUnixTimeMilliseconds(broker.Clock.WallMs);
@@ -91,7 +91,7 @@ internal sealed class SourceAccess
     /// <summary>Stops refreshing the token.</summary>
     public void Close() => Authentication?.Token?.Stop();
 
-    private void OpenTls(string mirror, BrokerStageDependencies broker, DateTimeOffset now)
+    private void OpenTls(string mirror, BrokerContext broker, DateTimeOffset now)
     {
         if (_security!.Tls is not { } settings)
         {
@@ -105,7 +105,7 @@ internal sealed class SourceAccess
         Transport = new TlsTransport(Transport, () => tls.Context, new CaUsageTracker(), (_, _, cause, _) => _tlsError = cause);
     }
 
-    private void OpenSasl(BrokerStageDependencies broker)
+    private void OpenSasl(BrokerContext broker)
     {
         if (_security is not { Mechanism: { } name } security)
         {

@@ -152,8 +152,7 @@ internal sealed class TopicSynchronizer
     }
 
     private static bool MirrorsThisCluster(SyncContext context, Settings settings) =>
-        MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey))?.ClusterId
-            == context.Local.Broker.Admin.ClusterId
+        MirrorTopicSettings.ParseSource(settings.GetValueOrDefault(MirrorTopicSettings.SourceKey))?.ClusterId == context.Local.ClusterId
         && MirrorTopicSettings.ParseState(settings.GetValueOrDefault(MirrorTopicSettings.StateKey)) != MirrorState.Promoted;
 
     private static void NoteIfWritable(SyncContext context, SourceTopic source, Settings settings)

@@ -1,0 +1,22 @@
+using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
+
+namespace Barnabas.Broker.Features;
+
+/// <summary>
+/// A part of a broker that follows the metadata and the local replicas. The node creates its features before it opens the first log, so
+/// a feature sees every replica. A feature implements only the methods that it needs.
+/// </summary>
+internal interface IBrokerFeature : IMetadataSubscriber
+{
+    /// <summary>Runs on the metadata loop before the first metadata change, while the logs are loading.</summary>
+    void Start() { }
+
+    void IMetadataSubscriber.OnMetadata(MetadataDelta delta) { }
+
+    /// <summary>Handles a local replica that was created, changed or removed. Runs on the loop that owns the table of replicas.</summary>
+    void OnReplica(Replica replica, bool isPresent) { }
+
+    /// <summary>Fails the requests that wait for the feature. The logs are still open.</summary>
+    void Stop() { }
+}

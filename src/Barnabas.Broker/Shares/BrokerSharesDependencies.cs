@@ -1,0 +1,32 @@
+using Barnabas.Base.Failures;
+using Barnabas.Broker.ControllerClient;
+using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.Features;
+using Barnabas.Broker.Metrics;
+using Barnabas.Broker.Peers;
+using Barnabas.Broker.Reading;
+
+namespace Barnabas.Broker.Shares;
+
+/// <summary>What share groups need besides the <see cref="BrokerContext"/>. Immutable.</summary>
+internal sealed record BrokerSharesDependencies
+{
+    /// <summary>Reaches the share coordinators.</summary>
+    public required ShareStateClient State { get; init; }
+
+    /// <summary>Provides the loops that wait for the disk.</summary>
+    public required ColdReads ColdReads { get; init; }
+
+    public required AutoTopicCreator AutoTopics { get; init; }
+
+    public required BrokerTraffic Traffic { get; init; }
+
+    /// <summary>Returns false once the broker's session may have expired, so that other brokers may lead its partitions.</summary>
+    public required Func<bool> HasValidSession { get; init; }
+
+    /// <summary>Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</summary>
+    public required BrokerConnections DeadLetterBrokers { get; init; }
+
+    /// <summary>Lists the dead letters that cannot be written.</summary>
+    public required ContainedFailures Failures { get; init; }
+}
