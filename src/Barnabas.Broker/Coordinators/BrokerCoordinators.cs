@@ -1,6 +1,5 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
-using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Features;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.ShareState;

@@ -4,6 +4,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Security.Sasl;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Tls;
 

@@ -2,6 +2,7 @@ using System.Net;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Tls;
 

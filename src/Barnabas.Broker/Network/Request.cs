@@ -4,6 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Security.Authorization;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Framing;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;

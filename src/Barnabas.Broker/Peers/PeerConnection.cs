@@ -4,7 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Framing;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Peers;

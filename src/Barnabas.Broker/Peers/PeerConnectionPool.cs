@@ -1,7 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Framing;
 
 namespace Barnabas.Broker.Peers;
 

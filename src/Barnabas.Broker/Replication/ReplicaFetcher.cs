@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Network;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;

@@ -1,7 +1,7 @@
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Traffic;
 
 namespace Barnabas.Broker.Schedules;
 

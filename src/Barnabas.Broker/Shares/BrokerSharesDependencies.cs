@@ -1,10 +1,10 @@
 using Barnabas.Base.Failures;
 using Barnabas.Broker.ControllerClient;
-using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Reading;
+using Barnabas.Broker.Traffic;
 
 namespace Barnabas.Broker.Shares;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;
 using Barnabas.Messages;

@@ -45,6 +45,8 @@ public sealed class BannedTests
         // These caches are shared between threads. The simulator uses no quotas, SCRAM or OAuth.
         ("Quotas/", "ConcurrentDictionary"),
         ("Security/Sasl/", "ConcurrentDictionary"),
+        // All I/O threads count the traffic of topics, and only metrics read it.
+        ("Traffic/", "ConcurrentDictionary"),
         // Key stores are read from the host's file system. The simulator passes certificates as configuration values.
         ("Security/Tls/", "File"),
     ];
@@ -162,8 +164,9 @@ public sealed class BannedTests
     [Fact]
     public void Only_the_disk_creates_the_exception_that_takes_a_directory_offline()
     {
+        string[] folders = ["Coordinators", "Handlers", "Reading", "Replication", "Schedules", "Shares", "ShareState", "Writing"];
         var findings =
-            from file in Sources.CSharp([.. SingleWriter, $"{Broker}/Handlers", $"{Broker}/Shares", $"{Broker}/Schedules"])
+            from file in Sources.CSharp([.. SingleWriter, .. folders.Select(folder => $"{Broker}/{folder}")])
             where !file.Path.Contains("/Raft/", StringComparison.Ordinal) && !file.Path.Contains("/Metadata/", StringComparison.Ordinal)
             from creation in file.Tree.DescendantNodes().OfType<ObjectCreationExpressionSyntax>()
             where creation.Type.ToString() == nameof(IOException)
@@ -192,6 +195,7 @@ public sealed class BannedTests
         var findings =
             from file in Sources.CSharp(
                 "src/Barnabas.Broker/Security",
+                "src/Barnabas.Broker/OAuth",
                 "src/Barnabas.Cluster/Security",
                 "src/Barnabas.Cluster/Controller",
                 "src/Barnabas.Protocol/Sasl"

@@ -1,4 +1,5 @@
 using Barnabas.Shared;
+using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
@@ -36,7 +37,7 @@ public sealed class SnippetTests
                 .ArgumentList.Arguments.Select(argument => (argument.Expression as LiteralExpressionSyntax)?.Token.Value as string)
                 .ToArray()
             where arguments is [not null, not null]
-            from text in Extract(call.Expression.ToString(), arguments[0]!, arguments[1]!)
+            from text in Extract(call.Expression.NormalizeWhitespace().ToString(), arguments[0]!, arguments[1]!)
             select (Page: arguments[0]!, Text: text)
         ).ToHashSet();
         var blocks = Sources

@@ -1,10 +1,10 @@
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;

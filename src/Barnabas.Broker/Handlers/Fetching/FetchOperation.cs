@@ -1,11 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;

@@ -2,8 +2,8 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 

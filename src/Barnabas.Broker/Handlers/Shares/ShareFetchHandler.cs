@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Shares;
 using Barnabas.Messages;
 

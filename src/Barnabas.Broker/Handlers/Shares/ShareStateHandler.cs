@@ -1,6 +1,6 @@
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.ShareState;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 

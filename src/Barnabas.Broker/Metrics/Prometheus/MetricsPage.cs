@@ -1,7 +1,6 @@
 using System.Globalization;
 using Barnabas.Base.Failures;
 using Barnabas.Broker.Coordinators;
-using Barnabas.Broker.Coordinators.ShareState;
 using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
@@ -11,6 +10,7 @@ using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;
 using Barnabas.Broker.Security.Tls;
 using Barnabas.Broker.Shares;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Shares;

@@ -1,3 +1,5 @@
+using Barnabas.Broker.Traffic;
+
 namespace Barnabas.Broker.Metrics.Prometheus;
 
 /// <summary>The client traffic metrics, in total and per topic. Stateless.</summary>

@@ -5,6 +5,7 @@ using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 

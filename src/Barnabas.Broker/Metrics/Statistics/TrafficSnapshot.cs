@@ -1,3 +1,5 @@
+using Barnabas.Broker.Traffic;
+
 namespace Barnabas.Broker.Metrics.Statistics;
 
 /// <summary>The traffic of clients per second. Immutable.</summary>

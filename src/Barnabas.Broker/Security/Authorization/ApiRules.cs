@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.ShareState;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Security.Authorization;

@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Framing;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Sockets;

@@ -1,4 +1,4 @@
-using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.ShareState;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 

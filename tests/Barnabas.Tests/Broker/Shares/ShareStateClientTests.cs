@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Coordinators.ShareState;
+using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;

@@ -3,7 +3,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Coordinators.ShareState;
+namespace Barnabas.Broker.ShareState;
 
 /// <summary>Converts ReadShareGroupState messages. Stateless.</summary>
 internal sealed class ReadStateWire : ShareStateWire<ReadShareGroupStateRequest, ReadShareGroupStateResponse>

@@ -3,7 +3,7 @@ using Barnabas.Broker.Peers;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Coordinators.ShareState;
+namespace Barnabas.Broker.ShareState;
 
 /// <summary>A share coordinator's result for one partition of a request. Immutable.</summary>
 internal readonly record struct SharePartitionResult(Uuid TopicId, int Partition, ShareStateResult Result);

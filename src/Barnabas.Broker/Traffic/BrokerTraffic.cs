@@ -3,7 +3,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 
-namespace Barnabas.Broker.Metrics;
+namespace Barnabas.Broker.Traffic;
 
 /// <summary>The client traffic of each topic since counting was enabled. Any thread may add; readers are serialized by a lock.</summary>
 /// <param name="hasMetrics">Whether the HTTP endpoint is enabled, which needs all counters from the start.</param>

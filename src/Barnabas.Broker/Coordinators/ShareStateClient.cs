@@ -2,12 +2,13 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.ShareState;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Coordinators.ShareState;
+namespace Barnabas.Broker.Coordinators;
 
 /// <summary>
 /// Sends the requests of group coordinators and partition leaders to the share coordinators, on this broker or another. It creates the

@@ -1,4 +1,6 @@
-namespace Barnabas.Broker.Network;
+using Barnabas.Broker.Network;
+
+namespace Barnabas.Broker.Framing;
 
 /// <summary>
 /// Limits the request bytes in memory and the number of unapplied requests across all connections of a network. While a limit is reached,

@@ -1,6 +1,6 @@
 using Barnabas.Base.Bytes;
 
-namespace Barnabas.Broker.Network;
+namespace Barnabas.Broker.Framing;
 
 /// <summary>The buffer that all connections of a loop read into, one at a time. Owned by that loop.</summary>
 internal sealed class ReadBlock

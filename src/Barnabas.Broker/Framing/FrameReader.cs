@@ -4,7 +4,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Network;
+namespace Barnabas.Broker.Framing;
 
 /// <summary>The bytes of one request or response, without the length prefix. To use them after the turn, retain the lease.</summary>
 internal readonly record struct Frame(BufferLease Lease, int Offset, int Length);

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 
-namespace Barnabas.Broker.Coordinators.ShareState;
+namespace Barnabas.Broker.Coordinators;
 
 /// <summary>How far a share partition has come, according to its stored state. Immutable.</summary>
 /// <param name="Key">The share partition.</param>

@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 
-namespace Barnabas.Broker.Coordinators.ShareState;
+namespace Barnabas.Broker.ShareState;
 
 /// <summary>Converts DeleteShareGroupState messages. Stateless.</summary>
 internal sealed class DeleteStateWire : ShareStateWire<DeleteShareGroupStateRequest, DeleteShareGroupStateResponse>

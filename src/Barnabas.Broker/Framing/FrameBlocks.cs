@@ -1,6 +1,6 @@
 using Barnabas.Base.Bytes;
 
-namespace Barnabas.Broker.Network;
+namespace Barnabas.Broker.Framing;
 
 /// <summary>Pools of native buffers for received bytes, in a few sizes, shared by all loops. Any thread may use them.</summary>
 internal static class FrameBlocks

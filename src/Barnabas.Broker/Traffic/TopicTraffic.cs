@@ -1,6 +1,6 @@
 using Barnabas.Base;
 
-namespace Barnabas.Broker.Metrics;
+namespace Barnabas.Broker.Traffic;
 
 /// <summary>The client traffic of one topic since startup. Safe from any thread: each counter is updated atomically.</summary>
 internal sealed class TopicTraffic(string topic)
