@@ -1,5 +1,4 @@
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
 using Barnabas.Client.Connections;
 
 namespace Barnabas.Client;
@@ -37,7 +36,6 @@ public sealed class Admin : IAsyncDisposable, IDisposable
         Users = new UserAdmin(calls);
         Tokens = new TokenAdmin(calls);
         Schedules = new ScheduleAdmin(calls);
-        Statistics = new StatisticsAdmin(_client, calls);
     }
 
     /// <summary>Manages topics, partitions and records.</summary>
@@ -78,9 +76,6 @@ public sealed class Admin : IAsyncDisposable, IDisposable
 
     /// <summary>Creates schedule topics, and lists the records that wait in them.</summary>
     public ScheduleAdmin Schedules { get; }
-
-    /// <summary>Reads the history, rates, lag and connections that the console shows.</summary>
-    internal StatisticsAdmin Statistics { get; }
 
     /// <summary>Sends requests for diagnoses and cluster operations, which the public API does not cover.</summary>
     internal AdminCalls Calls { get; }

@@ -1,5 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.WebConsole;
 

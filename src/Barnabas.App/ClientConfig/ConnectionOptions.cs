@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Runtime.CompilerServices;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.ClientConfig;
 

@@ -1,6 +1,7 @@
 using Barnabas.App.Commands.Security;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Options;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -5,7 +5,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.KafkaScripts;
 

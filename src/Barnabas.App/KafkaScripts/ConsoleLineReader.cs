@@ -1,6 +1,6 @@
 using System.Text;
 using Barnabas.App.Output;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.KafkaScripts;
 

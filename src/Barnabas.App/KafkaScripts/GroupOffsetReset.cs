@@ -4,7 +4,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.KafkaScripts;
 

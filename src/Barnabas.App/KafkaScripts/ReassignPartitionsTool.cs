@@ -3,8 +3,8 @@ using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Balancing;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
+using Barnabas.Operations.ReplicaBalancing;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
 
 namespace Barnabas.App.KafkaScripts;
 

@@ -3,6 +3,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.KafkaScripts;
 

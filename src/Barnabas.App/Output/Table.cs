@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Output;
 

@@ -1,7 +1,8 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Records;
 
@@ -79,8 +80,8 @@ internal static class JsonRecordParser
                     var isNumber = int.TryParse(field.Value.ToString(), NumberStyles.None, CultureInfo.InvariantCulture, out var partition);
                     record = record with { Partition = isNumber ? partition : -1 };
                     break;
-                case RecordJson.Transaction when field.Value.ToString() is RecordJson.Aborted or RecordJson.Unresolved:
-                    kind = field.Value.ValueEquals(RecordJson.Aborted) ? JsonRecordKind.Aborted : JsonRecordKind.Unresolved;
+                case RecordJson.Transaction when field.Value.ToString() is TransactionLabels.Aborted or TransactionLabels.Unresolved:
+                    kind = field.Value.ValueEquals(TransactionLabels.Aborted) ? JsonRecordKind.Aborted : JsonRecordKind.Unresolved;
                     break;
                 case "type" when field.Value.ToString() is "Commit" or "Abort" && json.TryGetProperty("coordinatorEpoch", out _):
                     return (record, JsonRecordKind.Marker);

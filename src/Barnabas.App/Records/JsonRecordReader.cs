@@ -1,5 +1,5 @@
 using System.Buffers;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.Records;
 

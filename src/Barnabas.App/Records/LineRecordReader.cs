@@ -1,5 +1,5 @@
 using Barnabas.App.Output;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.Records;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Barnabas.App.Output;
 using Barnabas.Client;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Records;
 

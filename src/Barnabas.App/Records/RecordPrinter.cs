@@ -1,8 +1,8 @@
 using System.Buffers;
 using Barnabas.App.Output;
 using Barnabas.Client;
-using Barnabas.Client.Browsing;
-using Barnabas.Client.Browsing.Filters;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch.Filters;
 
 namespace Barnabas.App.Records;
 

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Records;

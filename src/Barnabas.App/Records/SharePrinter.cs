@@ -1,6 +1,6 @@
 using Barnabas.App.Output;
 using Barnabas.Client;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.Records;
 

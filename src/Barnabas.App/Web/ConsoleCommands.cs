@@ -8,10 +8,11 @@ using Barnabas.App.Commands.Security;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
-using Barnabas.Client.Administering.Membership;
 using Barnabas.Connect;
 using Barnabas.Connect.Capture.Pipeline;
+using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole;
 
 namespace Barnabas.App.Web;

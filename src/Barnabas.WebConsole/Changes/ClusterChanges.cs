@@ -1,7 +1,7 @@
 using Barnabas.Base.Text;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;

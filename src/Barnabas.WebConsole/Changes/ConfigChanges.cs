@@ -1,4 +1,6 @@
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
+using Barnabas.Operations.Topics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

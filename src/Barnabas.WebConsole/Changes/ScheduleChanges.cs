@@ -1,5 +1,5 @@
-using Barnabas.Client.Administering;
 using Barnabas.Client.Scheduling;
+using Barnabas.Operations.Text;
 using Barnabas.Protocol.Schedules;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

@@ -1,7 +1,9 @@
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.Text;
+using Barnabas.Operations.Topics;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;

@@ -1,4 +1,4 @@
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Changes;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Records;

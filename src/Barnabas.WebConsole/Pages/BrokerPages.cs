@@ -1,6 +1,6 @@
 using System.Globalization;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

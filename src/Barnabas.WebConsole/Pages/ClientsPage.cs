@@ -1,4 +1,4 @@
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

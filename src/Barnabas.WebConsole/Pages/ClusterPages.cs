@@ -1,7 +1,7 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Membership;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Reassigning;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

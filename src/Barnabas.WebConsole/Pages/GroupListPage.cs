@@ -1,5 +1,6 @@
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

@@ -1,6 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

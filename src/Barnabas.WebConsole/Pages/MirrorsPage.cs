@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Copying;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
+using Barnabas.Operations.Text;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;

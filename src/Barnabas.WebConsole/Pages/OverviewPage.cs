@@ -1,7 +1,7 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

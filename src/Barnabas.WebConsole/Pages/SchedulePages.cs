@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.Protocol.Schedules;
 using Barnabas.WebConsole.Records;
 using Barnabas.WebConsole.Ui;

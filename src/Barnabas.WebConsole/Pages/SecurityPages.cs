@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

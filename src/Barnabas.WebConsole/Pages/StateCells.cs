@@ -1,6 +1,6 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 
 namespace Barnabas.WebConsole.Pages;

@@ -1,5 +1,5 @@
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

@@ -1,7 +1,8 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.Statistics;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 

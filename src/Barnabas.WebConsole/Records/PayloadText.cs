@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.WebConsole.Ui;
 
 namespace Barnabas.WebConsole.Records;

@@ -1,6 +1,7 @@
 using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
@@ -160,7 +161,8 @@ internal static class RecordPage
         transaction switch
         {
             null => null,
-            RecordJson.Aborted => "The transaction of this record was aborted, so read_committed consumers never receive the record.",
+            TransactionLabels.Aborted =>
+                "The transaction of this record was aborted, so read_committed consumers never receive the record.",
             _ => "The transaction of this record, or an earlier one, is still open. The record may yet be aborted.",
         };
 

@@ -1,7 +1,8 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
-using Barnabas.Client.Browsing.Filters;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
+using Barnabas.Operations.RecordSearch.Filters;
 using Barnabas.WebConsole.Visitors;
 
 namespace Barnabas.WebConsole.Records;

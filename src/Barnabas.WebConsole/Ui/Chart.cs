@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using Barnabas.Client.Administering.Statistics;
+using Barnabas.Operations.Statistics;
 
 namespace Barnabas.WebConsole.Ui;
 

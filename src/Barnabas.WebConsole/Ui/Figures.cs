@@ -1,6 +1,6 @@
 using System.Globalization;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.WebConsole.Ui;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.WebConsole.Ui;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.WebConsole.Ui;
 
 namespace Barnabas.WebConsole.Visitors;

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Tests.Support;
 using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Shared;
 
 namespace Barnabas.Client.Tests.Sharing;

@@ -1,7 +1,6 @@
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
 using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Shared;

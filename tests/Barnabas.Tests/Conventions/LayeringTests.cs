@@ -19,8 +19,9 @@ public sealed class LayeringTests
         ["Barnabas.Extensions.Hosting"] = ["Barnabas.Client"],
         ["Barnabas.Broker"] = ["Barnabas.Cluster", "Barnabas.Client"],
         ["Barnabas.Connect"] = ["Barnabas.Client"],
-        ["Barnabas.WebConsole"] = ["Barnabas.Client"],
-        ["Barnabas.App"] = ["Barnabas.Broker", "Barnabas.Client", "Barnabas.Connect", "Barnabas.WebConsole"],
+        ["Barnabas.Operations"] = ["Barnabas.Client"],
+        ["Barnabas.WebConsole"] = ["Barnabas.Client", "Barnabas.Operations"],
+        ["Barnabas.App"] = ["Barnabas.Broker", "Barnabas.Client", "Barnabas.Connect", "Barnabas.Operations", "Barnabas.WebConsole"],
     };
 
     /// <summary>The packages that each product project may reference.</summary>

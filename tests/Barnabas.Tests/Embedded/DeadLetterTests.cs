@@ -3,12 +3,11 @@ using Barnabas.Broker;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Embedded.Schedules;
 using static Barnabas.Shared.ShareSessionClient;
 

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Client;
-using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Cluster.Groups;

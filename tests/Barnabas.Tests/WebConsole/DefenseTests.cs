@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 using Barnabas.Shared;
 using Barnabas.Tests.Conventions;
 using Barnabas.WebConsole;

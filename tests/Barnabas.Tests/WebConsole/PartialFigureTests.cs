@@ -1,7 +1,7 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Statistics;
 using Barnabas.Messages;
+using Barnabas.Operations.Statistics;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.WebConsole.Ui;

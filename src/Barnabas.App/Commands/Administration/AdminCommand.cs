@@ -5,6 +5,7 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.Commands.Administration;
 

@@ -7,6 +7,7 @@ using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.Commands.Administration;
 

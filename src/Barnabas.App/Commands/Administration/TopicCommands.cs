@@ -8,7 +8,9 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.Text;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.Commands.Administration;
 

@@ -4,8 +4,8 @@ using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Commands.Administration;
 

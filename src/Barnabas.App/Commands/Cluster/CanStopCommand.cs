@@ -6,9 +6,9 @@ using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
 
 namespace Barnabas.App.Commands.Cluster;
 

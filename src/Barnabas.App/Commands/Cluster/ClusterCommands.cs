@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Membership;
+using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
-using Barnabas.Client.Administering.Membership;
+using Barnabas.Operations.ClusterMembership;
 
 namespace Barnabas.App.Commands.Cluster;
 

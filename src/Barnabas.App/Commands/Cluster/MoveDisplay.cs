@@ -3,8 +3,8 @@ using System.Diagnostics;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Parsing;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -3,7 +3,8 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Broker.Config;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Membership;
+using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Cluster;
 

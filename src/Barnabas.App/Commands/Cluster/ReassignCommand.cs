@@ -5,8 +5,8 @@ using Barnabas.App.Commands.ProduceConsume;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Cluster;
 

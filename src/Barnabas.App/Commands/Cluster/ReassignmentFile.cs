@@ -1,6 +1,6 @@
 using System.Text;
 using Barnabas.App.Records;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.Reassigning;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -2,7 +2,7 @@ using System.CommandLine;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 
 namespace Barnabas.App.Commands.Doctor;
 

@@ -9,9 +9,10 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Inspection;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 

@@ -1,5 +1,6 @@
 using System.Text.Json;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.LogFiles;

@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.App.Commands.LogFiles;
@@ -60,8 +60,8 @@ internal sealed class TransactionOutcomes
     }
 
     /// <summary>
-    /// Returns the outcome of a transactional batch: <see cref="RecordJson.Aborted"/>, <see cref="RecordJson.Unresolved"/>, or null if it
-    /// was committed.
+    /// Returns the outcome of a transactional batch: <see cref="TransactionLabels.Aborted"/>, <see cref="TransactionLabels.Unresolved"/>,
+    /// or null if it was committed.
     /// </summary>
     public string? Find(in RecordBatchHeader batch)
     {
@@ -70,9 +70,9 @@ internal sealed class TransactionOutcomes
         var index = markers.BinarySearch((offset, true));
         index = index < 0 ? ~index : index + 1;
         return index == markers.Count || _corruptAfterOffsets.Exists(gap => gap >= offset && gap < markers[index].Offset)
-                ? RecordJson.Unresolved
+                ? TransactionLabels.Unresolved
             : markers[index].IsCommit ? null
-            : RecordJson.Aborted;
+            : TransactionLabels.Aborted;
     }
 
     private bool TryAddMarker(BatchFile file)

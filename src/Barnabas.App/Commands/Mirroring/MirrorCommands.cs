@@ -2,7 +2,7 @@ using System.CommandLine;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Mirroring.Copying;
 using Barnabas.App.Parsing;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 

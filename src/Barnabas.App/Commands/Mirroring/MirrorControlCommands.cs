@@ -6,7 +6,8 @@ using Barnabas.App.Output;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
+using Barnabas.Operations.Text;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;

@@ -4,8 +4,8 @@ using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
+using Barnabas.Operations.Text;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Parsing;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;

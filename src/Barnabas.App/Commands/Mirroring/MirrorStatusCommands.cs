@@ -5,10 +5,10 @@ using Barnabas.App.Commands.Mirroring.Copying;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Connect.Runtime;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
-using MirrorReport = Barnabas.Connect.Mirror.MirrorReport;
+using MirrorReport = Barnabas.Connect.Copying.MirrorReport;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -112,7 +112,7 @@ internal static class MirrorStatusCommands
         CancellationToken token
     )
     {
-        var copies = await CopyStatus.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false);
+        var copies = await CopyLookup.DescribeAsync(admin, parsed, name, token).ConfigureAwait(false);
         var mirrors = new MirrorAdmin(admin);
         try
         {

@@ -3,7 +3,7 @@ using System.Buffers.Text;
 using Barnabas.App.Records;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using Barnabas.App.ClientConfig;
 using Barnabas.Client;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Client.Connections;
+using Barnabas.Operations.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 

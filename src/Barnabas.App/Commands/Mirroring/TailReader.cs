@@ -3,8 +3,9 @@ using System.Globalization;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering.Mirroring;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.Mirroring;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
 

@@ -1,5 +1,5 @@
 using Barnabas.App.Output;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 
 namespace Barnabas.App.Commands.Mirroring;
 

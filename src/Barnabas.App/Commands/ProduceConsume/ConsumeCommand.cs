@@ -8,8 +8,8 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
-using Barnabas.Client.Browsing.Filters;
+using Barnabas.Operations.RecordSearch;
+using Barnabas.Operations.RecordSearch.Filters;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

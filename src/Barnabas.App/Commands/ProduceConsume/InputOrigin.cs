@@ -2,7 +2,8 @@ using System.IO.Hashing;
 using Barnabas.App.Output;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

@@ -10,7 +10,7 @@ using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

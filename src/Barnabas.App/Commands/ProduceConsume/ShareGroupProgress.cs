@@ -3,6 +3,7 @@ using Barnabas.App.Records;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

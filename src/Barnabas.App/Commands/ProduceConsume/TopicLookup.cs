@@ -3,6 +3,8 @@ using Barnabas.Base;
 using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
+using Barnabas.Operations.Topics;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 

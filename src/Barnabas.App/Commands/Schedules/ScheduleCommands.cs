@@ -8,7 +8,7 @@ using Barnabas.Base.Text;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Administering.Schedules;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.App.Commands.Schedules;

@@ -4,7 +4,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Browsing;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.App.Commands.Schedules;
 

@@ -5,6 +5,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Cluster.Security;
 using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Security;
 

@@ -4,7 +4,7 @@ using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Base;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Security;
 

@@ -1,19 +1,16 @@
-using Barnabas.Base.Text;
-using Barnabas.Client.Administering.Mirroring;
-
 namespace Barnabas.Client.Administering.Copying;
 
 /// <summary>What the target knows about a mirror in copy mode, in the terms of exact mode. Immutable.</summary>
 /// <param name="Name">The name of the mirror.</param>
 /// <param name="Stored">The status that the active instance stored last.</param>
 /// <param name="Instances">The number of running instances.</param>
-internal record CopyReport(string Name, MirrorStatus Stored, int Instances)
+internal record CopyReport(string Name, CopyStatus Stored, int Instances)
 {
     /// <summary>
     /// The stored status, with the phase corrected by the number of instances. A killed instance cannot store that it has stopped, and a
     /// new one has not stored a status yet.
     /// </summary>
-    public MirrorStatus Status =>
+    public CopyStatus Status =>
         Stored with
         {
             Phase = (Instances, Stored.Phase) switch
@@ -38,38 +35,5 @@ internal record CopyReport(string Name, MirrorStatus Stored, int Instances)
         }
 
         return GetName(phases.Contains(MirrorPhase.Retrying) ? MirrorPhase.Retrying : Status.Phase);
-    }
-
-    /// <summary>Returns the lines for the topics, followed by those about the whole mirror.</summary>
-    public IEnumerable<MirrorStatusLine> GetLines(long nowMs, Func<long, string?> formatDuration)
-    {
-        var status = Status;
-        foreach (var topic in status.GetTopics(nowMs))
-        {
-            yield return new(Name, topic.Name, GetName(topic.Phase), topic.Lag, topic.BehindMs, topic.Note);
-        }
-
-        yield return Describe(
-            GetName(status.Phase),
-            $"copy mode{(status.Source is [_, ..] ? $" from {status.Source}" : "")}, {Plural.Format(Instances, "instance")} running"
-        );
-        if (status.GroupsSyncedMs is { } syncedMs)
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"group offsets were translated {FormatAge(syncedMs)} ago");
-        }
-
-        if (status.GroupsError is { } groupsError)
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"some group offsets are not translated: {groupsError}");
-        }
-
-        if (status is { LastError: { } error, LastErrorMs: { } errorMs })
-        {
-            yield return Describe(MirrorStatusLine.Remark, $"the last error was {FormatAge(errorMs)} ago: {error}");
-        }
-
-        MirrorStatusLine Describe(string state, string note) => new(Name, null, state, null, null, note.ReplaceLineEndings(" "));
-
-        string? FormatAge(long timeMs) => formatDuration(Math.Max(0, nowMs - timeMs));
     }
 }

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.Client.Administering.Copying;
 

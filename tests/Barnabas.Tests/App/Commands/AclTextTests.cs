@@ -1,5 +1,6 @@
 using Barnabas.App.Commands.Security;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.Text;
 
 namespace Barnabas.Tests.App.Commands;
 

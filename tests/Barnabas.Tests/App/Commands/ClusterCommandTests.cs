@@ -2,8 +2,8 @@ using System.Text;
 using Barnabas.App.Commands;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Membership;
-using Barnabas.Client.Administering.Reassigning;
+using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Reassigning;
 using static Barnabas.Tests.App.Commands.OperatedCluster;
 
 namespace Barnabas.Tests.App.Commands;

@@ -1,7 +1,7 @@
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Membership;
+using Barnabas.Operations.ClusterMembership;
 
 namespace Barnabas.Tests.App.Commands;
 

@@ -1,4 +1,4 @@
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Tests.WebConsole;
 
 namespace Barnabas.Tests.App.Commands;

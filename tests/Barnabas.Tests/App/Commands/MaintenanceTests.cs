@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Protocol;
 using Barnabas.Tests.WebConsole;
 using static Barnabas.Tests.App.Commands.OperatedCluster;

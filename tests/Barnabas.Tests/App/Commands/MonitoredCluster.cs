@@ -1,7 +1,6 @@
 using System.Globalization;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
-using Barnabas.Client.Administering;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Platform;

@@ -2,7 +2,8 @@ using System.Buffers;
 using System.Text;
 using Barnabas.App.Output;
 using Barnabas.App.Records;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.RecordSearch;
 
 namespace Barnabas.Tests.App.Commands;
 

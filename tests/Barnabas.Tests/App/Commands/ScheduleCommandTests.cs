@@ -3,7 +3,7 @@ using System.Text.Json;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands;

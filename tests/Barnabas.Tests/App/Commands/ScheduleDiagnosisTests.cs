@@ -2,7 +2,7 @@ using System.Text;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 

@@ -1,9 +1,8 @@
 using Barnabas.App.Commands.LogFiles;
-using Barnabas.App.Records;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Client;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
 
 namespace Barnabas.Tests.App.Commands;
 
@@ -39,9 +38,9 @@ public sealed class TransactionOutcomesTests(CommandShell shell)
                 return (file.Header, Bytes: bytes);
             })
             .ToList();
-        Assert.Equal((RecordJson.Aborted, null), FindOutcomes());
+        Assert.Equal((TransactionLabels.Aborted, null), FindOutcomes());
         batches[1].Bytes[^1] ^= 1;
-        Assert.Equal((RecordJson.Unresolved, null), FindOutcomes());
+        Assert.Equal((TransactionLabels.Unresolved, null), FindOutcomes());
 
         (string?, string?) FindOutcomes()
         {

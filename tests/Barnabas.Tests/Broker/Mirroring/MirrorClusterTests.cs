@@ -1,9 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Faults;
-using Barnabas.Client;
-using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

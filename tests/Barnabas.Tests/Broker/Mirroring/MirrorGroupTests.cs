@@ -1,8 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Messages;
-using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;

@@ -3,13 +3,12 @@ using Barnabas.Broker;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
-using Barnabas.Tests.Broker.Platform;
 using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
 
 namespace Barnabas.Tests.Broker.Mirroring;

@@ -1,13 +1,9 @@
-using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
-using Barnabas.Protocol.Mirroring;
-using Barnabas.Protocol.Records;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Shared;
 using Barnabas.Tests.App.Commands;
-using Barnabas.Tests.Broker.Platform;
 using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
 
 namespace Barnabas.Tests.Broker.Mirroring;

@@ -1,5 +1,5 @@
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Cluster.Mirroring;
+using Barnabas.Operations.Mirroring;
 using static Barnabas.Tests.Broker.Mirroring.MirrorSite;
 
 namespace Barnabas.Tests.Broker.Mirroring;

@@ -11,7 +11,6 @@ using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Handlers.Transactions;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Embedded.Schedules;
 

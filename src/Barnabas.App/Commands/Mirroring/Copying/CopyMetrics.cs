@@ -1,6 +1,5 @@
 using Barnabas.Broker.Metrics.Prometheus;
 using Barnabas.Client.Administering.Copying;
-using Barnabas.Connect.Mirror;
 using Barnabas.Connect.Runtime;
 
 namespace Barnabas.App.Commands.Mirroring.Copying;
@@ -10,7 +9,7 @@ internal static class CopyMetrics
 {
     private const string Prefix = "barnabas_mirror_copy_";
 
-    public static void Write(PrometheusText text, string name, MirrorStatus status)
+    public static void Write(PrometheusText text, string name, CopyStatus status)
     {
         text.Begin(Prefix + "state", MetricKind.Gauge, "1 for the current state of this instance, and 0 for the others.");
         foreach (var phase in Enum.GetValues<MirrorPhase>())

@@ -3,8 +3,8 @@ using Barnabas.App.Commands.Connectors;
 using Barnabas.App.Start;
 using Barnabas.Client.Administering.Copying;
 using Barnabas.Connect;
-using Barnabas.Connect.Mirror;
-using Barnabas.Connect.Mirror.Config;
+using Barnabas.Connect.Copying;
+using Barnabas.Connect.Copying.Config;
 
 namespace Barnabas.App.Commands.Mirroring.Copying;
 
@@ -55,7 +55,7 @@ internal static class MirrorRunCommand
         return 0;
     }
 
-    private static (bool IsHealthy, string State) GetHealth(MirrorStatus status) =>
+    private static (bool IsHealthy, string State) GetHealth(CopyStatus status) =>
         status.Phase == MirrorPhase.Mirroring && status.Topics.Any(topic => topic.Phase is MirrorPhase.Failed or MirrorPhase.Retrying)
             ? (false, "degraded")
             : (status.Phase is MirrorPhase.Mirroring or MirrorPhase.Standby, CopyReport.GetName(status.Phase));

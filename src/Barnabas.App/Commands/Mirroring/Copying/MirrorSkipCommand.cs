@@ -11,7 +11,7 @@ internal static class MirrorSkipCommand
 {
     public static Command CreateCommand()
     {
-        var name = new Argument<string>("name") { Description = "The name of the mirror" }.Complete(CopyStatus.ListAsync);
+        var name = new Argument<string>("name") { Description = "The name of the mirror" }.Complete(CopyLookup.ListAsync);
         var topic = new Argument<string>("topic") { Description = "The name of the topic at the source" };
         var execute = AdminCommand.CreateExecuteOption();
         const string Description = "Accept a loss, and continue each partition of a failed topic at its next record (copy mode)";
@@ -24,7 +24,7 @@ internal static class MirrorSkipCommand
                 var mirror = parsed.GetValue(name)!;
                 var source = parsed.GetValue(topic)!;
                 var report = (
-                    await CopyStatus.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
+                    await CopyLookup.DescribeAsync(admin, parsed, mirror, cancellationToken).ConfigureAwait(false)
                 ).FirstOrDefault()
                     ?? throw new ArgumentException($"there is no mirror '{mirror}' in copy mode; select its target cluster with --brokers");
                 var failure = report.Failures.GetValueOrDefault(source)
@@ -41,7 +41,7 @@ internal static class MirrorSkipCommand
                 plan.Add(source, failure.Reason.Split(';')[0]);
                 if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, cancellationToken).ConfigureAwait(false))
                 {
-                    await CopyStatus.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
+                    await CopyLookup.CreateControl(admin, parsed, mirror).RequestSkipAsync(source, cancellationToken).ConfigureAwait(false);
                     Console.Error.WriteLine(
                         $"{source} continues {(report.Instances > 0 ? "within a few seconds" : "when the mirror starts")}"
                     );

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Faults;
-using Barnabas.Client.Administering.Diagnosis;
-using Barnabas.Client.Browsing;
 using Barnabas.Messages;
+using Barnabas.Operations.Diagnosis;
+using Barnabas.Operations.RecordSearch;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;

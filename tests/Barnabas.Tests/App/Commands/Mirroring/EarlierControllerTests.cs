@@ -1,4 +1,4 @@
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;
 

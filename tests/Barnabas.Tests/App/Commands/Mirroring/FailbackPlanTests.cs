@@ -3,8 +3,8 @@ using Barnabas.Base;
 using Barnabas.Broker.Faults;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
 using Barnabas.Messages;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;

@@ -1,7 +1,7 @@
 using Barnabas.App.Commands.Mirroring;
 using Barnabas.Broker.Config;
 using Barnabas.Client;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Shared;
 

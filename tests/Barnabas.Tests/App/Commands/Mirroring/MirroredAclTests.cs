@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;

@@ -2,8 +2,8 @@ using System.Text.Json;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Diagnosis;
-using Barnabas.Client.Browsing;
+using Barnabas.Client.Reading;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 

@@ -1,6 +1,6 @@
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Shared;
 

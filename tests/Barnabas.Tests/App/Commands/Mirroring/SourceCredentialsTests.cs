@@ -3,7 +3,7 @@ using System.Text;
 using Barnabas.Broker;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Client.Administering.Mirroring;
+using Barnabas.Operations.Mirroring;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Mirroring;

@@ -1,0 +1,135 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Messages.Views;
+using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Compression;
+
+namespace Barnabas.Client.Reading;
+
+/// <summary>Receives a record, and returns whether the next record is wanted.</summary>
+internal delegate bool RecordVisitor(in RecordView record);
+
+/// <summary>Visits the data records of fetched batches in place, and skips batches that cannot be read. Used by one caller.</summary>
+/// <param name="onUnreadable">Receives the partition, the base offset and the reason for a batch that is skipped.</param>
+internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDisposable
+{
+    private const int MaxDecompressedBytes = 64 << 20;
+
+    private readonly AbortedProducers _aborted = new();
+    private readonly ByteWriter _decompressed = new(0);
+
+    /// <summary>The size of the batches that were read, after decompression.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Visits the records within a range, and returns the first offset of the range that was not covered.</summary>
+    public long Read(FetchedBatches fetched, OffsetRange range, RecordVisitor visit) =>
+        Read(fetched.Bytes, fetched.Result.Aborted, range, visit, fetched.Isolation);
+
+    /// <inheritdoc cref="Read(FetchedBatches, OffsetRange, RecordVisitor)"/>
+    public long Read(
+        ReadOnlySpan<byte> batches,
+        AbortedTransaction[] aborted,
+        OffsetRange range,
+        RecordVisitor visit,
+        BatchIsolation isolation = default
+    )
+    {
+        _aborted.Begin(aborted);
+        var position = range.Start;
+        for (var rest = batches; position < range.End && RecordBatchHeader.TryRead(rest, out var header); )
+        {
+            var batch = rest[..(int)header.SizeBytes];
+            rest = rest[batch.Length..];
+            if (header.BaseOffset >= range.End)
+            {
+                return range.End;
+            }
+
+            try
+            {
+                Bytes += batch.Length;
+                var isAborted = _aborted.IsAborted(header, batch);
+                var unresolved = isolation == BatchIsolation.Unstable && header.IsTransactional ? TransactionLabels.Unresolved : null;
+                if (
+                    (!isAborted || isolation == BatchIsolation.Stable)
+                    && !header.IsControl
+                    && header.NextOffset > position
+                    && ReadBatch(header, batch, range, visit, isAborted ? TransactionLabels.Aborted : unresolved) is { } stoppedAt
+                )
+                {
+                    return stoppedAt;
+                }
+            }
+            catch (MalformedException malformed)
+            {
+                onUnreadable(range.Partition, header.BaseOffset, malformed.Message);
+            }
+
+            position = Math.Max(position, header.NextOffset);
+        }
+
+        return Math.Min(position, range.End);
+    }
+
+    public void Dispose() => _decompressed.Dispose();
+
+    /// <summary>Visits the records of one batch. Returns the offset after the record at which the visitor stopped, or null.</summary>
+    /// <exception cref="MalformedException">The batch cannot be read.</exception>
+    public long? ReadBatch(
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> batch,
+        OffsetRange range,
+        RecordVisitor visit,
+        string? transaction = null
+    )
+    {
+        if (BatchStamp.ComputeCrc(batch) != header.Crc)
+        {
+            throw new MalformedException("its checksum is invalid");
+        }
+
+        var records = batch[RecordBatchHeader.HeaderBytes..];
+        if (header.Compression != CompressionType.None)
+        {
+            _decompressed.Reset();
+            var error = RecordCompression.Decompress(header.Compression, records, _decompressed, MaxDecompressedBytes);
+            records =
+                error == ErrorCode.None
+                    ? _decompressed.Written
+                    : throw new MalformedException(
+                        error == ErrorCode.MessageTooLarge
+                            ? $"it exceeds {MaxDecompressedBytes >> 20} MiB when decompressed"
+                            : "its compression codec is unknown"
+                    );
+            Bytes += records.Length + RecordBatchHeader.HeaderBytes - batch.Length;
+        }
+
+        var isAppendTime = header.TimestampType == TimestampType.LogAppendTime;
+        for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record); )
+        {
+            var offset = header.BaseOffset + record.OffsetDelta;
+            if (
+                offset >= range.Start
+                && offset < range.End
+                && !visit(
+                    new RecordView
+                    {
+                        Partition = range.Partition,
+                        Offset = offset,
+                        Key = record.Key,
+                        Value = record.Value,
+                        Headers = record.Headers,
+                        TimestampMs = isAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta,
+                        Transaction = transaction,
+                    }
+                )
+            )
+            {
+                return offset + 1;
+            }
+        }
+
+        return null;
+    }
+}
