@@ -1,6 +1,5 @@
-using Barnabas.Protocol.Mirroring;
+using System.Collections.Immutable;
 using Barnabas.Protocol.Records;
-using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Log;
 
@@ -83,17 +82,17 @@ public sealed record LogConfig
     /// <summary><c>barnabas.flush.on.ack</c>: whether acknowledgments wait for a flush.</summary>
     public bool FlushOnAck { get; init; }
 
-    /// <summary>The settings of a schedule topic, or null for any other topic.</summary>
-    public ScheduleSettings? Schedule { get; init; }
+    /// <summary>Whether a deletion must be on disk before it is acknowledged, because the deleted records must never return.</summary>
+    public bool NeedsDurableLogStart { get; init; }
 
-    /// <summary>Whether a deletion must be on disk before it is acknowledged, because it cancels the deleted records.</summary>
-    public bool NeedsDurableLogStart => Schedule is not null;
+    /// <summary>For each partition, the offset of its <see cref="Producers.ProducerReset"/>. Usually empty.</summary>
+    public IReadOnlyList<long> ProducerResetOffsets { get; init; } = [];
 
-    /// <summary>The settings of a topic that is or was a mirror topic, or null for any other topic.</summary>
-    public MirrorTopicSettings? Mirror { get; init; }
+    /// <summary>The rule that every produced record must satisfy in addition to Kafka's, or null.</summary>
+    public RecordPolicy? RecordPolicy { get; init; }
 
-    /// <summary>Whether a schedule topic has this topic as its target. Records with time or action headers are then rejected.</summary>
-    public bool IsScheduleTarget { get; init; }
+    /// <summary>The immutable settings of the topic's features, at most one of each type. Only the features interpret them.</summary>
+    public ImmutableArray<object> FeatureSettings { get; init; } = [];
 
     /// <summary>
     /// The maximum number of records that may be acknowledged without a flush, as with Kafka's <c>flush.messages</c>.
@@ -103,4 +102,19 @@ public sealed record LogConfig
         FlushOnAck ? 0
         : FlushMessages == long.MaxValue ? long.MaxValue
         : FlushMessages - 1;
+
+    /// <summary>Returns the settings of a feature, or null if the topic does not use it.</summary>
+    public T? FindSettings<T>()
+        where T : class
+    {
+        foreach (var settings in FeatureSettings)
+        {
+            if (settings is T found)
+            {
+                return found;
+            }
+        }
+
+        return null;
+    }
 }

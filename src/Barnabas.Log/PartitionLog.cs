@@ -5,6 +5,7 @@ using Barnabas.Log.Batches;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Flushing;
+using Barnabas.Log.Journal;
 using Barnabas.Log.Producers;
 using Barnabas.Log.Recovery;
 using Barnabas.Log.Retention;
@@ -36,14 +37,8 @@ public sealed class PartitionLog
     private bool _hasFailedWrite,
         _hasFailedPermanently,
         _hasStaleProducers;
-
-    // Every batch from the first offset on is a durable journal entry, and the journal is synced below the second offset.
-    private long _durableEntriesStart = long.MaxValue,
-        _journalSyncedEnd;
-
-    // The offset at which a promoted mirror topic forgets the source's producers, or -1; and whether that is still to happen.
-    private long _promotedEnd = -1;
-    private bool _hasSourceProducers;
+    private JournalCoverage _journal = new();
+    private ProducerReset _reset = new();
 
     internal PartitionLog(LoadedLog loaded)
     {
@@ -57,7 +52,7 @@ public sealed class PartitionLog
         _logStart = loaded.LogStartOffset;
         _logEnd = _writtenEnd = loaded.LogEndOffset;
         _highWatermark = loaded.HighWatermark;
-        _hasSourceProducers = _logEnd <= _promotedEnd;
+        _reset.OnProducersLoaded(_logEnd);
         _backlog = FlushBacklog.FromLoadedLog(loaded);
         _writer = new SegmentWriter(_disk, DirectoryPath, loaded.Segments, _backlog);
         Compaction = new LogCompaction(this, _writer, _backlog, loaded);
@@ -80,12 +75,7 @@ public sealed class PartitionLog
         set
         {
             field = value;
-            var promotedEnd = value.Mirror?.GetPromotedEnd(Partition.Partition) ?? -1;
-            if (promotedEnd != _promotedEnd)
-            {
-                _promotedEnd = promotedEnd;
-                _hasSourceProducers = promotedEnd >= 0;
-            }
+            _reset.Configure(value, Partition.Partition);
         }
     }
 
@@ -99,10 +89,10 @@ public sealed class PartitionLog
     public long RecoveryPoint { get; private set; }
 
     /// <summary>The offset below which the records survive a power failure, in the log's files or in the shared journal.</summary>
-    public long DurableEndOffset => Math.Max(RecoveryPoint, _journalSyncedEnd);
+    public long DurableEndOffset => Math.Max(RecoveryPoint, _journal.SyncedEndOffset);
 
     /// <summary>Whether a sync of the shared journal makes all written records durable.</summary>
-    public bool IsFlushedByJournalSync => _durableEntriesStart <= DurableEndOffset;
+    public bool IsFlushedByJournalSync => _journal.Covers(DurableEndOffset);
 
     /// <summary>
     /// The size of the staged batches, or 0 if the shared journal cannot take them. It never takes the first write of a segment, so that
@@ -160,7 +150,7 @@ public sealed class PartitionLog
             return Rejected(ErrorCode.CorruptMessage);
         }
 
-        ForgetSourceProducersBefore(_logEnd);
+        ResetProducersBefore(_logEnd);
         var error = ValidateSize(bytes.Length, origin);
         if (header.HasProducerId && (error == ErrorCode.None || (!IsFailed && IsDuplicate(header))))
         {
@@ -298,7 +288,7 @@ public sealed class PartitionLog
         {
             StoredBatch.TryRead(batches.Span[at..], out var batch);
             var piece = new BytePiece(batches.Pointer + at, (int)batch.SizeBytes);
-            ForgetSourceProducersBefore(batch.BaseOffset);
+            ResetProducersBefore(batch.BaseOffset);
             SetEpochs(_epochs.WithBatch(batch.LeaderEpoch, batch.BaseOffset));
             var offsets = new StagedOffsets(batch.BaseOffset, batch.LastOffset, batch.MaxTimestamp);
             _writer.Stage(piece, offsets, Config, _producers, nowMs);
@@ -319,7 +309,7 @@ public sealed class PartitionLog
     /// Like <see cref="AppendVerbatim"/>, for batches from another cluster: first replaces their leader epochs, which the checksums do not
     /// cover, with this leader's. Returns UNSUPPORTED_FOR_MESSAGE_FORMAT for magic 0 and 1, which have no leader epoch.
     /// </summary>
-    public AppendResult AppendMirrored(BytePiece batches, int leaderEpoch, long nowMs)
+    public AppendResult AppendInEpoch(BytePiece batches, int leaderEpoch, long nowMs)
     {
         for (var bytes = batches.Span; StoredBatch.TryRead(bytes, out var batch) && batch.SizeBytes <= bytes.Length; )
         {
@@ -348,7 +338,7 @@ public sealed class PartitionLog
 
         Check.That(!_hasFailedWrite);
         _hasFailedWrite = true; // Remains set if the write throws.
-        _durableEntriesStart = long.MaxValue;
+        _journal.OnWritten(_writtenEnd, isDurableEntry: false);
         var bytes = _writer.WriteStaged(Config);
         _hasFailedWrite = false;
         _writtenEnd = _logEnd;
@@ -367,7 +357,7 @@ public sealed class PartitionLog
     public void OnJournalSynced(long endOffset)
     {
         Check.That(endOffset <= _writtenEnd);
-        _journalSyncedEnd = Math.Max(_journalSyncedEnd, endOffset);
+        _journal.OnSynced(endOffset);
     }
 
     /// <summary>Counts the staged batches as written, because the shared journal has them.</summary>
@@ -375,7 +365,7 @@ public sealed class PartitionLog
     {
         Check.That(!_hasFailedWrite);
         _writer.OnJournaled(Config);
-        _durableEntriesStart = isDurable ? Math.Min(_durableEntriesStart, _writtenEnd) : long.MaxValue;
+        _journal.OnWritten(_writtenEnd, isDurable);
         _writtenEnd = _logEnd;
     }
 
@@ -426,25 +416,24 @@ public sealed class PartitionLog
     public void ExpireProducers(long nowMs) => _producers.Expire(nowMs, Config.ProducerIdExpirationMs);
 
     /// <summary>
-    /// Forgets the source's producers once a promoted mirror topic's log has reached its promoted end, and rolls, so that the empty
-    /// producer snapshot there also applies to Kafka. Both clusters number their producers from zero, so a local producer's first batch
-    /// would otherwise be dropped as a duplicate. Call it after <see cref="WriteStaged"/>. Throws <see cref="IOException"/>.
+    /// Forgets all producers once the log has reached its <see cref="ProducerReset"/>, and rolls, so that the empty producer snapshot there
+    /// also applies to Kafka. Call it after <see cref="WriteStaged"/>. Throws <see cref="IOException"/>.
     /// </summary>
-    public void ApplyPromotion(long nowMs)
+    public void ApplyProducerReset(long nowMs)
     {
-        if (!_hasSourceProducers || _logEnd < _promotedEnd)
+        if (!_reset.IsPending || _logEnd < _reset.Offset)
         {
             return;
         }
 
-        if (_logEnd == _promotedEnd)
+        if (_logEnd == _reset.Offset)
         {
-            ForgetSourceProducersBefore(_logEnd);
+            ResetProducersBefore(_logEnd);
             Roll(nowMs);
         }
         else
         {
-            // The log was opened with metadata from before the promotion.
+            // The log was opened with a configuration that lacked the reset.
             RunOrFail(ReloadProducers);
         }
     }
@@ -586,7 +575,7 @@ public sealed class PartitionLog
             _logStart = newStart;
             _highWatermark = newStart;
             _producers = new ProducerStates();
-            _hasSourceProducers = newStart <= _promotedEnd;
+            _reset.OnProducersLoaded(newStart);
             ApplyTruncation([newSegment], newStart, LeaderEpochs.Empty);
         });
         Volatile.Write(ref _view, CreateView());
@@ -656,11 +645,20 @@ public sealed class PartitionLog
     }
 
     /// <summary>Returns the error for a new batch of this size.</summary>
-    public ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin) =>
-        IsFailed ? ErrorCode.KafkaStorageError
-        : origin == AppendOrigin.Client && sizeBytes > Config.MaxMessageBytes ? ErrorCode.MessageTooLarge
-        : sizeBytes > Config.SegmentBytes ? ErrorCode.RecordListTooLarge
-        : ErrorCode.None;
+    public ErrorCode ValidateSize(int sizeBytes, AppendOrigin origin)
+    {
+        if (IsFailed)
+        {
+            return ErrorCode.KafkaStorageError;
+        }
+
+        if (origin == AppendOrigin.Client && sizeBytes > Config.MaxMessageBytes)
+        {
+            return ErrorCode.MessageTooLarge;
+        }
+
+        return sizeBytes > Config.SegmentBytes ? ErrorCode.RecordListTooLarge : ErrorCode.None;
+    }
 
     private void UpdateProducerState(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long baseOffset, long timestampMs)
     {
@@ -674,24 +672,23 @@ public sealed class PartitionLog
     {
         var before = _producers;
         _hasStaleProducers = true; // Remains set if the load throws.
-        _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _promotedEnd);
+        _producers = ProducerReplay.Load(_disk, _writer.Segments, _logEnd, _logEnd, _reset.Offset);
         _hasStaleProducers = false;
         _producers.Transactions.KeepCompleted(before.Transactions, _logEnd);
 
-        // A producer of a mirror's source may have the ID of a local producer.
-        if (!_hasSourceProducers)
+        // A producer from before the reset may have the ID of a local producer.
+        if (!_reset.IsPending)
         {
             _producers.TakeEarlierBatches(before);
         }
 
-        _hasSourceProducers = _logEnd <= _promotedEnd;
+        _reset.OnProducersLoaded(_logEnd);
     }
 
-    private void ForgetSourceProducersBefore(long baseOffset)
+    private void ResetProducersBefore(long baseOffset)
     {
-        if (_hasSourceProducers && _logEnd <= _promotedEnd && baseOffset >= _promotedEnd)
+        if (_reset.TryPass(_logEnd, baseOffset))
         {
-            _hasSourceProducers = false;
             _producers.ForgetAll();
             _writer.StartSegmentWithNextBatch(_producers);
         }
@@ -723,8 +720,7 @@ public sealed class PartitionLog
         _logStart = Math.Min(_logStart, logEnd);
         _highWatermark = Math.Min(_highWatermark, logEnd);
         RecoveryPoint = Math.Min(RecoveryPoint, logEnd);
-        _durableEntriesStart = long.MaxValue;
-        _journalSyncedEnd = Math.Min(_journalSyncedEnd, logEnd);
+        _journal.OnTruncated(logEnd);
         _epochs = epochs;
     }
 

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Barnabas.Cluster.Mirroring;
+using Barnabas.Cluster.Schedules;
 using Barnabas.Log;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
@@ -65,7 +67,7 @@ public sealed class TopicConfig
     private LogConfig ReadLog()
     {
         var policies = ConfigRules.Items(Value("cleanup.policy") ?? "");
-        return new LogConfig
+        var log = new LogConfig
         {
             Cleanup =
                 (policies.Contains("delete") ? CleanupPolicy.Delete : CleanupPolicy.None)
@@ -95,9 +97,9 @@ public sealed class TopicConfig
             Preallocate = IsTrue("preallocate"),
             ProducerIdExpirationMs = _broker.Transactions.ProducerIdExpirationMs,
             FlushOnAck = IsTrue("barnabas.flush.on.ack"),
-            Schedule = Value(ScheduleSettings.TargetKey) is { } target ? ReadSchedule(target) : null,
-            Mirror = MirrorTopicSettings.Read(_overrides.GetValueOrDefault),
         };
+        log = Value(ScheduleSettings.TargetKey) is { } target ? log.WithSchedule(ReadSchedule(target)) : log;
+        return MirrorTopicSettings.Read(_overrides.GetValueOrDefault) is { } mirror ? log.WithMirror(mirror) : log;
     }
 
     private ScheduleSettings ReadSchedule(string target) =>

@@ -71,9 +71,9 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
             {
                 if (!isPresent)
                 {
-                    replica.StateMachine?.OnRemoved();
+                    FindCoordinator(replica)?.OnRemoved();
                 }
-                else if (replica.StateMachine is null)
+                else if (FindCoordinator(replica) is null)
                 {
                     replica.Attach(Create(replica, Errors));
                 }
@@ -206,7 +206,7 @@ public abstract class PartitionCoordinators<TStateMachine, TRecord, TConfig>
     }
 
     private static PartitionStateMachine<TStateMachine, TRecord>? FindCoordinator(Replica replica) =>
-        replica.StateMachine as PartitionStateMachine<TStateMachine, TRecord>;
+        replica.Extensions.Find<PartitionStateMachine<TStateMachine, TRecord>>();
 
     /// <summary>Carries an operation to its coordinator's loop. Owned by that loop once posted.</summary>
     private sealed class SubmitTask(Replica replica, Operation<TStateMachine, TRecord> operation, Action? submitted) : LoopTask

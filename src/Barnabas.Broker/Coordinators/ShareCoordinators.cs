@@ -56,7 +56,8 @@ internal sealed class ShareCoordinators(
                             new ActionTask(() =>
                             {
                                 if (
-                                    replica.StateMachine is PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: var host }
+                                    replica.Extensions.Find<PartitionStateMachine<ShareCoordinator, ShareStateRecord>>()
+                                        is { Host: var host }
                                     && host.State == StateMachineStatus.Active
                                 )
                                 {

@@ -14,6 +14,9 @@ internal interface IBrokerFeature : IMetadataSubscriber
 
     void IMetadataSubscriber.OnMetadata(MetadataDelta delta) { }
 
+    /// <inheritdoc cref="ReplicaExtensionFactory"/>
+    ReplicaExtension? CreateExtension(Replica replica) => null;
+
     /// <summary>Handles a local replica that was created, changed or removed. Runs on the loop that owns the table of replicas.</summary>
     void OnReplica(Replica replica, bool isPresent) { }
 

@@ -1,5 +1,3 @@
-using Barnabas.Broker.Network;
-
 namespace Barnabas.Broker.Framing;
 
 /// <summary>
@@ -8,7 +6,6 @@ namespace Barnabas.Broker.Framing;
 /// </summary>
 internal sealed class RequestAdmission(long maxBytes, int maxRequests)
 {
-    private NetworkLoop[] _loops = [];
     private object? _frameOverLimit;
     private long _bytes;
     private int _requests;
@@ -26,8 +23,8 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     /// <summary>Whether the request limit is reached, so that no new request may start.</summary>
     public bool IsAtRequestLimit => Requests >= maxRequests;
 
-    /// <summary>Sets the loops to wake when capacity is released. Call it before the first connection.</summary>
-    public void SetLoops(NetworkLoop[] loops) => _loops = loops;
+    /// <summary>Wakes the stalled connections when capacity is released. Set it before the first connection.</summary>
+    public Action? Released { get; set; }
 
     /// <summary>Counts bytes that have already arrived, regardless of the limit.</summary>
     public void AddBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);
@@ -83,10 +80,7 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     {
         if (Volatile.Read(ref _waiting) != 0 && Interlocked.Exchange(ref _waiting, 0) != 0)
         {
-            foreach (var loop in _loops)
-            {
-                loop.WakeStalled();
-            }
+            Released?.Invoke();
         }
     }
 }

@@ -49,6 +49,9 @@ internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependenc
     }
 
     /// <inheritdoc/>
+    public ReplicaExtension? CreateExtension(Replica replica) => MirrorLeader.CreateIfConfigured(replica);
+
+    /// <inheritdoc/>
     public void OnReplica(Replica replica, bool isPresent) => _manager?.Refresh();
 
     /// <summary>Reports the status of one mirror, or of all if the name is empty. <paramref name="respond"/> runs on any thread.</summary>

@@ -4,6 +4,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;
 using Barnabas.Log;

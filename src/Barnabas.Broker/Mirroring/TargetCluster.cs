@@ -9,6 +9,7 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Admin;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 

@@ -59,7 +59,7 @@ public sealed class NetworkServer
         var maxBytes = limits.MaxQueuedRequestBytes < 0 ? NetworkLimits.DefaultMaxQueuedRequestBytes : limits.MaxQueuedRequestBytes;
         Admission = new RequestAdmission(maxBytes, limits.MaxQueuedRequests);
         _networkLoops = loops.Select(loop => new NetworkLoop(this, loop)).ToArray();
-        Admission.SetLoops(_networkLoops);
+        Admission.Released = () => Array.ForEach(_networkLoops, loop => loop.WakeStalled());
         Counters = _networkLoops.Select(networkLoop => networkLoop.Counters).ToArray();
     }
 

@@ -21,6 +21,7 @@ using Barnabas.Broker.Schedules;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Node;
@@ -188,7 +189,7 @@ internal sealed class BrokerStage
 
         foreach (var directory in Logs.Directories.All)
         {
-            directory.Shards.SetSchedulerFactory(schedules.Create);
+            directory.Shards.SetExtensionFactories([.. _features.Select(feature => new ReplicaExtensionFactory(feature.CreateExtension))]);
         }
     }
 

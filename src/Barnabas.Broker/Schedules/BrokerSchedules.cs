@@ -56,8 +56,14 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
         }
     }
 
-    public Scheduler Create(Replica replica)
+    /// <inheritdoc/>
+    public ReplicaExtension? CreateExtension(Replica replica)
     {
+        if (replica.State.Config.Schedule is null)
+        {
+            return null;
+        }
+
         lock (_schedulers)
         {
             var scheduler = new Scheduler(replica, _shared ??= CreateDependencies());

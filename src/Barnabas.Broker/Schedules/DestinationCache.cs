@@ -3,6 +3,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Schedules;
 
 namespace Barnabas.Broker.Schedules;

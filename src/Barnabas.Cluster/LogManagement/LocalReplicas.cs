@@ -8,7 +8,6 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
-using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.LogManagement;
 
@@ -215,8 +214,9 @@ public sealed class LocalReplicas
     // Returns the changed partitions that need a replica.
     private List<int> ApplyTopic(TopicImage? before, TopicImage topic, bool keepsFiles, ChangeRound round)
     {
-        // A mirror topic's settings change together with its leader epochs, which fence the settings from before a promotion.
-        var isMirror = _image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic.Name), MirrorTopicSettings.StateKey) is not null;
+        // A feature can change its settings together with the leader epochs, which then fence the earlier settings.
+        var settings = _image.Configs.GetValues(new ConfigResource(ConfigKind.Topic, topic.Name));
+        var config = settings.Entries.Any(entry => TopicSettingBackups.IsBackedUp(entry.Key)) ? GetConfig(topic.Name) : null;
         var missing = new List<int>();
         for (var i = 0; i < topic.Partitions.Length; i++)
         {
@@ -236,7 +236,7 @@ public sealed class LocalReplicas
             }
             else
             {
-                UpdateState(replica, partition, isMirror ? GetConfig(topic.Name) : null, round);
+                UpdateState(replica, partition, config, round);
                 if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
                     Placer.ReportDirectory(replica, partition);

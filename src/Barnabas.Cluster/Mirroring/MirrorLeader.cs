@@ -9,6 +9,7 @@ using Barnabas.Log.Producers;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Mirroring;
 
@@ -17,24 +18,33 @@ namespace Barnabas.Cluster.Mirroring;
 /// the topic's state requires. Each step depends only on the settings and the log, so a new leader continues it. Owned by the partition's
 /// shard; any thread may read <see cref="Progress"/>.
 /// </summary>
-public sealed class MirrorLeader
+public sealed class MirrorLeader : ReplicaExtension
 {
     private const long RetryMs = 10;
 
     private readonly Replica _replica;
     private volatile MirrorProgress _progress = new();
+    private ReplicaState _state;
     private LoopTimer? _retryTimer;
 
     // The source's log start offset, and the local log end offset when it was learned.
     private (long Offset, long LearnedAt) _sourceStart;
 
-    internal MirrorLeader(Replica replica) => _replica = replica;
+    private MirrorLeader(Replica replica)
+    {
+        _replica = replica;
+        _state = replica.State;
+    }
 
     /// <summary>What this leader knows about the source.</summary>
     public MirrorProgress Progress => _progress;
 
     /// <summary>Whether the log still has records that a failback removes.</summary>
-    internal bool MustTruncate => Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
+    public override bool MustTruncate =>
+        Settings is { State: MirrorState.Truncating } settings && Log.LogEndOffset > settings.GetEnd(Index);
+
+    /// <inheritdoc/>
+    public override bool ForbidsDeletion => Settings is { IsReadOnly: true };
 
     /// <inheritdoc cref="GetCleanedOffset"/>
     internal long CleanedOffset => GetCleanedOffset(_replica);
@@ -44,6 +54,9 @@ public sealed class MirrorLeader
     private PartitionLog Log => _replica.Log;
 
     private int Index => _replica.Partition.Partition;
+
+    /// <summary>Returns the extension for a topic that is or was a mirror topic, and otherwise null.</summary>
+    public static MirrorLeader? CreateIfConfigured(Replica replica) => replica.State.Config.Mirror is null ? null : new(replica);
 
     /// <summary>
     /// Returns the offset from which no record can have replaced an earlier one, or -1. The cleaner records its progress only after a whole
@@ -118,12 +131,26 @@ public sealed class MirrorLeader
     /// Returns the log start offset that the source requires, or 0. The source of a schedule topic has copied its waiting records to the
     /// end of the log, so the originals must stay until those copies are committed here too.
     /// </summary>
-    internal long GetStartOffset(long highWatermark) =>
-        _replica.State.Config.Schedule is null || highWatermark >= _sourceStart.LearnedAt ? _sourceStart.Offset : 0;
+    public override long GetStartOffset(long highWatermark) =>
+        _replica.State.Config.FindSettings<ScheduleSettings>() is null || highWatermark >= _sourceStart.LearnedAt ? _sourceStart.Offset : 0;
 
-    /// <summary>Handles a new partition state or configuration.</summary>
-    internal void OnStateChanged(ReplicaState before)
+    /// <summary>A failback truncates committed records, for which this replica's cleaner may already have removed earlier ones.</summary>
+    public override bool MustDiscardLog(long truncationOffset)
     {
+        var view = _replica.View;
+        return CleanedOffset > truncationOffset
+            && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > truncationOffset || Settings?.State == MirrorState.Truncating);
+    }
+
+    /// <summary>A mirror topic has the gaps of its source before they are committed, but only up to its promoted end.</summary>
+    public override bool AllowsUncommittedGap(long offset) =>
+        Settings is { } settings && (settings.IsReadOnly || offset < settings.GetPromotedEnd(Index));
+
+    /// <inheritdoc/>
+    public override void OnStateChanged(ReplicaState state)
+    {
+        var before = _state;
+        _state = state;
         var old = before.Config.Mirror;
         var settings = Settings;
         if (!_replica.State.IsLeader || settings is not { State: MirrorState.Mirroring })
@@ -138,10 +165,13 @@ public sealed class MirrorLeader
         }
 
         Advance();
+
+        // The end of the turn applies a producer reset that is due.
+        _replica.Touch();
     }
 
     /// <summary>Returns whether a batch from a client or coordinator may be appended. Otherwise, stores the result in the part.</summary>
-    internal bool Admit(PartitionAppend part)
+    public override bool CanWrite(PartitionAppend part)
     {
         if (Settings is { IsReadOnly: true } settings)
         {
@@ -168,7 +198,7 @@ public sealed class MirrorLeader
 
     /// <summary>
     /// Writes a response of the source. Besides the errors of <see cref="Replica.CheckLeader"/> and
-    /// <see cref="PartitionLog.AppendMirrored"/>, returns POLICY_VIOLATION unless the topic is mirroring, OFFSET_OUT_OF_RANGE if the log
+    /// <see cref="PartitionLog.AppendInEpoch"/>, returns POLICY_VIOLATION unless the topic is mirroring, OFFSET_OUT_OF_RANGE if the log
     /// ends elsewhere, NOT_ENOUGH_REPLICAS, or KAFKA_STORAGE_ERROR if the disk is full.
     /// </summary>
     internal ErrorCode Append(MirrorAppendTask task)
@@ -177,7 +207,7 @@ public sealed class MirrorLeader
         var error = FindAppendError(task);
         if (error == ErrorCode.None && task.Batches.Length > 0)
         {
-            error = Log.AppendMirrored(task.Batches, task.LeaderEpoch, _replica.Shard.Loop.NowWallMs).ErrorCode;
+            error = Log.AppendInEpoch(task.Batches, task.LeaderEpoch, _replica.Shard.Loop.NowWallMs).ErrorCode;
         }
 
         if (error != ErrorCode.None)
@@ -307,7 +337,7 @@ public sealed class MirrorLeader
         var copy = BufferPool.RentUnpooled(batch.Length);
         batch.CopyTo(copy.Span);
         BatchStamp.SetBaseOffset(copy.Span, offset);
-        Log.AppendMirrored(copy.Piece(0, batch.Length), _replica.State.LeaderEpoch, _replica.Shard.Loop.NowWallMs);
+        Log.AppendInEpoch(copy.Piece(0, batch.Length), _replica.State.LeaderEpoch, _replica.Shard.Loop.NowWallMs);
         _replica.Touch();
         _replica.PublishStaged();
         copy.Release();

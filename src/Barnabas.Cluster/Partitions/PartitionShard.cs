@@ -44,8 +44,8 @@ public sealed class PartitionShard
     /// <summary>The shard's part of the shared journal, or null. Set once, before the first replica is created.</summary>
     internal ShardJournal? Journal { get; set; }
 
-    /// <summary>Creates the state machine of a schedule partition, on any thread. Set once, before the first replica is created.</summary>
-    internal Func<Replica, ReplicaStateMachine>? CreateScheduler { get; set; }
+    /// <summary>The factories of the replicas' extensions. Set once, before the first replica is created.</summary>
+    internal ReplicaExtensionFactory[] ExtensionFactories { get; set; } = [];
 
     /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
     public long MaxLagMs { get; set; } = 30_000;

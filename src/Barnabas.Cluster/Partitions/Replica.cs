@@ -3,7 +3,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
 using Barnabas.Log.Flushing;
@@ -79,8 +78,7 @@ public sealed class Replica
         _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
-        AttachSchedulerIfNeeded();
-        Mirror = state.Config.Mirror is null ? null : new MirrorLeader(this);
+        Extensions = Extensions.WithConfigured(this);
     }
 
     /// <summary>The shard that owns this replica.</summary>
@@ -119,13 +117,8 @@ public sealed class Replica
     /// <summary>Schedules flushes and tracks jobs that use the log's files. Use only on the shard.</summary>
     internal ReplicaFlushes Flushes { get; }
 
-    /// <summary>The coordinator or scheduler of this partition, or null. Use only on the shard.</summary>
-    public ReplicaStateMachine? StateMachine { get; private set; }
-
-    /// <summary>
-    /// The leader's side of mirroring, or null unless the topic is or was a mirror topic. Any thread may read the reference.
-    /// </summary>
-    public MirrorLeader? Mirror { get; private set; }
+    /// <summary>What features have attached to this replica. Any thread may look an extension up.</summary>
+    public ReplicaExtensions Extensions { get; private set; } = ReplicaExtensions.None;
 
     /// <summary>Whether every ISR member is known to have exactly this leader's log. Use only on the shard.</summary>
     internal bool IsReplicated =>
@@ -208,34 +201,31 @@ public sealed class Replica
             Followers.EndJoining();
         }
 
-        AttachSchedulerIfNeeded();
-        StateMachine?.OnStateChanged(state);
-        Mirror ??= state.Config.Mirror is null ? null : new MirrorLeader(this);
-        Mirror?.OnStateChanged(before);
+        Extensions = Extensions.WithConfigured(this);
+        Extensions.OnStateChanged(state);
         Touch();
     }
 
     /// <summary>
-    /// Starts the scheduler, if there is one, and schedules a flush of the records that a crash left above the recovery point, because they
+    /// Starts the extensions, and schedules a flush of the records that a crash left above the recovery point, because they
     /// are visible and may be compacted. Call on the shard.
     /// </summary>
     internal void Begin()
     {
         Shard.Loop.CheckOwned();
-        StateMachine?.OnStateChanged(_state);
-        Mirror?.OnStateChanged(_state);
-        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork || Mirror is not null)
+        Extensions.OnStateChanged(_state);
+        if (_highWatermark < _log.LogEndOffset || _log.HasFlushWork)
         {
             Touch();
         }
     }
 
-    /// <summary>Attaches a coordinator and passes it the current replica state. Call on the shard.</summary>
-    public void Attach(ReplicaStateMachine stateMachine)
+    /// <summary>Attaches an extension that does not depend on the configuration, such as a coordinator. Call on the shard.</summary>
+    public void Attach(ReplicaExtension extension)
     {
         Shard.Loop.CheckOwned();
-        StateMachine = stateMachine;
-        stateMachine.OnStateChanged(_state);
+        Extensions = Extensions.With(extension);
+        extension.OnStateChanged(_state);
     }
 
     /// <summary>
@@ -269,7 +259,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         part.LeaderEpoch = _state.LeaderEpoch;
-        if (!CanAppend(part) || !CanJoinTransaction(part) || StateMachine?.Admit(part) == false)
+        if (!CanAppend(part) || !CanJoinTransaction(part) || !Extensions.Admit(part))
         {
             return;
         }
@@ -285,15 +275,7 @@ public sealed class Replica
         {
             Touch();
             _firstSequences?.OnAppended(part);
-            if (!result.IsDuplicate)
-            {
-                StateMachine?.OnAppended(part.Batch.Span);
-            }
-
-            if (part.Origin is AppendOrigin.TransactionEnd or AppendOrigin.TransactionEndV2)
-            {
-                StateMachine?.OnTransactionEnded(result.ProducerId, part.IsCommit, result.BaseOffset);
-            }
+            Extensions.OnAppended(part, result);
         }
     }
 
@@ -320,17 +302,15 @@ public sealed class Replica
     /// <summary>
     /// Advances the log start offset to <paramref name="offset"/>, or to the high watermark if it is -1, and publishes the new view. Call
     /// on the shard. Besides the errors of <see cref="CheckLeader"/>, returns NOT_LEADER_OR_FOLLOWER until a new leader knows its high
-    /// watermark, POLICY_VIOLATION for a mirror topic or if the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or KAFKA_STORAGE_ERROR.
+    /// watermark, POLICY_VIOLATION if an extension forbids it or the cleanup policy lacks delete, OFFSET_OUT_OF_RANGE, or
+    /// KAFKA_STORAGE_ERROR.
     /// </summary>
     public (ErrorCode Error, long LowWatermark) DeleteRecords(long offset)
     {
         Shard.Loop.CheckOwned();
         PublishStaged();
         var error = CheckLeader(-1);
-        if (
-            error == ErrorCode.None
-            && (!_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete) || _state.Config.Mirror is { IsReadOnly: true })
-        )
+        if (error == ErrorCode.None && (!_state.Config.Cleanup.HasFlag(CleanupPolicy.Delete) || Extensions.ForbidsDeletion))
         {
             error = ErrorCode.PolicyViolation;
         }
@@ -476,11 +456,11 @@ public sealed class Replica
         try
         {
             Shard.Health.Write(_log, Shard.Loop);
-            _log.ApplyPromotion(Shard.Loop.NowWallMs);
+            _log.ApplyProducerReset(Shard.Loop.NowWallMs);
             var highWatermark = NextHighWatermark();
             Check.That(highWatermark >= _highWatermark || !_state.IsLeader);
             _highWatermark = highWatermark;
-            _publishedView = _log.Publish(highWatermark, Math.Max(Following.LogStartOffset, Mirror?.GetStartOffset(highWatermark) ?? 0));
+            _publishedView = _log.Publish(highWatermark, Math.Max(Following.LogStartOffset, Extensions.GetStartOffset(highWatermark)));
         }
         catch (IOException e)
         {
@@ -492,7 +472,7 @@ public sealed class Replica
         if (view.HighWatermark != before.HighWatermark)
         {
             _parked.Commit(_highWatermark);
-            StateMachine?.OnHighWatermarkAdvanced();
+            Extensions.OnHighWatermarkAdvanced();
         }
 
         if (!_state.HasMinIsr)
@@ -606,7 +586,7 @@ public sealed class Replica
         _deletions.Fail(failure.Error);
         Flushes.Stop();
         CompleteHandOverIfReplicated();
-        StateMachine?.OnFailed(failure.Error);
+        Extensions.OnFailed(failure.Error);
         Waiters.WakeAll();
     }
 
@@ -674,7 +654,7 @@ public sealed class Replica
     private bool CanAppend(PartitionAppend part)
     {
         part.Error = CheckLeader(-1);
-        if (part.Error == ErrorCode.None && Mirror?.Admit(part) == false)
+        if (part.Error == ErrorCode.None && !Extensions.CanWrite(part))
         {
             return false;
         }
@@ -742,9 +722,6 @@ public sealed class Replica
                 ReadFailed(error);
             }
         };
-
-    // Unlike a coordinator, a scheduler is attached together with the configuration, because it must validate the very first batch.
-    private void AttachSchedulerIfNeeded() => StateMachine ??= _state.Config.Schedule is null ? null : Shard.CreateScheduler?.Invoke(this);
 
     private void CompleteHandOverIfReplicated()
     {

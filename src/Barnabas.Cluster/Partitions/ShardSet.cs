@@ -45,9 +45,9 @@ public sealed class ShardSet
         }
     }
 
-    /// <summary>Sets the factory for the state machines of schedule partitions. Call it before the first replica is created.</summary>
-    public void SetSchedulerFactory(Func<Replica, ReplicaStateMachine> create) =>
-        Array.ForEach(_shards, shard => shard.CreateScheduler = create);
+    /// <summary>Sets the factories of the replicas' extensions. Call it before the first replica is created.</summary>
+    public void SetExtensionFactories(ReplicaExtensionFactory[] factories) =>
+        Array.ForEach(_shards, shard => shard.ExtensionFactories = factories);
 
     /// <summary>Returns a partition's shard, a deterministic function of the topic ID and partition index.</summary>
     public PartitionShard GetShard(Uuid topicId, int partition)

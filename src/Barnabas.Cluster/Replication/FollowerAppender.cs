@@ -3,7 +3,6 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
-using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.Replication;
 
@@ -88,14 +87,10 @@ internal sealed class FollowerAppender(Replica replica)
         // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
         // log.
         var leaderStartOffset = response.LogStartOffset;
-
-        // A failback truncates committed records, for which this replica's cleaner may already have removed earlier ones.
-        var isCleanedBeyondEnd =
-            replica.Mirror?.CleanedOffset > end
-            && (Math.Max(view.HighWatermark, view.FirstDirtyOffset) > end || replica.State.Config.Mirror?.State == MirrorState.Truncating);
+        var mustDiscard = replica.Extensions.MustDiscardLog(end);
         return Change(response, log =>
         {
-            if (end <= leaderStartOffset || isCleanedBeyondEnd)
+            if (end <= leaderStartOffset || mustDiscard)
             {
                 log.TruncateFully(leaderStartOffset, replica.Shard.Loop.NowWallMs);
                 return;
@@ -152,10 +147,8 @@ internal sealed class FollowerAppender(Replica replica)
         var mayBeCompacted = hasGap || view.FirstDirtyOffset > 0 || config.Cleanup.HasFlag(CleanupPolicy.Compact);
 
         // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
-        // A mirror topic has the gaps of its source before they are committed, but only up to its promoted end.
-        var isMirrored =
-            config.Mirror is { } mirror && (mirror.IsReadOnly || response.FetchOffset < mirror.GetPromotedEnd(replica.Partition.Partition));
-        var lacksCommitted = response.FetchOffset < response.HighWatermark || (hasGap && !isMirrored);
+        var lacksCommitted =
+            response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
         return mayBeCompacted && lacksCommitted ? committed : null;
     }
 

@@ -63,7 +63,7 @@ internal sealed class FollowerProgress(Replica replica)
             return new FollowerFetchResult(error, null);
         }
 
-        if (replica.Mirror is { MustTruncate: true })
+        if (replica.Extensions.MustTruncate)
         {
             // A position in the part that is about to be truncated would later count as progress.
             return new FollowerFetchResult(ErrorCode.NotLeaderOrFollower, null);

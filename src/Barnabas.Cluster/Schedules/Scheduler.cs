@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
@@ -10,7 +11,7 @@ namespace Barnabas.Cluster.Schedules;
 /// The state machine of one replica of a schedule topic. It validates and timestamps each batch, and runs a <see cref="ScheduleLeader"/>
 /// while the replica leads. Owned by the replica's shard; any thread may read <see cref="Status"/> and call <see cref="RetryNow"/>.
 /// </summary>
-public sealed class Scheduler(Replica replica, SchedulerDependencies dependencies) : ReplicaStateMachine
+public sealed class Scheduler(Replica replica, SchedulerDependencies dependencies) : ReplicaExtension
 {
     private const string MemoryIsPinned =
         "Held, parked and uncommitted records use half of barnabas.schedule.memory.bytes. "

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;

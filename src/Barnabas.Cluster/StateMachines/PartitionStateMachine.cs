@@ -11,7 +11,7 @@ namespace Barnabas.Cluster.StateMachines;
 /// Hosts a state machine on a partition: loads it when this node becomes leader, unloads it when leadership is lost, and releases replies
 /// as the high watermark advances. Owned by the partition's shard.
 /// </summary>
-public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaStateMachine
+public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaExtension
     where TStateMachine : class, IStateMachine<TRecord>
     where TRecord : class
 {
@@ -111,7 +111,7 @@ public sealed class PartitionStateMachine<TStateMachine, TRecord> : ReplicaState
     public override void OnFailed(ErrorCode error) => Unload(error);
 
     /// <summary>Called when the partition is removed from this node.</summary>
-    public override void OnRemoved()
+    public void OnRemoved()
     {
         Unload(ErrorCode.NotLeaderOrFollower);
         _stateLog.Dispose();

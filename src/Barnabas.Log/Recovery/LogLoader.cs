@@ -4,6 +4,7 @@ using Barnabas.Log.Batches;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Indexes;
+using Barnabas.Log.Producers;
 using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Recovery;
@@ -104,13 +105,13 @@ internal sealed class LogLoader(LogOpenRequest request)
         var segments = _segments.ToArray();
         var firstScanned = segments.FirstOrDefault(_scanned.Contains);
         FaultPoint.Here("recover.before-producers");
-        var promotedEnd = request.Config.Mirror?.GetPromotedEnd(request.Partition.Partition) ?? -1;
+        var resetOffset = ProducerReset.GetOffset(request.Config, request.Partition.Partition);
         var producers = ProducerReplay.Load(
             _disk,
             segments,
             firstScanned?.BaseOffset ?? _logEnd,
             _logEnd,
-            promotedEnd,
+            resetOffset,
             snapshots,
             OnAborted,
             _rebuilt.Add

@@ -13,14 +13,14 @@ internal static class ProducerReplay
     /// Invalid snapshots are deleted, removed from <paramref name="snapshots"/> and reported to <paramref name="onInvalid"/>. Without that
     /// list, the directory is read. Replayed abort markers are reported to <paramref name="onAborted"/>. No producer expires here: the wall
     /// clock may have jumped while the log was closed, and a producer that received no response retries with its old sequence.
-    /// All producers are forgotten at <paramref name="promotedEnd"/>, unless it is -1.
+    /// All producers are forgotten at <paramref name="resetOffset"/>, unless it is -1.
     /// </summary>
     internal static ProducerStates Load(
         IDisk disk,
         ReadOnlySpan<Segment> segments,
         long maxSnapshotOffset,
         long endOffset,
-        long promotedEnd,
+        long resetOffset,
         List<long>? snapshots = null,
         Action<Segment, AbortedTransaction>? onAborted = null,
         Action<string>? onInvalid = null
@@ -29,11 +29,11 @@ internal static class ProducerReplay
         var states = new ProducerStates();
         snapshots ??= FindSnapshots(disk.List(segments[0].Directory));
         var from = LoadSnapshot(disk, segments[0], snapshots, maxSnapshotOffset, states, onInvalid);
-        if (from <= promotedEnd && promotedEnd <= endOffset)
+        if (from <= resetOffset && resetOffset <= endOffset)
         {
-            Replay(segments, from, promotedEnd, states, onAborted);
+            Replay(segments, from, resetOffset, states, onAborted);
             states.ForgetAll();
-            from = promotedEnd;
+            from = resetOffset;
         }
 
         Replay(segments, from, endOffset, states, onAborted);

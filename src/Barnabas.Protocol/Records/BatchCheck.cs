@@ -171,7 +171,11 @@ public static class BatchCheck
     /// </summary>
     private static bool IsHeaderSufficient(in RecordBatchHeader header, in BatchRules rules)
     {
-        if (rules.KeysRequired || rules.IsScheduleTarget || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes)
+        if (
+            rules.KeysRequired
+            || rules.Policy is not null
+            || rules.MaxDecompressedRecordBytes < BatchRules.DefaultMaxDecompressedRecordBytes
+        )
         {
             return false;
         }

@@ -27,8 +27,8 @@ public readonly record struct BatchRules()
     /// <summary>Whether every record needs a key, as on compacted topics.</summary>
     public bool KeysRequired { get; init; }
 
-    /// <summary>Whether records with time or action headers are rejected, because the topic would deliver them immediately.</summary>
-    public bool IsScheduleTarget { get; init; }
+    /// <summary>The topic's additional rule for records, or null.</summary>
+    public RecordPolicy? Policy { get; init; }
 
     /// <summary><c>max.message.bytes</c>: the maximum size of a batch, including its header.</summary>
     public int MaxBatchBytes { get; init; } = 1_048_588;

@@ -27,6 +27,9 @@ public sealed class RecordErrors
     /// <summary>INVALID_TIMESTAMP if any record was rejected for its timestamp, otherwise INVALID_RECORD.</summary>
     public ErrorCode Code => _hasTimestampErrors ? ErrorCode.InvalidTimestamp : ErrorCode.InvalidRecord;
 
+    /// <summary>Whether a violation of the record policy was provisional.</summary>
+    public bool IsProvisional { get; private set; }
+
     /// <summary>The partition's error message in the response.</summary>
     public string Summary
     {
@@ -57,11 +60,12 @@ public sealed class RecordErrors
         }
     }
 
-    internal void AddMisdirected(int index, in BatchRules rules)
+    internal void AddViolation(int index, RecordViolation violation)
     {
+        IsProvisional |= violation.IsProvisional;
         if (CountError())
         {
-            Add(index, $"topic {rules.Topic} is the target of a schedule topic; send records with time or action headers to that topic");
+            Add(index, violation.Message);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Protocol.Records;
 
@@ -29,6 +28,7 @@ internal ref struct RecordValidator
         _maxRecordBytes = header.Compression == CompressionType.None ? int.MaxValue : rules.MaxDecompressedRecordBytes;
         _useFastPath =
             !_stampedByProducer
+            && rules.Policy is not { ReadsOnlyHeaders: false }
             && _maxRecordBytes >= SimpleRecordRun.MaxVarint
             && header.BaseTimestamp >= _minTimestamp
             && header.BaseTimestamp >= 0
@@ -94,9 +94,9 @@ internal ref struct RecordValidator
             {
                 RejectTimestamp(bytes[at..], timestamp);
             }
-            else if (_rules.IsScheduleTarget)
+            else if (_rules.Policy is not null)
             {
-                RejectIfMisdirected(bytes[at..]);
+                ApplyPolicy(bytes[at..]);
             }
         }
 
@@ -117,13 +117,13 @@ internal ref struct RecordValidator
 
     // The next two methods parse the record again, so that the hot loop need not keep fields that only they use.
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void RejectIfMisdirected(ReadOnlySpan<byte> bytes)
+    private void ApplyPolicy(ReadOnlySpan<byte> bytes)
     {
         var record = default(RecordFields);
         RecordFields.Read(bytes, 0, _maxRecordBytes, ref record);
-        if (ScheduleBatchCheck.HasInstruction(new Record(bytes, record).Headers))
+        if (_rules.Policy!.Validate(_rules.Topic, new Record(bytes, record)) is { } violation)
         {
-            (Errors ??= new RecordErrors()).AddMisdirected(Index, _rules);
+            (Errors ??= new RecordErrors()).AddViolation(Index, violation);
         }
     }
 

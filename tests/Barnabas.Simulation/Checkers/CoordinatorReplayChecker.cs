@@ -16,7 +16,10 @@ internal static class CoordinatorReplayChecker
     /// <param name="clock">The node's clock.</param>
     public static void Compare(Replica replica, ILoopHost host, IClock clock)
     {
-        if (replica.StateMachine is not PartitionStateMachine<GroupCoordinator, GroupRecord> { Host.State: StateMachineStatus.Active } live)
+        if (
+            replica.Extensions.Find<PartitionStateMachine<GroupCoordinator, GroupRecord>>()
+            is not { Host.State: StateMachineStatus.Active } live
+        )
         {
             return;
         }

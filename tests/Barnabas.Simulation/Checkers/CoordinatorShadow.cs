@@ -65,7 +65,7 @@ internal sealed class CoordinatorShadow<TStateMachine, TRecord>(
 
         if (
             ReplayNewRecords()
-            && replica.StateMachine is PartitionStateMachine<TStateMachine, TRecord> { Host.State: StateMachineStatus.Active } live
+            && replica.Extensions.Find<PartitionStateMachine<TStateMachine, TRecord>>() is { Host.State: StateMachineStatus.Active } live
         )
         {
             Compare(live.Host.StateMachine);

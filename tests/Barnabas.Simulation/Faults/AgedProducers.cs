@@ -22,7 +22,7 @@ internal sealed class AgedProducers(Scenario scenario, Randomness random)
         foreach (var replica in node.Replicas)
         {
             if (
-                replica.StateMachine is TransactionMachine { Host.State: StateMachineStatus.Active } stateMachine
+                replica.Extensions.Find<TransactionMachine>() is { Host.State: StateMachineStatus.Active } stateMachine
                 && _seen.Add(stateMachine)
                 && replica.View.LogEndOffset == 0
             )

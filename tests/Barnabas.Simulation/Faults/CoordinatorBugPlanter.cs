@@ -4,6 +4,7 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Markers;
@@ -28,7 +29,7 @@ internal sealed class CoordinatorBugPlanter(CoordinatorBug bug)
     {
         foreach (var replica in bug == CoordinatorBug.None ? [] : node.Replicas)
         {
-            switch (replica.StateMachine)
+            switch (replica.Extensions.Find<ReplicaExtension>())
             {
                 case TransactionMachine stateMachine:
                     if (_planted.TryAdd(stateMachine, stateMachine))

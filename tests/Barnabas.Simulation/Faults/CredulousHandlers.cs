@@ -23,7 +23,8 @@ internal sealed class UncheckedEndTxnHandler(SimNode node) : MessageHandler<EndT
         var version = request.ApiVersion;
         foreach (var replica in node.Replicas)
         {
-            var value = (replica.StateMachine as PartitionStateMachine<TransactionCoordinator, TransactionRecord>)
+            var value = replica
+                .Extensions.Find<PartitionStateMachine<TransactionCoordinator, TransactionRecord>>()
                 ?.Host.StateMachine.Find(message.TransactionalId)
                 ?.Value;
             if (value is { State: TransactionState.CompleteAbort or TransactionState.CompleteCommit })
@@ -48,7 +49,7 @@ internal sealed class UncheckedOffsetCommitHandler(SimNode node) : MessageHandle
     protected override void Handle(Request request, OffsetCommitRequest message)
     {
         var group = node
-            .Replicas.Select(replica => (replica.StateMachine as PartitionStateMachine<GroupCoordinator, GroupRecord>)?.Host.StateMachine)
+            .Replicas.Select(replica => replica.Extensions.Find<PartitionStateMachine<GroupCoordinator, GroupRecord>>()?.Host.StateMachine)
             .Select(coordinator => coordinator?.Find(message.GroupId))
             .FirstOrDefault(found => found is not null);
         if (group is ClassicGroup { IsEmpty: false } classic)

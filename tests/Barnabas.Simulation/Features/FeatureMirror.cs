@@ -1,4 +1,5 @@
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;

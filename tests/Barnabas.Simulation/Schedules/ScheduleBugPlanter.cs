@@ -19,7 +19,7 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
     /// <summary>Applies the bug to a replica that has changed.</summary>
     public void Plant(ClusterHost host, Replica replica)
     {
-        if (bug == ScheduleBug.None || replica.StateMachine is not Scheduler scheduler)
+        if (bug == ScheduleBug.None || replica.Extensions.Find<Scheduler>() is not { } scheduler)
         {
             return;
         }
@@ -29,7 +29,8 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
             PrivateField<Scheduler, SchedulerDependencies>.Set(scheduler, Break(scheduler.Dependencies, host.Id));
             if (bug == ScheduleBug.AbortedRecordsReleased)
             {
-                PrivateField<Replica, ReplicaStateMachine>.Set(replica, new AbortHidingScheduler(scheduler));
+                var hiding = new AbortHidingScheduler(scheduler) { FactoryIndex = scheduler.FactoryIndex };
+                PrivateField<Replica, ReplicaExtensions>.Set(replica, ReplicaExtensions.None.With(hiding));
             }
         }
 
@@ -128,7 +129,7 @@ internal sealed class ScheduleBugPlanter(ScheduleBug bug)
     private static extern void Send(ReleaseSender sender, ScheduleRelease release, ScheduleDestination destination);
 
     /// <summary>Shows a scheduler a commit marker in place of each abort marker. Owned by the replica's shard.</summary>
-    private sealed class AbortHidingScheduler(Scheduler scheduler) : ReplicaStateMachine
+    private sealed class AbortHidingScheduler(Scheduler scheduler) : ReplicaExtension
     {
         // The low byte of the type follows the record's five one-byte fields and the key's version.
         private const int MarkerTypeAt = RecordBatchHeader.HeaderBytes + 8;

@@ -164,7 +164,7 @@ internal sealed class SchedulePartitionChecker
     }
 
     private static ScheduleState? GetState(Replica? replica) =>
-        replica?.StateMachine is Scheduler scheduler ? PrivateField<Scheduler, ScheduleLeader?>.Get(scheduler)?.State : null;
+        replica?.Extensions.Find<Scheduler>() is { } scheduler ? PrivateField<Scheduler, ScheduleLeader?>.Get(scheduler)?.State : null;
 
     private (ClusterHost Host, Replica Replica)? FindLeader() =>
         _cluster

@@ -247,8 +247,8 @@ internal sealed class ShareWorkload
         var key = new SharePartitionKey(Group, _site.GetTopicId(WholeClusterWorld.Topic), partition);
         var leader = FindLeader(SharePartitionKey.StateTopic, CoordinatorPartition.GetPartition(key.ToString(), StatePartitions));
         if (
-            leader?.StateMachine
-            is not PartitionStateMachine<ShareCoordinator, ShareStateRecord> { Host: { State: StateMachineStatus.Active } host }
+            leader?.Extensions.Find<PartitionStateMachine<ShareCoordinator, ShareStateRecord>>()
+            is not { Host: { State: StateMachineStatus.Active } host }
         )
         {
             return null;

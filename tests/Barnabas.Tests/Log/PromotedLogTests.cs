@@ -1,6 +1,4 @@
-using Barnabas.Base;
 using Barnabas.Log;
-using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Records;
 
 namespace Barnabas.Tests.Log;
@@ -12,10 +10,7 @@ public sealed class PromotedLogTests : IDisposable
         SourceProducer = 1,
         LocalProducer = 2;
 
-    private static readonly LogConfig Promoted = LogConfig.Default with
-    {
-        Mirror = new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Promoted) { PromotedEnds = [PromotedEnd] },
-    };
+    private static readonly LogConfig Promoted = LogConfig.Default with { ProducerResetOffsets = [PromotedEnd] };
 
     private readonly LogFixture _fixture = new();
 
@@ -51,7 +46,7 @@ public sealed class PromotedLogTests : IDisposable
     {
         _fixture.AppendVerbatim([.. CreateBatch(0), .. CreateBatch(1), .. CreateBatch(2)]);
         _fixture.Log.Config = Promoted;
-        _fixture.Log.ApplyPromotion(_fixture.NowMs);
+        _fixture.Log.ApplyProducerReset(_fixture.NowMs);
         Assert.Equal([LocalProducer], Producers);
     }
 
@@ -67,7 +62,7 @@ public sealed class PromotedLogTests : IDisposable
         }
 
         _fixture.Log.Config = Promoted;
-        _fixture.Log.ApplyPromotion(_fixture.NowMs);
+        _fixture.Log.ApplyProducerReset(_fixture.NowMs);
         _fixture.Log.BeginFlush(includeActive: false).Run();
         _fixture.ReopenAfterCrash(PromotedEnd);
         Assert.Empty(Producers);

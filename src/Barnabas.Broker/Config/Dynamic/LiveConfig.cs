@@ -2,6 +2,7 @@ using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Config.Dynamic;
 
@@ -66,6 +67,6 @@ internal sealed class LiveConfig : IMetadataSubscriber
 
         // The broker's log.retention.bytes would otherwise delete the positions of idle share groups. The coordinator trims this topic.
         log = topic == SharePartitionKey.StateTopic ? log with { RetentionBytes = -1 } : log;
-        return _overrides.Log(image.Configs.Schedules.IsTarget(topic) ? log with { IsScheduleTarget = true } : log);
+        return _overrides.Log(image.Configs.Schedules.IsTarget(topic) ? log with { RecordPolicy = TargetRecordPolicy.Instance } : log);
     }
 }

@@ -11,6 +11,7 @@ using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Schedules;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
@@ -250,7 +251,7 @@ internal sealed class ProduceHandler(
             TimestampBeforeMaxMs = config.TimestampBeforeMaxMs,
             TimestampAfterMaxMs = config.TimestampAfterMaxMs,
             KeysRequired = (config.Cleanup & Log.CleanupPolicy.Compact) != 0,
-            IsScheduleTarget = config.IsScheduleTarget,
+            Policy = config.RecordPolicy,
             MaxBatchBytes = config.MaxMessageBytes,
             MaxDecompressedRecordBytes = config.MaxDecompressedMessageBytes,
             StoredCompression = config.StoredCompression,

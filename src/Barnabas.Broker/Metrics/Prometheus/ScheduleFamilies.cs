@@ -35,7 +35,7 @@ internal static class ScheduleFamilies
         var samples = new List<(MetricLabels Labels, ScheduleStatus Status)>();
         foreach (var partition in led)
         {
-            if (partition.Replica.StateMachine is Scheduler { Status: { } status })
+            if (partition.Replica.Extensions.Find<Scheduler>() is { Status: { } status })
             {
                 samples.Add((partition.Labels, status));
             }

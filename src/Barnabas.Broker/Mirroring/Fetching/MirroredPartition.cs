@@ -5,6 +5,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Schedules;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;
@@ -121,7 +122,7 @@ internal sealed class MirroredPartition
         if (
             _replica.CheckLeader(_task.LeaderEpoch) != ErrorCode.None
             || _replica.State.Config.Mirror?.State != MirrorState.Mirroring
-            || _replica.Mirror is not { Progress.Failure: null }
+            || _replica.Mirror is not { Progress.Failure: null } leader
             || _appendingFetcher is not null
         )
         {
@@ -129,7 +130,7 @@ internal sealed class MirroredPartition
             return;
         }
 
-        if (_replica.Mirror.FindWriteObstacle() is { } obstacle)
+        if (leader.FindWriteObstacle() is { } obstacle)
         {
             Retry(obstacle);
             return;

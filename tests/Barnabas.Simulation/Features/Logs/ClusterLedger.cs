@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Groups;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Protocol.Mirroring;

@@ -4,6 +4,7 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Schedules;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
@@ -188,7 +189,7 @@ public sealed class ScheduleTopicTests : IDisposable
         AssertInvalid("the target of 'later'", Create(false, ("orders", 2, ".target=other"))[0]);
         AssertSuccess(Create(false, ("orders", -1, ""))[0]);
         Assert.Equal([2], CountPartitions("orders"));
-        Assert.True(GetLogConfig("orders").IsScheduleTarget);
+        Assert.True(GetLogConfig("orders").RecordPolicy is TargetRecordPolicy);
     }
 
     [Fact]
@@ -197,7 +198,10 @@ public sealed class ScheduleTopicTests : IDisposable
         AssertChanged(["second"], () => Create(false, ("second", 2, ".target=orders")));
         AssertChanged(["second", "other"], () => Alter("second", ".target=other"));
         AssertChanged(["later", "orders"], () => Delete("later"));
-        Assert.Equal((false, true), (GetLogConfig("orders").IsScheduleTarget, GetLogConfig("other").IsScheduleTarget));
+        Assert.Equal(
+            (false, true),
+            (GetLogConfig("orders").RecordPolicy is TargetRecordPolicy, GetLogConfig("other").RecordPolicy is TargetRecordPolicy)
+        );
 
         void AssertChanged(string[] topics, Action change)
         {

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Maintenance;
@@ -31,6 +32,7 @@ internal sealed class ReplicaFixture : IDisposable
         var disk = new MaintenanceDisk(health, () => Checkpointed.Add(Replica!.Log.RecoveryPoint), () => { }, () => { }, () => { });
         _shard.Maintenance = new LogMaintenance(new Loop("maintenance", _host, _host), () => [], new MaintenanceIntervals(), disk);
         var state = new ReplicaState(isLeader ? 1 : 2, 5, 1, isr, 3, isLeader, config ?? LogConfig.Default);
+        _shard.ExtensionFactories = [MirrorLeader.CreateIfConfigured];
         Replica = new Replica(_shard, new Uuid(1, 1), _fixture.Log, 0, 1, state);
     }
 

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
 using Barnabas.Log;
@@ -529,7 +530,7 @@ public sealed class ReplicaTests
     [InlineData(2, 4), InlineData(4, 1)]
     public void Gap_in_a_mirror_topic_discards_records_only_on_a_lagging_follower(long leaderHighWatermark, long expectedEnd)
     {
-        var config = LogConfig.Default with { Mirror = new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Mirroring) };
+        var config = LogConfig.Default.WithMirror(new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Mirroring));
         using var fixture = new ReplicaFixture(config, isLeader: false, isr: [2]);
         fixture.Replicate(epoch: 4, offset: 0);
         fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
@@ -542,7 +543,7 @@ public sealed class ReplicaTests
     public void Gap_in_a_promoted_topic_discards_records_only_after_the_promoted_end(long promotedEnd, long expectedEnd)
     {
         var mirror = new MirrorTopicSettings("dr", "east", Uuid.Zero, MirrorState.Promoted) { PromotedEnds = [promotedEnd] };
-        using var fixture = new ReplicaFixture(LogConfig.Default with { Mirror = mirror }, isLeader: false, isr: [2]);
+        using var fixture = new ReplicaFixture(LogConfig.Default.WithMirror(mirror), isLeader: false, isr: [2]);
         fixture.Replicate(epoch: 4, offset: 0);
         fixture.Replicate(epoch: 4, offset: 1, highWatermark: 1);
         fixture.Replicate(epoch: 5, offset: 3, fetchOffset: 2, highWatermark: 1);
