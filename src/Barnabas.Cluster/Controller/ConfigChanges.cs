@@ -6,7 +6,6 @@ using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
 using Barnabas.Protocol;
-using Barnabas.Protocol.Mirroring;
 
 namespace Barnabas.Cluster.Controller;
 
@@ -96,11 +95,9 @@ public static class ConfigChanges
 
         var values = new Dictionary<string, string>(outcome.Values!, StringComparer.Ordinal);
         var topicId = resource.Kind == ConfigKind.Topic ? newTopicId ?? stateMachine.Image.Topics.Find(resource.Name)!.Id : (Uuid?)null;
-        var error = topicId is null
-            ? ClusterMinIsr.Check(stateMachine, resource, changes, values)
-            : ScheduleTopics.Apply(image, resource.Name, current, values);
-        var clusterId = stateMachine.Settings.ClusterId;
-        error = error.IsNone ? MirrorChanges.Apply(image.Current, clusterId, stateMachine.NowWallMs, resource, current, values) : error;
+        var settingsChange = new SettingsChange(stateMachine, image, resource, current, values);
+        var error = topicId is null ? ClusterMinIsr.Check(stateMachine, resource, changes, values) : ApiError.None;
+        error = error.IsNone ? TopicPolicy.FindError(policy => policy.Apply(settingsChange)) : error;
         if (!error.IsNone)
         {
             return error;
@@ -114,9 +111,7 @@ public static class ConfigChanges
 
         var before = decision.Count;
         var changesMinIsr = false;
-        var managedKeys = current
-            .Entries.Select(entry => entry.Key)
-            .Where(key => key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal) || key == DecommissionKeys.PreviousCordon);
+        var managedKeys = current.Entries.Select(entry => entry.Key).Where(key => IsManaged(key) || key == DecommissionKeys.PreviousCordon);
         foreach (var key in changes.Select(change => change.Key).Union(values.Keys).Union(managedKeys))
         {
             var value = values.GetValueOrDefault(key);
@@ -131,17 +126,9 @@ public static class ConfigChanges
             }
         }
 
-        if ((current.Find(MirrorTopicSettings.SourceKey) ?? values.GetValueOrDefault(MirrorTopicSettings.SourceKey)) is not null)
+        foreach (var policy in TopicPolicy.All)
         {
-            ProducerIdBlocks.EnterClusterRange(image.Current, clusterId, decision);
-        }
-
-        if (topicId is not null && newTopicId is null && MirrorChanges.NeedsNewEpochs(current, values))
-        {
-            new LeaderElection(stateMachine.Image, stateMachine.Settings).BumpEpochs(
-                stateMachine.Image.Topics.Find(resource.Name)!,
-                decision
-            );
+            policy.AddRecords(settingsChange, decision);
         }
 
         // The ELR was computed with the old min.insync.replicas and is no longer valid.
@@ -167,20 +154,21 @@ public static class ConfigChanges
         changes.RemoveAll(change => IsBackup(resource, change));
         if (changes.TrueForAll(change => change.Value is not null))
         {
-            // Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.
             var kept = changes.Select(change => change.Key).ToHashSet(StringComparer.Ordinal);
             changes.AddRange(
                 image
                     .Configs.GetValues(resource)
-                    .Entries.Where(entry => !kept.Contains(entry.Key) && !entry.Key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal))
+                    .Entries.Where(entry => !kept.Contains(entry.Key) && !IsManaged(entry.Key))
                     .Select(entry => new ConfigChange(entry.Key, ConfigChangeKind.Delete, null))
             );
         }
 
-        return resource.Kind == ConfigKind.Topic && ScheduleTopics.FindTarget(image, resource.Name) is not null
-            ? ScheduleTopics.KeepOnReplace(resource.Name, changes)
+        return resource.Kind == ConfigKind.Topic
+            ? TopicPolicy.FindError(policy => policy.ApplyToReplacement(image, resource.Name, changes))
             : ApiError.None;
     }
+
+    private static bool IsManaged(string key) => TopicPolicy.All.Any(policy => policy.ManagesKey(key));
 
     private static bool IsBackup(ConfigResource resource, ConfigChange change) =>
         resource == ConfigResource.ClusterDefault && TopicSettingBackups.ParseBrokerKey(change.Key) is not null;

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Metadata;
 
@@ -61,6 +62,10 @@ public sealed class ConfigsImage
 
     /// <summary>Returns the dynamic value of a key, or null.</summary>
     public string? Find(ConfigResource resource, string key) => GetValues(resource).Find(key);
+
+    /// <summary>Returns the name of a topic's target, or null if the topic is not a schedule topic.</summary>
+    public string? FindScheduleTarget(string topic) =>
+        Find(new ConfigResource(ConfigKind.Topic, topic), ScheduleSettings.TargetKey)?.Trim();
 
     /// <summary>Returns the settings of a topic that is or was a mirror topic, or null.</summary>
     public MirrorTopicSettings? FindMirrorTopic(string topic) =>

@@ -1,12 +1,13 @@
-using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Schedules;
 using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Log;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Broker.Security.Authorization;
 
 /// <summary>
-/// The additional permissions for changing a schedule topic. Brokers move its records with their own permissions, so the principal must be
+/// The additional permissions for using a schedule topic. Brokers move its records with their own permissions, so the principal must be
 /// allowed to do the same. Each method returns the message for a denial, or null. Stateless.
 /// </summary>
 internal static class ScheduleRules
@@ -52,9 +53,15 @@ internal static class ScheduleRules
         return null;
     }
 
+    /// <summary>Producing to a schedule topic requires Write on its target.</summary>
+    public static string? AuthorizeProduce(Permissions permissions, LogConfig? config) =>
+        config?.Schedule is { } schedule && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, schedule.Target)
+            ? "Producing to a schedule topic also requires the Write permission on its target."
+            : null;
+
     /// <summary>Adding partitions to a schedule topic requires Alter on its target if the target grows too.</summary>
     public static string? AuthorizeGrowth(Permissions permissions, string topic, int count) =>
-        ScheduleTopics.FindTarget(permissions.Image, topic) is { } target
+        permissions.Image.Configs.FindScheduleTarget(topic) is { } target
         && permissions.Image.Topics.Find(target)?.Partitions.Length < count
         && !permissions.Authorize(AclOperationCode.Alter, ResourceKind.Topic, target)
             ? $"The target '{target}' must grow together with '{topic}', which requires the Alter permission on the target."

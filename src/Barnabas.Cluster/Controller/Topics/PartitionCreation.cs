@@ -7,7 +7,7 @@ using Barnabas.Messages;
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
-/// Decides CreatePartitions. Each topic succeeds or fails independently. A target and its schedule topics grow together. Stateless.
+/// Decides CreatePartitions. Each topic succeeds or fails independently. Topics that a policy links grow together. Stateless.
 /// </summary>
 public static class PartitionCreation
 {
@@ -58,18 +58,11 @@ public static class PartitionCreation
         return response;
     }
 
-    /// <summary>
-    /// Rejects a client's request that would add partitions to a mirror topic. The controller cannot apply this rule, because it receives
-    /// the same request from the mirror.
-    /// </summary>
+    /// <summary>Applies the rules for clients. The controller cannot, because it receives the same request from brokers.</summary>
     public static ApiError CheckClientRequest(MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic requested) =>
-        FindGrowing(image, requested.Name, requested.Count).Find(topic => image.Configs.FindMirrorTopic(topic.Name) is { IsReadOnly: true })
-            is { } mirrored
-            ? new ApiError(
-                ErrorCode.PolicyViolation,
-                $"The mirror topic '{mirrored.Name}' has the partitions of its source. Add partitions in the source, or promote the topic."
-            )
-            : ApiError.None;
+        FindGrowing(image, requested.Name, requested.Count)
+            .Select(topic => TopicPolicy.FindError(policy => policy.CheckGrowthByClient(image, topic.Name)))
+            .FirstOrDefault(error => !error.IsNone, ApiError.None);
 
     private static ApiError Extend(
         ControllerStateMachine stateMachine,
@@ -99,7 +92,7 @@ public static class PartitionCreation
             );
         }
 
-        if (MirrorChanges.CheckGrowth(stateMachine.Image, requested.Name) is { IsNone: false } rejection)
+        if (TopicPolicy.FindError(policy => policy.CheckGrowth(stateMachine.Image, requested.Name)) is { IsNone: false } rejection)
         {
             return rejection;
         }
@@ -130,15 +123,10 @@ public static class PartitionCreation
         return error;
     }
 
-    /// <summary>
-    /// Returns the topics that grow if a topic is extended to <paramref name="count"/> partitions: the topic itself, its target if that is
-    /// too small, and all smaller schedule topics of a target that grows. Keys then have the same partition in all of them.
-    /// </summary>
+    /// <summary>Returns the topic and those that are linked to it, if they have fewer than <paramref name="count"/> partitions.</summary>
     private static List<TopicImage> FindGrowing(MetadataImage image, string topic, int count)
     {
-        var target = ScheduleTopics.FindTarget(image, topic) ?? topic;
-        IEnumerable<string> names =
-            image.Topics.Find(target)?.Partitions.Length < count ? [topic, target, .. image.Configs.Schedules.WithTarget(target)] : [topic];
+        var names = TopicPolicy.All.SelectMany(policy => policy.FindLinkedTopics(image, topic, count)).Prepend(topic);
         return [.. names.Distinct().Select(image.Topics.Find).OfType<TopicImage>().Where(found => found.Partitions.Length < count)];
     }
 

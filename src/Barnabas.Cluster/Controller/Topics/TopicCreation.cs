@@ -3,7 +3,6 @@ using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;
-using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Controller.Topics;
 
@@ -37,8 +36,8 @@ public static class TopicCreation
             Topics = topics.ConvertAll(topic => new CreateTopicsResponse.CreatableTopicResult { Name = topic.Name, Configs = [] }),
         };
 
-        // Schedule topics come last, because the same request may create their targets.
-        foreach (var (topic, result) in topics.Zip(response.Topics).OrderBy(pair => FindTarget(pair.First) is not null))
+        // Dependent topics come last, because the same request may create their dependencies.
+        foreach (var (topic, result) in topics.Zip(response.Topics).OrderBy(pair => FindDependency(pair.First) is not null))
         {
             var before = decision.Count;
             var error =
@@ -62,8 +61,8 @@ public static class TopicCreation
         return response;
     }
 
-    private static string? FindTarget(CreateTopicsRequest.CreatableTopic topic) =>
-        topic.Configs.FindLast(config => config.Name == ScheduleSettings.TargetKey)?.Value?.Trim();
+    private static string? FindDependency(CreateTopicsRequest.CreatableTopic topic) =>
+        TopicPolicy.All.Select(policy => policy.FindDependency(topic)).FirstOrDefault(name => name is not null);
 
     private static long CountPartitions(ControllerSettings settings, CreateTopicsRequest request) =>
         request.Topics.Sum(topic =>
@@ -97,9 +96,9 @@ public static class TopicCreation
         }
 
         var placed = new List<List<int>>();
-        var target = FindTarget(topic) is { } name ? requestImage.Current.Topics.Find(name) : null;
-        error = Place(stateMachine, image, topic, target?.Partitions.Length ?? GetDefaultPartitions(stateMachine, topic.Name), placed);
-        error = error.IsNone && target is not null ? ScheduleTopics.CheckPartitions(topic.Name, placed.Count, target) : error;
+        var dependency = FindDependency(topic) is { } name ? requestImage.Current.Topics.Find(name) : null;
+        error = Place(stateMachine, image, topic, dependency?.Partitions.Length ?? GetDefaultPartitions(stateMachine, topic.Name), placed);
+        error = error.IsNone ? TopicPolicy.FindError(policy => policy.CheckCreation(requestImage, topic, placed.Count)) : error;
         error = error.IsNone && created + placed.Count > MaxPartitionsPerRequest ? ExcessivePartitions : error;
         error = error.IsNone ? stateMachine.Settings.ValidateCapacity(created + placed.Count) : error;
         error = error.IsNone ? stateMachine.PartitionQuota.Acquire(placed.Count) : error;
@@ -125,13 +124,11 @@ public static class TopicCreation
         return error;
     }
 
-    // A target that is recreated needs a partition for each partition of its schedule topics.
     private static int GetDefaultPartitions(ControllerStateMachine stateMachine, string topic) =>
-        stateMachine
-            .Image.Configs.Schedules.WithTarget(topic)
-            .Select(schedule => stateMachine.Image.Topics.Find(schedule)?.Partitions.Length ?? 0)
-            .Append(stateMachine.Settings.DefaultPartitions)
-            .Max();
+        Math.Max(
+            stateMachine.Settings.DefaultPartitions,
+            TopicPolicy.All.Max(policy => policy.GetMinDefaultPartitions(stateMachine.Image, topic))
+        );
 
     private static ApiError CheckName(MetadataImage image, string name, bool ignoresCase)
     {

@@ -1,13 +1,12 @@
 using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
-using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Controller.Topics;
 
 /// <summary>
 /// Repairs what a controller of Kafka or of an older release does not maintain: the backups of topic settings, and the locked values of
-/// schedule topics. Runs when a controller becomes active. Stateless.
+/// topic policies. Runs when a controller becomes active. Stateless.
 /// </summary>
 public static class TopicSettingsRepair
 {
@@ -50,12 +49,10 @@ public static class TopicSettingsRepair
                 TopicSettingBackups.IsBackedUp(entry.Key) && image.Configs.Backups.Find(topic.Id, entry.Key) != entry.Value
             )
             .Select(entry => ImageRecords.CreateBackup(topic.Id, entry.Key, entry.Value));
-        return ScheduleTopics.FindTarget(image, topic.Name) is null
-            ? backups
-            : backups.Concat(
-                ScheduleSettings
-                    .LockedValues.Where(locked => config.Values.Find(locked.Key) != locked.Value)
-                    .Select(locked => ImageRecords.CreateConfig(config.Resource, locked.Key, locked.Value))
-            );
+        var repairs = TopicPolicy
+            .All.SelectMany(policy => policy.GetLockedValues(image, topic.Name))
+            .Where(locked => config.Values.Find(locked.Key) != locked.Value)
+            .Select(locked => ImageRecords.CreateConfig(config.Resource, locked.Key, locked.Value));
+        return backups.Concat(repairs);
     }
 }

@@ -1,28 +1,28 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Controller.Policies;
 
 /// <summary>The controller's rules for schedule topics. Stateless.</summary>
-public static class ScheduleTopics
+internal sealed class ScheduleTopicPolicy : TopicPolicy
 {
-    /// <summary>Returns the name of a topic's target, or null if the topic is not a schedule topic.</summary>
-    public static string? FindTarget(MetadataImage image, string topic) =>
-        image.Configs.Find(new ConfigResource(ConfigKind.Topic, topic), ScheduleSettings.TargetKey)?.Trim();
-
     /// <summary>Validates a change to a topic's settings, and adds the locked values to the settings of a schedule topic.</summary>
-    /// <param name="image">The metadata, including the earlier parts of the request.</param>
-    /// <param name="topic">The topic's name.</param>
-    /// <param name="before">The settings before the change.</param>
-    /// <param name="after">The settings after the change. Each value is valid for its key.</param>
-    internal static ApiError Apply(RequestImage image, string topic, PersistentMap<string, string> before, Dictionary<string, string> after)
+    public override ApiError Apply(SettingsChange change)
     {
+        if (change.Resource is not { Kind: ConfigKind.Topic, Name: var topic })
+        {
+            return ApiError.None;
+        }
+
+        var before = change.Before;
+        var after = change.After;
         var oldTarget = before.Find(ScheduleSettings.TargetKey)?.Trim();
         var target = Find(after, ScheduleSettings.TargetKey);
-        var problem = target is null ? CheckWithoutTarget(after) : CheckSettings(image.Current, topic, target, before, after);
+        var problem = target is null ? CheckWithoutTarget(after) : CheckSettings(change.Request.Current, topic, target, before, after);
 
         // The locked values outlast the removal of the target, so that retention does not delete the records that still wait.
         if (problem is null && (target ?? oldTarget) is not null)
@@ -37,8 +37,13 @@ public static class ScheduleTopics
     /// Converts a replace-all request for a schedule topic: the locked values stay, and the target must be repeated. Tools that predate
     /// the schedule keys would otherwise stop the releases without notice.
     /// </summary>
-    internal static ApiError KeepOnReplace(string topic, List<ConfigChange> changes)
+    public override ApiError ApplyToReplacement(MetadataImage image, string topic, List<ConfigChange> changes)
     {
+        if (image.Configs.FindScheduleTarget(topic) is null)
+        {
+            return ApiError.None;
+        }
+
         changes.RemoveAll(change => change.Kind == ConfigChangeKind.Delete && ScheduleSettings.LockedValues.ContainsKey(change.Key));
         return changes.Exists(change => change is { Kind: ConfigChangeKind.Delete, Key: ScheduleSettings.TargetKey })
             ? new ApiError(
@@ -49,8 +54,33 @@ public static class ScheduleTopics
             : ApiError.None;
     }
 
+    /// <inheritdoc/>
+    public override IEnumerable<KeyValuePair<string, string>> GetLockedValues(MetadataImage image, string topic) =>
+        image.Configs.FindScheduleTarget(topic) is null ? [] : ScheduleSettings.LockedValues;
+
+    /// <summary>A schedule topic depends on its target.</summary>
+    public override string? FindDependency(CreateTopicsRequest.CreatableTopic topic) =>
+        topic.Configs.FindLast(config => config.Name == ScheduleSettings.TargetKey)?.Value?.Trim();
+
+    /// <summary>A target that is recreated needs a partition for each partition of its schedule topics.</summary>
+    public override int GetMinDefaultPartitions(MetadataImage image, string topic) =>
+        image.Configs.Schedules.WithTarget(topic).Max(schedule => image.Topics.Find(schedule)?.Partitions.Length) ?? 0;
+
+    /// <inheritdoc/>
+    public override ApiError CheckCreation(RequestImage image, CreateTopicsRequest.CreatableTopic topic, int partitions) =>
+        FindDependency(topic) is { } name && image.Current.Topics.Find(name) is { } target
+            ? CheckPartitions(topic.Name, partitions, target)
+            : ApiError.None;
+
+    /// <summary>If a target must grow, so do all its schedule topics. Keys then have the same partition in all of them.</summary>
+    public override IEnumerable<string> FindLinkedTopics(MetadataImage image, string topic, int partitions)
+    {
+        var target = image.Configs.FindScheduleTarget(topic) ?? topic;
+        return image.Topics.Find(target)?.Partitions.Length < partitions ? [target, .. image.Configs.Schedules.WithTarget(target)] : [];
+    }
+
     /// <summary>Checks that each partition of a schedule topic has a partition with the same number in the target.</summary>
-    internal static ApiError CheckPartitions(string topic, int partitions, TopicImage target) =>
+    private static ApiError CheckPartitions(string topic, int partitions, TopicImage target) =>
         partitions <= target.Partitions.Length
             ? ApiError.None
             : new ApiError(
@@ -73,9 +103,9 @@ public static class ScheduleTopics
         Dictionary<string, string> after
     )
     {
-        if (before.Find(ScheduleSettings.TargetKey) is null && CheckCanBecomeSchedule(image, topic) is { } problem)
+        if (before.Find(ScheduleSettings.TargetKey) is null && TopicRoles.FindConflict(image, topic, TopicRole.Schedule) is { } conflict)
         {
-            return problem;
+            return $"The topic '{topic}' cannot be a schedule topic, because it is {conflict}.";
         }
 
         var defaults = new ScheduleSettings(target);
@@ -100,38 +130,33 @@ public static class ScheduleTopics
         // An unchanged destination is not checked, so that the topic stays alterable after its target or check topic was deleted.
         foreach (var key in (ReadOnlySpan<string>)[ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey])
         {
-            if (Find(after, key) is { } name && name != before.Find(key)?.Trim() && CheckDestination(image, topic, name) is { } reason)
+            if (Find(after, key) is { } name && name != before.Find(key)?.Trim() && CheckDestination(image, topic, key, name) is { } reason)
             {
                 return $"Invalid value '{name}' for {key}: {reason}.";
             }
         }
 
-        // TopicCreation checks the partitions of a new topic.
+        // CheckCreation checks the partitions of a new topic.
         return target != before.Find(ScheduleSettings.TargetKey)?.Trim() && image.Topics.Find(topic) is { } existing
             ? CheckPartitions(topic, existing.Partitions.Length, image.Topics.Find(target)!).Message
             : null;
     }
 
-    private static string? CheckCanBecomeSchedule(MetadataImage image, string topic)
+    private static string? CheckDestination(MetadataImage image, string topic, string key, string name)
     {
-        var schedules = image.Configs.Schedules;
-        var reason =
-            TopicNames.IsInternal(topic) ? "an internal topic"
-            : schedules.WithTarget(topic).FirstOrDefault() is { } source ? $"the target of '{source}'"
-            : schedules.WithCheckTopic(topic).FirstOrDefault() is { } holder ? $"the check topic of '{holder}'"
-            : null;
-        return reason is null ? null : $"The topic '{topic}' cannot be a schedule topic, because it is {reason}.";
-    }
+        if (name == topic)
+        {
+            return "a schedule topic cannot write to itself";
+        }
 
-    private static string? CheckDestination(MetadataImage image, string topic, string name) =>
-        TopicNames.Validate(name)
-        ?? (
-            name == topic ? "a schedule topic cannot write to itself"
-            : TopicNames.IsInternal(name) || name == TopicNames.ClusterMetadata ? "the topic is internal"
-            : image.Topics.Find(name) is null ? "the topic does not exist; create it first"
-            : FindTarget(image, name) is not null ? "the topic is itself a schedule topic"
-            : null
-        );
+        var role = key == ScheduleSettings.TargetKey ? TopicRole.ScheduleTarget : TopicRole.CheckTopic;
+        if (TopicRoles.FindConflict(image, name, role) is { } conflict)
+        {
+            return $"the topic is {conflict}";
+        }
+
+        return TopicNames.Validate(name) ?? (image.Topics.Find(name) is null ? "the topic does not exist; create it first" : null);
+    }
 
     // The earlier settings are null if the topic was not a schedule topic. Deleting a value then resolves a conflict.
     private static string? AddLockedValues(string topic, PersistentMap<string, string>? before, Dictionary<string, string> after)

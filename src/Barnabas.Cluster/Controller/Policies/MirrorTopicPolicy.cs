@@ -1,6 +1,8 @@
 using System.Globalization;
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Partitions;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.StateMachines;
 using Barnabas.Protocol.Mirroring;
 using static Barnabas.Protocol.Mirroring.MirrorTopicSettings;
 
@@ -10,44 +12,55 @@ namespace Barnabas.Cluster.Controller.Policies;
 /// The controller's rules for the keys of mirrors and mirror topics. They also make a delayed or repeated request of a command or of a
 /// former synchronizer harmless. Stateless.
 /// </summary>
-internal static class MirrorChanges
+internal sealed class MirrorTopicPolicy : TopicPolicy
 {
     /// <summary>Every promoted topic stores the options, so a long list of names is left out.</summary>
     private const int MaxOptionsLength = 2_000;
 
     /// <summary>Validates a change to a resource's settings, and removes the keys that do not belong to a topic's new state.</summary>
-    /// <param name="image">The metadata, including the earlier parts of the request.</param>
-    /// <param name="clusterId">This cluster's ID.</param>
-    /// <param name="nowMs">The wall-clock time.</param>
-    /// <param name="resource">The resource.</param>
-    /// <param name="before">The settings before the change.</param>
-    /// <param name="after">The settings after the change. Each value is valid for its key.</param>
-    public static ApiError Apply(
-        MetadataImage image,
-        string clusterId,
-        long nowMs,
-        ConfigResource resource,
-        PersistentMap<string, string> before,
-        Dictionary<string, string> after
-    )
+    public override ApiError Apply(SettingsChange change)
     {
+        var (controller, request, resource, before, after) = change;
         var problem =
-            resource.Kind == ConfigKind.Topic ? ApplyToTopic(image, nowMs, resource.Name, before, after)
-            : resource == ConfigResource.ClusterDefault ? CheckMirrors(image, clusterId, before, after)
+            resource.Kind == ConfigKind.Topic ? ApplyToTopic(request.Current, controller.NowWallMs, resource.Name, before, after)
+            : resource == ConfigResource.ClusterDefault ? CheckMirrors(request.Current, controller.Settings.ClusterId, before, after)
             : null;
         return problem is null ? ApiError.None : new ApiError(ErrorCode.InvalidConfig, problem);
     }
 
-    /// <summary>
-    /// Returns whether a topic's change must bump its leader epochs. No follower then fetches a batch after the promoted end without
-    /// knowing that offset, and no offset is written twice in one epoch after a truncation.
-    /// </summary>
-    public static bool NeedsNewEpochs(PersistentMap<string, string> before, Dictionary<string, string> after) =>
-        ParseState(after.GetValueOrDefault(StateKey)) is { } state and (MirrorState.Promoted or MirrorState.Truncating)
-        && state != ParseState(before.Find(StateKey));
+    /// <inheritdoc/>
+    public override void AddRecords(SettingsChange change, Decision<MetadataRecord> decision)
+    {
+        var (controller, request, resource, before, after) = change;
+        if ((before.Find(SourceKey) ?? after.GetValueOrDefault(SourceKey)) is not null)
+        {
+            ProducerIdBlocks.EnterClusterRange(request.Current, controller.Settings.ClusterId, decision);
+        }
+
+        // With new leader epochs, no follower fetches a batch after the promoted end without knowing that offset, and no offset is written
+        // twice in one epoch after a truncation.
+        var state = ParseState(after.GetValueOrDefault(StateKey));
+        var needsNewEpochs = state is MirrorState.Promoted or MirrorState.Truncating && state != ParseState(before.Find(StateKey));
+        if (needsNewEpochs && resource.Kind == ConfigKind.Topic && controller.Image.Topics.Find(resource.Name) is { } topic)
+        {
+            new LeaderElection(controller.Image, controller.Settings).BumpEpochs(topic, decision);
+        }
+    }
+
+    /// <summary>Tools that predate the mirror keys must not remove them, and cannot repeat their secrets.</summary>
+    public override bool ManagesKey(string key) => IsMirrorKey(key);
+
+    /// <inheritdoc/>
+    public override ApiError CheckGrowthByClient(MetadataImage image, string topic) =>
+        image.Configs.FindMirrorTopic(topic) is { IsReadOnly: true }
+            ? new ApiError(
+                ErrorCode.PolicyViolation,
+                $"The mirror topic '{topic}' has the partitions of its source. Add partitions in the source, or promote the topic."
+            )
+            : ApiError.None;
 
     /// <summary>Rejects new partitions while a topic's stored offsets must cover all partitions.</summary>
-    public static ApiError CheckGrowth(MetadataImage image, string topic) =>
+    public override ApiError CheckGrowth(MetadataImage image, string topic) =>
         image.Configs.FindMirrorTopic(topic) is { State: MirrorState.Promoting or MirrorState.Truncating } settings
             ? new ApiError(
                 ErrorCode.PolicyViolation,
@@ -200,7 +213,8 @@ internal static class MirrorChanges
         };
 
     private static string? CheckCanJoin(MetadataImage image, string topic, string mirror) =>
-        TopicNames.IsInternal(topic) ? $"The internal topic '{topic}' cannot be a mirror topic."
+        TopicRoles.FindConflict(image, topic, TopicRole.Mirror) is { } conflict
+            ? $"The topic '{topic}' cannot be a mirror topic, because it is {conflict}."
         : FindMirrorKey(image, mirror, MirrorKeys.BootstrapServers) is null ? $"The mirror '{mirror}' does not exist. Create it first."
         : null;
 

@@ -1,0 +1,51 @@
+using Barnabas.Cluster.Metadata;
+
+namespace Barnabas.Cluster.Controller.Policies;
+
+/// <summary>A way in which a feature uses a topic.</summary>
+internal enum TopicRole
+{
+    Internal,
+    Schedule,
+    ScheduleTarget,
+    CheckTopic,
+    Mirror,
+}
+
+/// <summary>Decides which features may combine on one topic. Stateless.</summary>
+internal static class TopicRoles
+{
+    /// <summary>The roles that exclude each other. All other pairs must work together.</summary>
+    private static readonly (TopicRole, TopicRole)[] Conflicts =
+    [
+        // A coordinator can replay only the records that it wrote.
+        (TopicRole.Internal, TopicRole.Schedule),
+        (TopicRole.Internal, TopicRole.ScheduleTarget),
+        (TopicRole.Internal, TopicRole.CheckTopic),
+        (TopicRole.Internal, TopicRole.Mirror),
+        // Records that are released into a schedule topic could circulate forever.
+        (TopicRole.Schedule, TopicRole.ScheduleTarget),
+        (TopicRole.Schedule, TopicRole.CheckTopic),
+    ];
+
+    /// <summary>Describes a role of the topic that excludes the new role, as in "an internal topic", or returns null.</summary>
+    public static string? FindConflict(MetadataImage image, string topic, TopicRole newRole) =>
+        Enum.GetValues<TopicRole>()
+            .Where(role => Conflicts.Contains((role, newRole)) || Conflicts.Contains((newRole, role)))
+            .Select(role => Describe(image, topic, role))
+            .FirstOrDefault(description => description is not null);
+
+    // Returns null if the topic does not have the role.
+    private static string? Describe(MetadataImage image, string topic, TopicRole role) =>
+        role switch
+        {
+            TopicRole.Internal when TopicNames.IsInternal(topic) || topic == TopicNames.ClusterMetadata => "an internal topic",
+            TopicRole.Schedule when image.Configs.FindScheduleTarget(topic) is not null => "itself a schedule topic",
+            TopicRole.ScheduleTarget when image.Configs.Schedules.WithTarget(topic).FirstOrDefault() is { } source =>
+                $"the target of '{source}'",
+            TopicRole.CheckTopic when image.Configs.Schedules.WithCheckTopic(topic).FirstOrDefault() is { } source =>
+                $"the check topic of '{source}'",
+            TopicRole.Mirror when image.Configs.FindMirrorTopic(topic) is not null => "a mirror topic",
+            _ => null,
+        };
+}
