@@ -20,6 +20,7 @@ using Barnabas.Broker.Replication;
 using Barnabas.Broker.Schedules;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.Traffic;
+using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log.Directories;
@@ -123,9 +124,8 @@ internal sealed class BrokerStage
                 State = Coordinators.ShareState,
                 ColdReads = _coldReads,
                 AutoTopics = _autoTopics,
-                Traffic = _traffic,
                 HasValidSession = () => lifecycle.HasValidSession,
-                DeadLetterBrokers = CreateConnections(),
+                DeadLetterProducer = CreateProducer(CreateConnections()),
                 Failures = _failures,
             }
         );
@@ -161,7 +161,7 @@ internal sealed class BrokerStage
             new()
             {
                 ProducerIds = Coordinators.ProducerIds,
-                Traffic = _traffic,
+                CreateProducer = CreateProducer,
                 NameSeed = (long)featureRandom.NextUInt64(),
                 CreateConnections = () => new(CreatePeers("release-requests", releaseClientId, releaseRandom), FindAddress),
             }
@@ -310,6 +310,16 @@ internal sealed class BrokerStage
         _coldReads.Blocks.Close();
         _replication.Close(() => Logs.Close(closed));
     }
+
+    private InternalProducer CreateProducer(BrokerConnections connections) =>
+        new(
+            _broker.Config.NodeId,
+            Logs.Replicas.Table,
+            connections,
+            CreateBackgroundLoops("produce-internal", 1)[0],
+            _broker.Clock,
+            _traffic
+        );
 
     // These loops only serve requests, so they continue after an exception.
     private Loop[] CreateBackgroundLoops(string name, int count) =>

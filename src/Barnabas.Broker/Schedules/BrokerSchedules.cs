@@ -2,7 +2,6 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Schedules;
@@ -76,6 +75,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
     {
         ReadSettings();
         _connections = dependencies.CreateConnections();
+        var producer = dependencies.CreateProducer(_connections);
 
         // The partitions share one clock, so that a partition that arrives after a jump does not trust it.
         var clock = new AgeClock(broker.Clock.WallMs, broker.Clock.MonotonicUs);
@@ -99,7 +99,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
             TrimIntervalMs = Math.Min(MaxTrimIntervalMs, broker.Config.Logs.RetentionCheckIntervalMs),
             GetTrimDelayMs = () => Volatile.Read(ref _trimDelayMs),
             FindDestination = new DestinationCache(broker.Metadata, broker.Live).Find,
-            Send = new ReleaseWriter(broker.Config.NodeId, broker.Replicas.Table, _connections, dependencies.Traffic).Write,
+            Send = (destination, partition, batch, done) => producer.Write(destination.Topic, partition, batch, done),
             FindMirroredReleases = new MirroredReleases(broker.Config.NodeId, broker.Replicas.Table, _connections, replays).Find,
             AllocateProducerId = dependencies.ProducerIds.Allocate,
             Report = message => broker.Log.Warn("schedules", message),

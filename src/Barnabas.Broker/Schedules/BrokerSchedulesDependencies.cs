@@ -1,7 +1,7 @@
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Traffic;
+using Barnabas.Broker.Writing;
 
 namespace Barnabas.Broker.Schedules;
 
@@ -11,7 +11,7 @@ internal sealed record BrokerSchedulesDependencies
     /// <summary>Allocates the producer IDs of releases.</summary>
     public required ProducerIdAllocator ProducerIds { get; init; }
 
-    public required BrokerTraffic Traffic { get; init; }
+    public required Func<BrokerConnections, InternalProducer> CreateProducer { get; init; }
 
     /// <summary>The random seed for the hashes of schedule IDs.</summary>
     public required long NameSeed { get; init; }

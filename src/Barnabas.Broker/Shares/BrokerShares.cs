@@ -63,7 +63,7 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
     {
         _isStopped = true;
         ForEachShard(shard => shard.Stop());
-        dependencies.DeadLetterBrokers.Close();
+        dependencies.DeadLetterProducer.Close();
     }
 
     private void ForEachShard(Action<ShareShard> action)

@@ -2,9 +2,8 @@ using Barnabas.Base.Failures;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Peers;
 using Barnabas.Broker.Reading;
-using Barnabas.Broker.Traffic;
+using Barnabas.Broker.Writing;
 
 namespace Barnabas.Broker.Shares;
 
@@ -19,13 +18,11 @@ internal sealed record BrokerSharesDependencies
 
     public required AutoTopicCreator AutoTopics { get; init; }
 
-    public required BrokerTraffic Traffic { get; init; }
-
     /// <summary>Returns false once the broker's session may have expired, so that other brokers may lead its partitions.</summary>
     public required Func<bool> HasValidSession { get; init; }
 
-    /// <summary>Dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</summary>
-    public required BrokerConnections DeadLetterBrokers { get; init; }
+    /// <summary>Has dedicated connections, so that a slow dead-letter topic does not delay acknowledgements.</summary>
+    public required InternalProducer DeadLetterProducer { get; init; }
 
     /// <summary>Lists the dead letters that cannot be written.</summary>
     public required ContainedFailures Failures { get; init; }

@@ -2,7 +2,6 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schedules;
@@ -27,12 +26,6 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
         FailuresPerReport = 12;
 
     private readonly Loop _loop = new("dead-letters", broker.Threads.Background, broker.Clock, maxTasksPerTurn: 1);
-    private readonly ReleaseWriter _writer = new(
-        broker.Config.NodeId,
-        broker.Replicas.Table,
-        dependencies.DeadLetterBrokers,
-        dependencies.Traffic
-    );
 
     /// <inheritdoc cref="ShareDependencies.WriteDeadLetters"/>
     public void Write(DeadLetters letters, Action<long> done) => _loop.Post(new ActionTask(() => Continue(new Job(letters, done))));
@@ -64,7 +57,7 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
         }
         else if (image.Topics.Find(name) is { } topic)
         {
-            Send(job, new ScheduleDestination(topic, broker.Live.GetLogConfig(image, name)));
+            Send(job, topic, broker.Live.GetLogConfig(image, name));
         }
         else
         {
@@ -101,12 +94,12 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
     }
 
     // Each attempt builds its batch again, because the topic's limits may have changed.
-    private void Send(Job job, ScheduleDestination destination)
+    private void Send(Job job, TopicImage topic, LogConfig config)
     {
         DeadLetterBatch batch;
         try
         {
-            batch = job.Batches.Build(destination.Config, job.OmitsTimestamps ? -1 : _loop.NowWallMs);
+            batch = job.Batches.Build(config, job.OmitsTimestamps ? -1 : _loop.NowWallMs);
         }
         catch (IOException e)
         {
@@ -115,8 +108,10 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
             return;
         }
 
-        var partition = job.Letters.Source.Partition.Partition % destination.Topic.Partitions.Length;
-        _writer.Write(destination, partition, batch.Bytes, error => _loop.Post(new ActionTask(() => OnSent(job, batch, error))));
+        var partition = job.Letters.Source.Partition.Partition % topic.Partitions.Length;
+        dependencies.DeadLetterProducer.Write(topic, partition, batch.Bytes, error =>
+            _loop.Post(new ActionTask(() => OnSent(job, batch, error)))
+        );
     }
 
     private void OnSent(Job job, DeadLetterBatch batch, ErrorCode error)

@@ -59,6 +59,9 @@ public sealed class PartitionAppend
     /// <summary>The work that the creator must do before posting the part.</summary>
     public BatchWork Work { get; set; }
 
+    /// <summary>Whether the batch has waited for its record policy, so that any violation is final.</summary>
+    public bool HasPolicyCaughtUp { get; set; }
+
     /// <summary>The first assigned offset, or -1.</summary>
     public long BaseOffset { get; internal set; }
 
@@ -121,6 +124,7 @@ public sealed class PartitionAppend
         _batchCopy = null;
         RecordErrors = null;
         Work = BatchWork.None;
+        HasPolicyCaughtUp = false;
         NextInTask = null;
         NextInQueue = null;
         Task = null;

@@ -16,6 +16,12 @@ public enum BatchWork : byte
     /// thread.
     /// </summary>
     Rewrite,
+
+    /// <summary>The whole validation remains, starting with <see cref="BatchCheck.Check"/>.</summary>
+    Check,
+
+    /// <summary>The batch must be validated again after <see cref="RecordPolicy.CatchUp"/>.</summary>
+    CatchUp,
 }
 
 /// <summary>The result of validating a batch: either an error for the response, or the header and the remaining work. Immutable.</summary>

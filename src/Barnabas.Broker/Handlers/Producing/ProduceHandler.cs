@@ -1,6 +1,5 @@
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Coordinators;
@@ -9,9 +8,9 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Quotas;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
+using Barnabas.Broker.Writing;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Schedules;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
@@ -39,21 +38,12 @@ internal sealed class ProduceHandler(
     BrokerTraffic? traffic = null
 ) : IRequestHandler
 {
-    /// <summary>The maximum estimated time to decompress one request's batches on an I/O loop, where it delays other connections.</summary>
-    private const int MaxInlineUs = 1_000;
-
-    /// <summary>
-    /// The maximum decompressed size of a batch on an I/O loop. The fastest codec needs half a millisecond for this size.
-    /// </summary>
-    private const int MaxInlineDecompressedBytes = 4 << 20;
-
     private readonly WorkPool<ProduceOperation> _pool = new(pool => new ProduceOperation(pool, partitions, traffic));
+    private readonly AppendValidator _validator = new(clock, validatesCompressedRecords);
     private uint _nextBackgroundLoop;
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Produce;
-
-    private long NowMs => clock.WallMs;
 
     /// <inheritdoc/>
     public void Handle(Request request)
@@ -68,51 +58,35 @@ internal sealed class ProduceHandler(
         var work = _pool.Rent();
         work.Begin(request, view);
         Read(view, work, isRelease);
-        if (!TryValidateInline(work))
+        if (_validator.TryFinishInline(work.Parts))
         {
-            backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length]
-                .Post(new BackgroundValidationTask(this, work));
-            return;
+            work.Append();
         }
-
-        work.Append();
+        else
+        {
+            FinishInBackground(work);
+        }
     }
 
-    /// <summary>
-    /// Validates the compressed batches on the current loop. Returns false if any batch is too expensive and must be validated on the
-    /// background pool.
-    /// </summary>
-    private bool TryValidateInline(ProduceOperation work)
+    private void FinishInBackground(ProduceOperation work)
     {
-        var estimatedUs = 0;
-        foreach (var part in work.Parts)
-        {
-            estimatedUs += part.Work switch
+        var request = work.Request;
+        var loop = backgroundLoops[Interlocked.Increment(ref _nextBackgroundLoop) % (uint)backgroundLoops.Length];
+        loop.Post(
+            new BackgroundValidation(_validator, work.Parts, loop)
             {
-                BatchWork.None => 0,
-                BatchWork.Decompress => BatchCheck.EstimateDecompressionUs(part.Header),
-                _ => MaxInlineUs,
-            };
-            if (estimatedUs >= MaxInlineUs)
-            {
-                return false;
-            }
-        }
+                ChargedRequest = request,
+                ReportFailure = error => request.Connection.ReportFailure(request, error),
 
-        foreach (var part in work.Parts)
-        {
-            if (part.Work == BatchWork.Decompress && !TryDecompressAndValidate(part, NowMs, MaxInlineDecompressedBytes))
-            {
-                return false;
+                // The append continues on the connection's loop, because only an I/O loop may run an idle shard's turn inline.
+                Done = () => request.Loop.Post(new ActionTask(work.Append)),
             }
-        }
-
-        return true;
+        );
     }
 
     private void Read(in ProduceRequestView view, ProduceOperation work, bool isRelease)
     {
-        var nowMs = NowMs;
+        var nowMs = clock.WallMs;
         var acksError = view.Acks is < -1 or > 1 ? ErrorCode.InvalidRequiredAcks : ErrorCode.None;
         var transaction = new ProduceTransactionState(view, verifier);
         var failure = ErrorCode.None;
@@ -139,18 +113,15 @@ internal sealed class ProduceHandler(
                     failureMessage = frame.Message;
                 }
 
+                var denial =
+                    isDenied || permissions is null ? null : ScheduleRules.AuthorizeProduce(permissions, part.Replica?.State.Config);
                 var error =
-                    isDenied || (permissions is not null && IsTargetDenied(part.Replica, permissions))
+                    isDenied || denial is not null
                         ? ErrorCode.TopicAuthorizationFailed
                         : ValidatePartition(frame, part.Replica, work.GetTopicName(part, cursor), cursor.Partition, acksError);
                 if (error != ErrorCode.None)
                 {
-                    part.Reject(
-                        error,
-                        error == ErrorCode.TopicAuthorizationFailed && !isDenied
-                            ? "Producing to a schedule topic also requires the Write permission on its target."
-                            : null
-                    );
+                    part.Reject(error, denial);
                     continue;
                 }
 
@@ -161,8 +132,7 @@ internal sealed class ProduceHandler(
                 }
 
                 part.NeedsFinalRejection = isRelease && !frame.IsTransactional;
-                var rules = CreateRules(part.Replica!, nowMs);
-                ApplyResult(part, BatchCheck.Check(part.Batch.Span, rules), rules);
+                _validator.Begin(part, nowMs);
             }
         }
 
@@ -232,133 +202,5 @@ internal sealed class ProduceHandler(
                 == false
         );
 
-    // A schedule topic writes to its target on the client's behalf.
-    private static bool IsTargetDenied(Replica? replica, Permissions permissions) =>
-        replica?.State.Config.Schedule is { } schedule
-        && !permissions.Authorize(AclOperationCode.Write, ResourceKind.Topic, schedule.Target);
-
     private static Permissions? GetPermissions(Request request) => request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
-
-    private BatchRules CreateRules(Replica replica, long nowMs)
-    {
-        var config = replica.State.Config;
-        return new BatchRules
-        {
-            Topic = replica.Partition.Topic,
-            Partition = replica.Partition.Partition,
-            NowMs = nowMs,
-            TimestampType = config.TimestampType,
-            TimestampBeforeMaxMs = config.TimestampBeforeMaxMs,
-            TimestampAfterMaxMs = config.TimestampAfterMaxMs,
-            KeysRequired = (config.Cleanup & Log.CleanupPolicy.Compact) != 0,
-            Policy = config.RecordPolicy,
-            MaxBatchBytes = config.MaxMessageBytes,
-            MaxDecompressedRecordBytes = config.MaxDecompressedMessageBytes,
-            StoredCompression = config.StoredCompression,
-            StoredCompressionLevel = config.StoredCompressionLevel,
-            ValidatesCompressedRecords = validatesCompressedRecords(),
-        };
-    }
-
-    private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)
-    {
-        if (part.NeedsFinalRejection && result.Error.IsFinalRejection() && RecordBatchHeader.TryRead(part.Batch.Span, out var header))
-        {
-            part.Header = header;
-            part.DeferredError = result.Error;
-            return;
-        }
-
-        if (result.Error != ErrorCode.None)
-        {
-            part.Reject(result.Error, result.Message);
-            part.RecordErrors = result.RecordErrors;
-            if (result.Error is not (ErrorCode.CorruptMessage or ErrorCode.MessageTooLarge))
-            {
-                // Kafka returns the log start offset when it rejects records, but not when it rejects a batch without reading its records.
-                part.LogStartOffset = part.Replica!.View.LogStartOffset;
-            }
-
-            return;
-        }
-
-        part.Header = result.Header;
-        part.Work = result.Work;
-        if (result.Work == BatchWork.None)
-        {
-            part.Header = result.Stamp(part.Batch.Span, rules);
-        }
-    }
-
-    private bool TryDecompressAndValidate(PartitionAppend part, long nowMs, int maxDecompressedBytes)
-    {
-        var rules = CreateRules(part.Replica!, nowMs);
-        if (!BatchCheck.TryCheckCompressed(part.Batch.Span, part.Header, rules, maxDecompressedBytes, out var result))
-        {
-            return false;
-        }
-
-        part.Work = BatchWork.None;
-        ApplyResult(part, result, rules);
-        return true;
-    }
-
-    private void ValidateOrRewrite(PartitionAppend part, long nowMs)
-    {
-        var rules = CreateRules(part.Replica!, nowMs);
-        var needsValidationOnly = part.Work == BatchWork.Decompress;
-        part.Work = BatchWork.None;
-        if (needsValidationOnly)
-        {
-            ApplyResult(part, BatchCheck.CheckCompressed(part.Batch.Span, part.Header, rules), rules);
-            return;
-        }
-
-        using var output = new Base.Bytes.ByteWriter(part.Batch.Length + 4096);
-        var result = BatchRewriter.Rewrite(part.Batch.Span, part.Header, rules, output);
-        if (result.Error != ErrorCode.None)
-        {
-            ApplyResult(part, result, rules);
-            return;
-        }
-
-        part.ReplaceBatch(output.Written);
-        part.Header = result.Header;
-    }
-
-    /// <summary>
-    /// Decompresses and validates the batches of one request on the background pool, then resumes the request. Owned by the pool until it
-    /// has run.
-    /// </summary>
-    private sealed class BackgroundValidationTask(ProduceHandler handler, ProduceOperation work) : LoopTask
-    {
-        public override void Run()
-        {
-            var nowMs = handler.NowMs;
-            foreach (var part in work.Parts)
-            {
-                if (part.Error == ErrorCode.None && part.Work != BatchWork.None)
-                {
-                    using var aside = new BackgroundQuotaScope(work.Request);
-                    Validate(part, nowMs);
-                }
-            }
-
-            // The append continues on the connection's loop, because only an I/O loop may run an idle shard's turn inline.
-            work.Request.Loop.Post(new ActionTask(work.Append));
-        }
-
-        private void Validate(PartitionAppend part, long nowMs)
-        {
-            try
-            {
-                handler.ValidateOrRewrite(part, nowMs);
-            }
-            catch (Exception e) when (ContainedFailures.CanContain(e))
-            {
-                work.Request.Connection.ReportFailure(work.Request, e);
-                part.Reject(ErrorCode.UnknownServerError);
-            }
-        }
-    }
 }
