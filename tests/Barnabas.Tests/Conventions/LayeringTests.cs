@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Barnabas.Shared;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -49,6 +50,101 @@ public sealed class LayeringTests
         ["src/Barnabas.Cluster/Transactions"] = ["Barnabas.Cluster.Raft", "Barnabas.Cluster.Groups"],
         ["tests/Barnabas.Simulation"] = ["Barnabas.Broker.Platform"],
     };
+
+    /// <summary>The top-level folders of two projects. A folder may import only the folders on earlier lines.</summary>
+    private static readonly Dictionary<string, string[]> FolderOrder = new()
+    {
+        ["Barnabas.Cluster"] =
+        [
+            "Metadata Quotas",
+            "Partitions Raft Security",
+            "Journal LogManagement Replication StateMachines",
+            "ShareState Transactions",
+            "Groups Mirroring",
+            "Controller Schedules",
+            "Shares",
+        ],
+        ["Barnabas.Broker"] =
+        [
+            "Config Framing Logging Reading Traffic",
+            "Features Platform Quotas",
+            "LogManagement OAuth",
+            "LocalCluster Peers",
+            "Network Raft ShareState",
+            "Faults Security Writing",
+            "ControllerClient",
+            "Coordinators Replication",
+            "Mirroring Shares",
+            "Metrics Schedules",
+            "Handlers Http",
+            "Membership",
+            "Node",
+            "Embedding",
+        ],
+    };
+
+    /// <summary>The imports against that order. This list may only shrink.</summary>
+    private static readonly (string From, string To)[] UpwardImports =
+    [
+        // A replica owns its leader's and follower's state, which read and change the replica in the same turn.
+        ("Barnabas.Cluster.Partitions", "Replication"),
+        // A shard ends its turn with one write to the journal, which then completes the appends and flushes of the shard's replicas.
+        ("Barnabas.Cluster.Partitions", "Journal"),
+        // A connection authenticates and authorizes each request itself, so that no handler can be reached without these steps.
+        ("Barnabas.Broker.Network", "Security"),
+    ];
+
+    [Fact]
+    public void Folders_import_only_lower_folders()
+    {
+        static int GetLevel(string project, string folder)
+        {
+            var level = Array.FindIndex(FolderOrder[project], line => line.Split(' ').Contains(folder));
+            Assert.True(level >= 0, $"Add {project}/{folder} to {nameof(FolderOrder)}.");
+            return level;
+        }
+
+        var upward = (
+            from project in FolderOrder.Keys
+            from file in Sources.CSharp($"src/{project}")
+            let path = file.Path.Split('/')
+            where path.Length > 3
+            let level = GetLevel(project, path[2])
+            from import in FindImports(file, project)
+            where import != path[2] && GetLevel(project, import) >= level
+            select (Pair: ($"{project}.{path[2]}", import), Finding: $"{file.Path} imports {import}")
+        ).ToList();
+        Sources.AssertNone(
+            "Move the shared type to a lower folder, or pass it in:",
+            upward.Where(use => !UpwardImports.Contains(use.Pair)).Select(use => use.Finding)
+        );
+        Sources.AssertNone(
+            "Remove the exceptions that are not needed:",
+            UpwardImports.Except(upward.Select(use => use.Pair)).Select(pair => $"{pair}")
+        );
+    }
+
+    [Fact]
+    public void The_partition_core_names_no_feature()
+    {
+        string[] core =
+        [
+            "Log",
+            "Protocol/Records",
+            "Cluster/Partitions",
+            "Cluster/Replication",
+            "Cluster/Journal",
+            "Cluster/LogManagement",
+            "Broker/Reading",
+            "Broker/Writing",
+        ];
+        var findings =
+            from file in Sources.CSharp([.. core.Select(folder => $"src/Barnabas.{folder}")])
+            from name in file.Tree.DescendantNodes().OfType<IdentifierNameSyntax>()
+            where Regex.IsMatch(name.Identifier.Text, "Mirror|^Schedules$|^Shares$|Scheduler|ScheduleTarget")
+            select $"{file.GetLocation(name)}: {name}";
+        Sources.AssertNone("Use one of the extension points in docs/internals/architecture.md:", findings);
+    }
 
     [Fact]
     public void Projects_reference_only_lower_layers()
@@ -135,6 +231,15 @@ public sealed class LayeringTests
             select $"{file.GetLocation(declared)}: namespace {declared.Name}, expected file-scoped {expected}";
         Sources.AssertNone("Each namespace must match its folder:", findings);
     }
+
+    // Returns the top-level folders that a file names, in a using directive or as the qualifier of one of their types.
+    private static IEnumerable<string> FindImports(SourceFile file, string project) =>
+        from name in file.Tree.DescendantNodes()
+        where name is QualifiedNameSyntax or MemberAccessExpressionSyntax { Expression: IdentifierNameSyntax }
+        let parts = name.ToString().Split('.')
+        let folder = parts.Length > 2 && $"{parts[0]}.{parts[1]}" == project ? parts[2] : null
+        where folder is not null || (char.IsUpper(parts[0][0]) && File.Exists(Checkout.At($"src/{project}/{string.Join('/', parts)}.cs")))
+        select folder ?? parts[0];
 
     private static string GetExpectedNamespace(string path)
     {

@@ -4,13 +4,17 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Coordinators;
+using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Handlers.Producing;
+using Barnabas.Broker.Peers;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
+using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Reading;
 using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
@@ -87,6 +91,7 @@ internal sealed class PartitionServer : IAsyncDisposable
         _server = new TestServer(
             kind,
             TestServer.Table(
+                new ApiVersionsHandler(() => FeatureView.Empty),
                 new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
                 new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })
             ),
@@ -118,6 +123,21 @@ internal sealed class PartitionServer : IAsyncDisposable
     public System.Net.IPEndPoint EndPoint => _server.Listener.EndPoint;
 
     public TestClient Connect() => _server.Connect();
+
+    public TopicImage Topic => _image.Topics.Find("t")!;
+
+    /// <summary>Returns the producer of a broker. That of node 1 appends directly, and any other sends requests to this server.</summary>
+    public InternalProducer CreateProducer(int nodeId)
+    {
+        var peers = new PeerConnectionPool(
+            new SocketTransport(),
+            new Loop("peers", _group.Io[0], SystemClock.Instance),
+            new Randomness(1),
+            "test"
+        );
+        var brokers = new BrokerConnections(peers, _ => new HostAndPort("127.0.0.1", EndPoint.Port));
+        return new InternalProducer(nodeId, Table, brokers, SlowBatchLoop, SystemClock.Instance, traffic: null);
+    }
 
     /// <summary>Returns a batch of records with these values.</summary>
     public static byte[] Batch(params string[] values) => Batch(new BatchOptions(), values);

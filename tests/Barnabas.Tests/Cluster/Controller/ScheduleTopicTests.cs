@@ -100,7 +100,7 @@ public sealed class ScheduleTopicTests : IDisposable
     [InlineData(".target=missing", "does not exist")]
     [InlineData(".target=NAME", "cannot write to itself")]
     [InlineData(".target=later", "itself a schedule topic")]
-    [InlineData(".target=__consumer_offsets", "is internal")]
+    [InlineData(".target=__consumer_offsets", "is an internal topic")]
     [InlineData(".target=checks", "has only 1")]
     [InlineData(".target=orders .check.topic=orders", "must differ from the target")]
     [InlineData(".target=orders .check.topic=missing", "does not exist")]
