@@ -7,7 +7,7 @@ using Barnabas.Cluster.ShareState;
 namespace Barnabas.Broker.Coordinators;
 
 /// <summary>A broker's group, transaction and share coordinators. Immutable.</summary>
-internal sealed class BrokerCoordinators : IBrokerFeature
+internal sealed class BrokerCoordinators : BrokerFeature
 {
     public BrokerCoordinators(BrokerContext broker, BrokerCoordinatorsDependencies dependencies)
     {
@@ -67,7 +67,7 @@ internal sealed class BrokerCoordinators : IBrokerFeature
     public TransactionVerifier Verifier { get; }
 
     /// <inheritdoc/>
-    public void OnReplica(Replica replica, bool isPresent)
+    public override void OnReplica(Replica replica, bool isPresent)
     {
         Groups.OnReplica(replica, isPresent);
         Transactions.OnReplica(replica, isPresent);
@@ -75,7 +75,7 @@ internal sealed class BrokerCoordinators : IBrokerFeature
     }
 
     /// <summary>Fails the waiting requests with NOT_COORDINATOR.</summary>
-    public void Stop()
+    public override void Stop()
     {
         Groups.Stop();
         Transactions.Stop();

@@ -11,14 +11,14 @@ namespace Barnabas.Broker.Mirroring;
 /// <summary>
 /// A broker's part in exact-mode mirroring. It creates nothing until the cluster has a mirror. Any thread may call it.
 /// </summary>
-internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependencies dependencies) : IBrokerFeature
+internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependencies dependencies) : BrokerFeature
 {
     private readonly Lock _lock = new();
     private volatile MirrorManager? _manager;
     private bool _isStopped;
 
     /// <summary>Starts mirroring if the current configuration has a mirror.</summary>
-    public void Start()
+    public override void Start()
     {
         lock (_lock)
         {
@@ -36,7 +36,7 @@ internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependenc
     }
 
     /// <inheritdoc/>
-    public void OnMetadata(MetadataDelta delta)
+    public override void OnMetadata(MetadataDelta delta)
     {
         if (_manager is null && delta.ChangedConfigs.Contains(ConfigResource.ClusterDefault))
         {
@@ -49,10 +49,10 @@ internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependenc
     }
 
     /// <inheritdoc/>
-    public ReplicaExtension? CreateExtension(Replica replica) => MirrorLeader.CreateIfConfigured(replica);
+    public override ReplicaExtension? CreateExtension(Replica replica) => MirrorLeader.CreateIfConfigured(replica);
 
     /// <inheritdoc/>
-    public void OnReplica(Replica replica, bool isPresent) => _manager?.Refresh();
+    public override void OnReplica(Replica replica, bool isPresent) => _manager?.Refresh();
 
     /// <summary>Reports the status of one mirror, or of all if the name is empty. <paramref name="respond"/> runs on any thread.</summary>
     public void Describe(string name, Action<DescribeStatisticsResponse> respond)
@@ -84,7 +84,7 @@ internal sealed class BrokerMirrors(BrokerContext broker, BrokerMirrorsDependenc
     }
 
     /// <summary>Stops fetching and synchronizing.</summary>
-    public void Stop()
+    public override void Stop()
     {
         lock (_lock)
         {

@@ -36,7 +36,7 @@ internal sealed class BrokerStage
     private readonly MetadataStage _metadata;
     private readonly DirectoryReporter _reports;
     private readonly BrokerContext _broker;
-    private readonly IBrokerFeature[] _features;
+    private readonly BrokerFeature[] _features;
     private readonly BrokerTraffic _traffic;
     private readonly BrokerConnections _connections;
     private readonly AutoTopicCreator _autoTopics;

@@ -281,7 +281,7 @@ internal sealed class NodeCore
         Network.Open();
         if (_config.HasConsole)
         {
-            _broker.Statistics.Start();
+            _broker.Statistics.StartSampling();
         }
 
         _isOpen = true;

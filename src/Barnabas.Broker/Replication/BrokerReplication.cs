@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Replication;
 /// A broker's replication: the fetchers for its follower replicas and the ISR changes for its leader replicas. They stay idle in a
 /// single-broker cluster. Owned by the caller that starts and stops the node; replica changes arrive on the replicas' loop.
 /// </summary>
-internal sealed class BrokerReplication : IBrokerFeature
+internal sealed class BrokerReplication : BrokerFeature
 {
     private readonly BrokerContext _broker;
     private readonly PeerAuthentication? _credentials;
@@ -64,10 +64,10 @@ internal sealed class BrokerReplication : IBrokerFeature
     public ReplicationThrottle LeaderThrottle { get; }
 
     /// <inheritdoc/>
-    public void OnMetadata(MetadataDelta delta) => IsrProposals.OnMetadata(delta);
+    public override void OnMetadata(MetadataDelta delta) => IsrProposals.OnMetadata(delta);
 
     /// <inheritdoc/>
-    public void OnReplica(Replica replica, bool isPresent)
+    public override void OnReplica(Replica replica, bool isPresent)
     {
         // The flag stays set, so that fetchers and ISR tracking still see changes after the last other broker is gone.
         _hasSeenOtherBrokers |= _broker.Metadata.Image.Brokers.Count > 1;

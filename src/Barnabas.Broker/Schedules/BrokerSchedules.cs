@@ -12,7 +12,7 @@ namespace Barnabas.Broker.Schedules;
 /// Creates the schedulers of a broker's schedule partitions, and connects them to the metadata and to other brokers. Nothing is set up
 /// until the first such partition appears. Thread-safe.
 /// </summary>
-internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDependencies dependencies) : IBrokerFeature
+internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDependencies dependencies) : BrokerFeature
 {
     private const long MaxTrimIntervalMs = 30_000;
 
@@ -25,7 +25,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
     /// <summary>
     /// Retries waiting releases as soon as the local replicas reflect the change, which may have restored their destination.
     /// </summary>
-    public void OnMetadata(MetadataDelta delta)
+    public override void OnMetadata(MetadataDelta delta)
     {
         lock (_schedulers)
         {
@@ -47,7 +47,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
     }
 
     /// <summary>Fails the releases that wait for another broker. The next leader sends them again.</summary>
-    public void Stop()
+    public override void Stop()
     {
         lock (_schedulers)
         {
@@ -56,7 +56,7 @@ internal sealed class BrokerSchedules(BrokerContext broker, BrokerSchedulesDepen
     }
 
     /// <inheritdoc/>
-    public ReplicaExtension? CreateExtension(Replica replica)
+    public override ReplicaExtension? CreateExtension(Replica replica)
     {
         if (replica.State.Config.Schedule is null)
         {

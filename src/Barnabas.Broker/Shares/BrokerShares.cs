@@ -13,7 +13,7 @@ namespace Barnabas.Broker.Shares;
 /// The partition leader's side of share groups on a broker: one <see cref="ShareShard"/> for each I/O thread. Nothing is set up until the
 /// first share request. Thread-safe.
 /// </summary>
-internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencies dependencies) : IBrokerFeature
+internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencies dependencies) : BrokerFeature
 {
     private readonly Lock _lock = new();
     private ShareShard[] _shards = [];
@@ -59,7 +59,7 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
     /// <summary>
     /// Drops all share partitions. Call it before the share state client stops, so that no failed write is taken for an outage.
     /// </summary>
-    public void Stop()
+    public override void Stop()
     {
         _isStopped = true;
         ForEachShard(shard => shard.Stop());

@@ -7,7 +7,7 @@ namespace Barnabas.Broker.Metrics.Statistics;
 /// The entry point to a broker's statistics. Its loop and everything on it are created by the first call of <see cref="Post"/>, so unused
 /// statistics cost no timer and no memory. Thread-safe.
 /// </summary>
-internal sealed class BrokerStatistics(StatisticsSources sources) : IBrokerFeature
+internal sealed class BrokerStatistics(StatisticsSources sources) : BrokerFeature
 {
     private Loop? _loop;
     private StatisticsQueries? _queries;
@@ -16,7 +16,7 @@ internal sealed class BrokerStatistics(StatisticsSources sources) : IBrokerFeatu
     public StatisticsSources Sources => sources;
 
     /// <summary>Starts sampling before the first request.</summary>
-    public void Start() => Post(static _ => { });
+    public void StartSampling() => Post(static _ => { });
 
     /// <summary>Starts sampling, if necessary, and runs an action on the statistics loop.</summary>
     public void Post(Action<StatisticsQueries> action)
@@ -37,7 +37,7 @@ internal sealed class BrokerStatistics(StatisticsSources sources) : IBrokerFeatu
     }
 
     /// <summary>Stops sampling. Requests in flight still get their responses.</summary>
-    public void Stop()
+    public override void Stop()
     {
         _isStopped = true;
         Volatile.Read(ref _loop)?.Post(new ActionTask(() => _queries?.Sampler.Stop()));

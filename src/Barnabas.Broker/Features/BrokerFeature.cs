@@ -5,21 +5,22 @@ namespace Barnabas.Broker.Features;
 
 /// <summary>
 /// A part of a broker that follows the metadata and the local replicas. The node creates its features before it opens the first log, so
-/// a feature sees every replica. A feature implements only the methods that it needs.
+/// a feature sees every replica. A feature overrides only the methods that it needs.
 /// </summary>
-internal interface IBrokerFeature : IMetadataSubscriber
+internal abstract class BrokerFeature : IMetadataSubscriber
 {
     /// <summary>Runs on the metadata loop before the first metadata change, while the logs are loading.</summary>
-    void Start() { }
+    public virtual void Start() { }
 
-    void IMetadataSubscriber.OnMetadata(MetadataDelta delta) { }
+    /// <inheritdoc/>
+    public virtual void OnMetadata(MetadataDelta delta) { }
 
     /// <inheritdoc cref="ReplicaExtensionFactory"/>
-    ReplicaExtension? CreateExtension(Replica replica) => null;
+    public virtual ReplicaExtension? CreateExtension(Replica replica) => null;
 
     /// <summary>Handles a local replica that was created, changed or removed. Runs on the loop that owns the table of replicas.</summary>
-    void OnReplica(Replica replica, bool isPresent) { }
+    public virtual void OnReplica(Replica replica, bool isPresent) { }
 
     /// <summary>Fails the requests that wait for the feature. The logs are still open.</summary>
-    void Stop() { }
+    public virtual void Stop() { }
 }
