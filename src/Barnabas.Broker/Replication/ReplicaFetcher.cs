@@ -9,6 +9,7 @@ using Barnabas.Cluster.Replication;
 using Barnabas.Log.Epochs;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
+using Barnabas.Protocol.Fetching;
 
 namespace Barnabas.Broker.Replication;
 
@@ -43,6 +44,7 @@ internal sealed class ReplicaFetcher
     private readonly int _leaderId;
     private readonly ReplicaFetcherDependencies _dependencies;
     private readonly PeerConnectionPool _shared;
+    private readonly OutgoingFetchSession _session = new();
     private readonly Dictionary<(Uuid TopicId, int Partition), FollowedPartition> _partitions = [];
 
     // The pending fetch session changes: partitions that are new or have advanced, and partitions to forget.
@@ -60,8 +62,6 @@ internal sealed class ReplicaFetcher
 
     // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _nextWarningUs;
-    private int _sessionId,
-        _sessionEpoch;
     private bool _isInFlight,
         _isLost;
 
@@ -178,7 +178,7 @@ internal sealed class ReplicaFetcher
 
     private FetchRequest BuildRequest()
     {
-        if (_sessionId == 0)
+        if (!_session.IsIncremental)
         {
             // Without a fetch session, every request lists all partitions.
             _forgotten.Clear();
@@ -199,21 +199,18 @@ internal sealed class ReplicaFetcher
             MaxWaitMs = later.Count > 0 ? 0 : maxWaitMs,
             MinBytes = _dependencies.Config.MinFetchBytes,
             MaxBytes = _dependencies.Config.MaxResponseBytes,
-            SessionId = _sessionId,
-            SessionEpoch = _sessionEpoch,
         };
-        foreach (var topic in _updated.Except(later).GroupBy(followed => followed.Replica.TopicId))
+        foreach (var followed in _updated.Except(later))
         {
-            request.Topics.Add(new FetchRequest.FetchTopic { TopicId = topic.Key, Partitions = [.. topic.Select(BuildPartitionRequest)] });
+            _session.Add(request, followed.Replica.TopicId, BuildPartitionRequest(followed));
         }
 
-        foreach (var topic in _forgotten.GroupBy(forgotten => forgotten.TopicId))
+        foreach (var (topicId, partition) in _forgotten)
         {
-            request.ForgottenTopicsData.Add(
-                new FetchRequest.ForgottenTopic { TopicId = topic.Key, Partitions = [.. topic.Select(forgotten => forgotten.Partition)] }
-            );
+            _session.Forget(request, topicId, partition);
         }
 
+        _session.Complete(request);
         _updated.Clear();
         _updated.AddRange(later);
         _forgotten.Clear();
@@ -267,11 +264,7 @@ internal sealed class ReplicaFetcher
             return;
         }
 
-        _sessionId = response.SessionId;
-        _sessionEpoch =
-            _sessionId == 0 ? 0
-            : _sessionEpoch == int.MaxValue ? 1
-            : _sessionEpoch + 1;
+        _session.OnResponse(response.SessionId);
         _responseBuffer = frame.Lease;
         _responseBuffer.Retain();
         _pendingAppends = 1;
@@ -516,8 +509,7 @@ internal sealed class ReplicaFetcher
 
     private void EndSession()
     {
-        _sessionId = 0;
-        _sessionEpoch = 0;
+        _session.Reset();
         _forgotten.Clear();
     }
 

@@ -6,6 +6,7 @@ using Barnabas.Broker.Framing;
 using Barnabas.Broker.Peers;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
+using Barnabas.Protocol.Fetching;
 
 namespace Barnabas.Broker.Mirroring.Fetching;
 
@@ -26,20 +27,18 @@ internal sealed class MirrorFetcher
         ShortWaitMs = 20,
         TimeoutMs = 30_000,
         IdleUpdateUs = 50_000;
-    private const int NoSessionEpoch = -1;
     private const short FirstVersionWithTopicIds = 13;
 
     private readonly MirrorFetchers _owner;
     private readonly PeerConnection _connection;
     private readonly LoopTimer _timer;
+    private readonly OutgoingFetchSession _session = new(groupsByTopic: false);
     private readonly Dictionary<(Uuid TopicId, int Partition), MirroredPartition> _partitions = [];
 
     // What the source's fetch session has, including partitions that were removed since the last request.
-    private readonly Dictionary<(Uuid TopicId, int Partition), (MirroredPartition Partition, SourcePosition Position)> _session = [];
+    private readonly Dictionary<(Uuid TopicId, int Partition), (MirroredPartition Partition, SourcePosition Position)> _sent = [];
     private BufferLease? _responseBuffer;
-    private int _sessionId,
-        _sessionEpoch,
-        _pendingAppends;
+    private int _pendingAppends;
     private long _sentUs,
         _idleUpdateUs;
     private bool _isInFlight;
@@ -62,10 +61,10 @@ internal sealed class MirrorFetcher
     public void Remove(MirroredPartition partition)
     {
         _partitions.Remove(partition.Key);
-        if (_session.TryGetValue(partition.Key, out var sent))
+        if (_sent.TryGetValue(partition.Key, out var sent))
         {
             // The response in flight must not be applied if the partition joins again with another position.
-            _session[partition.Key] = (partition, sent.Position with { Offset = -1 });
+            _sent[partition.Key] = (partition, sent.Position with { Offset = -1 });
         }
 
         if (_partitions.Count == 0)
@@ -118,15 +117,15 @@ internal sealed class MirrorFetcher
         {
             if (partition.Gap is { } gap)
             {
-                var request = new FetchRequest
+                var fetched = BuildPartitionRequest(partition, gap.MaxBytes);
+                return new FetchRequest
                 {
                     MaxWaitMs = 0,
                     MinBytes = 1,
                     MaxBytes = gap.MaxBytes,
-                    SessionEpoch = NoSessionEpoch,
+                    SessionEpoch = OutgoingFetchSession.NoSessionEpoch,
+                    Topics = [new() { TopicId = partition.Key.TopicId, Partitions = [fetched] }],
                 };
-                AddPartition(request, partition.Key.TopicId, partition.Key.Partition, partition.Position, gap.MaxBytes);
-                return request;
             }
         }
 
@@ -136,10 +135,10 @@ internal sealed class MirrorFetcher
     private FetchRequest BuildRequest()
     {
         // The source does not repeat a high watermark within a session, so a partition that has joined again needs a new session.
-        if (_sessionEpoch == 0 || _session.Any(sent => sent.Value.Position.Offset < 0 && _partitions.ContainsKey(sent.Key)))
+        if (!_session.IsIncremental || _sent.Any(sent => sent.Value.Position.Offset < 0 && _partitions.ContainsKey(sent.Key)))
         {
-            _session.Clear();
-            _sessionEpoch = 0;
+            _sent.Clear();
+            _session.Restart();
         }
 
         var request = new FetchRequest
@@ -147,15 +146,13 @@ internal sealed class MirrorFetcher
             MaxWaitMs = MaxWaitMs,
             MinBytes = 1,
             MaxBytes = _owner.ResponseBytes,
-            SessionId = _sessionId,
-            SessionEpoch = _sessionEpoch,
         };
-        foreach (var (key, sent) in _session)
+        foreach (var (key, sent) in _sent)
         {
             if (sent.Position.Offset < 0 || !sent.Partition.IsReady)
             {
-                _session.Remove(key);
-                request.ForgottenTopicsData.Add(new FetchRequest.ForgottenTopic { TopicId = key.TopicId, Partitions = [key.Partition] });
+                _sent.Remove(key);
+                _session.Forget(request, key.TopicId, key.Partition);
             }
         }
 
@@ -165,35 +162,28 @@ internal sealed class MirrorFetcher
             {
                 request.MaxWaitMs = ShortWaitMs;
             }
-            else if (!_session.TryGetValue(key, out var sent) || sent.Position != partition.Position)
+            else if (!_sent.TryGetValue(key, out var sent) || sent.Position != partition.Position)
             {
-                _session[key] = (partition, partition.Position);
-                AddPartition(request, key.TopicId, key.Partition, partition.Position, MaxPartitionBytes);
+                _sent[key] = (partition, partition.Position);
+                _session.Add(request, key.TopicId, BuildPartitionRequest(partition, MaxPartitionBytes));
             }
         }
 
+        _session.Complete(request);
         return request;
     }
 
-    private static void AddPartition(FetchRequest request, Uuid topicId, int partition, SourcePosition position, int maxBytes)
+    private static FetchRequest.FetchPartition BuildPartitionRequest(MirroredPartition partition, int maxBytes)
     {
-        if (request.Topics.Count == 0 || request.Topics[^1].TopicId != topicId)
+        var position = partition.Position;
+        return new FetchRequest.FetchPartition
         {
-            request.Topics.Add(new FetchRequest.FetchTopic { TopicId = topicId });
-        }
-
-        request
-            .Topics[^1]
-            .Partitions.Add(
-                new FetchRequest.FetchPartition
-                {
-                    Partition = partition,
-                    CurrentLeaderEpoch = position.LeaderEpoch,
-                    FetchOffset = position.Offset,
-                    LastFetchedEpoch = position.LastEpoch,
-                    PartitionMaxBytes = maxBytes,
-                }
-            );
+            Partition = partition.Key.Partition,
+            CurrentLeaderEpoch = position.LeaderEpoch,
+            FetchOffset = position.Offset,
+            LastFetchedEpoch = position.LastEpoch,
+            PartitionMaxBytes = maxBytes,
+        };
     }
 
     private void OnResponse(in Frame frame, short version, bool isInSession)
@@ -211,11 +201,7 @@ internal sealed class MirrorFetcher
 
         if (isInSession)
         {
-            _sessionId = response.SessionId;
-            _sessionEpoch =
-                _sessionId == 0 ? 0
-                : _sessionEpoch == int.MaxValue ? 1
-                : _sessionEpoch + 1;
+            _session.OnResponse(response.SessionId);
         }
 
         _owner.OnFetched(frame.Length, _owner.Loop.NowUs - _sentUs < TimeoutMs * 1000L / 8);
@@ -226,7 +212,7 @@ internal sealed class MirrorFetcher
         {
             while (cursor.NextPartition())
             {
-                if (_session.TryGetValue((cursor.TopicId, cursor.Partition), out var sent) && IsAwaited(sent))
+                if (_sent.TryGetValue((cursor.TopicId, cursor.Partition), out var sent) && IsAwaited(sent))
                 {
                     sent.Partition.OnResponse(cursor, frame.Lease.Piece(frame.Offset + cursor.RecordsAt, cursor.RecordsLength));
                 }
@@ -237,7 +223,7 @@ internal sealed class MirrorFetcher
         if (isInSession && !isThrottled && _owner.Loop.NowUs >= _idleUpdateUs)
         {
             _idleUpdateUs = _owner.Loop.NowUs + IdleUpdateUs;
-            foreach (var sent in _session.Values.Where(IsAwaited))
+            foreach (var sent in _sent.Values.Where(IsAwaited))
             {
                 sent.Partition.OnUnchanged();
             }
@@ -251,10 +237,9 @@ internal sealed class MirrorFetcher
 
     private void OnSessionError(ErrorCode error)
     {
-        if (error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch && _sessionEpoch > 0)
+        if (OutgoingFetchSession.IsSessionLost(error) && _session.IsIncremental)
         {
-            _sessionId = 0;
-            _sessionEpoch = 0;
+            _session.Reset();
             _isInFlight = false;
             FetchNext();
         }
@@ -278,7 +263,7 @@ internal sealed class MirrorFetcher
 
     private sealed class FetchCall(MirrorFetcher fetcher, FetchRequest request) : PeerCall(request)
     {
-        private readonly bool _isInSession = request.SessionEpoch != NoSessionEpoch;
+        private readonly bool _isInSession = request.SessionEpoch != OutgoingFetchSession.NoSessionEpoch;
 
         internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version, _isInSession);
 

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
+using Barnabas.Protocol.Fetching;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
@@ -260,7 +261,7 @@ internal sealed class Fetcher
             IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0),
             RackId = _settings.Rack ?? "",
         };
-        source.Session.Write(request, partitions, _settings.MaxPartitionFetchBytes);
+        source.Requested.Write(source.Session, request, partitions, _settings.MaxPartitionFetchBytes);
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
         var expected = Math.Min(maxBytes, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
@@ -296,7 +297,7 @@ internal sealed class Fetcher
             source.ConsecutiveFailures = 0;
             foreach (var result in call.Partitions)
             {
-                if (source.Session.TryFind(result, out var requested) && IsCurrent(requested))
+                if (source.Requested.TryFind(result, out var requested) && IsCurrent(requested))
                 {
                     ApplyResult(requested, result, call);
                 }
@@ -323,12 +324,12 @@ internal sealed class Fetcher
         if (IsFinal(error))
         {
             var failure = new CallFailure(error, $"Fetch from {call.Connection.Broker} failed: {text}", call.Failure?.Cause);
-            foreach (var requested in source.Session.Partitions.Where(requested => IsCurrent(requested)).ToArray())
+            foreach (var requested in source.Requested.Partitions.Where(requested => IsCurrent(requested)).ToArray())
             {
                 _listener.OnFetchFailed(requested.Assigned, failure);
             }
         }
-        else if (source.ConsecutiveFailures == 0 && error is ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch)
+        else if (source.ConsecutiveFailures == 0 && OutgoingFetchSession.IsSessionLost(error))
         {
             // Brokers evict sessions routinely, and a new session needs no delay.
             source.ConsecutiveFailures++;
@@ -419,7 +420,9 @@ internal sealed class Fetcher
     {
         public int Node => node;
 
-        public FetchSession Session { get; } = new();
+        public OutgoingFetchSession Session { get; } = new();
+
+        public RequestedPartitions Requested { get; } = new();
 
         public bool IsInFlight { get; set; }
 
