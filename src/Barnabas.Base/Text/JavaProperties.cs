@@ -8,7 +8,47 @@ public readonly record struct PropertyEntry(string Key, string Value, int Line);
 /// <summary>Parses Java's properties format, including comments, continuation lines, escapes and all three separators. Stateless.</summary>
 public static class JavaProperties
 {
+    private const string SaveAsUtf8 = "save it as UTF-8 and start again";
+
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    /// <summary>Returns the entries of a file in UTF-8, ISO 8859-1, or UTF-16 with a byte order mark.</summary>
+    /// <param name="path">The file's name, for error messages.</param>
+    /// <param name="bytes">The file's contents.</param>
+    /// <param name="example">A valid line, for error messages.</param>
+    /// <exception cref="FormatException">The file is not a properties file. The message names the file and the fix.</exception>
+    public static List<PropertyEntry> Decode(string path, ReadOnlySpan<byte> bytes, string example)
+    {
+        var isUtf16 = bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..];
+        if (!isUtf16 && DescribeUnsupportedEncoding(bytes, example) is { } kind)
+        {
+            throw new FormatException($"{path} is {kind}");
+        }
+
+        if (bytes.StartsWith(Encoding.UTF32.Preamble))
+        {
+            throw new FormatException($"{path} is in UTF-32; {SaveAsUtf8}");
+        }
+
+        try
+        {
+            if (!isUtf16)
+            {
+                return Read(bytes);
+            }
+
+            var utf16 = new UnicodeEncoding(bigEndian: bytes[0] == 0xfe, byteOrderMark: false, throwOnInvalidBytes: true);
+            return Read(utf16.GetString(bytes[2..]));
+        }
+        catch (DecoderFallbackException error)
+        {
+            throw new FormatException($"{path} starts as UTF-16 but is not valid UTF-16; save it as UTF-8", error);
+        }
+        catch (FormatException error)
+        {
+            throw new FormatException($"{path}, {error.Message}; write Windows paths with / or \\\\", error);
+        }
+    }
 
     /// <summary>
     /// Returns the entries in file order, including duplicate keys. The bytes are decoded as UTF-8, or as ISO 8859-1 if they are not valid
@@ -58,19 +98,8 @@ public static class JavaProperties
         return entries;
     }
 
-    /// <summary>
-    /// Returns a message fragment with the problem and its fix if the bytes are UTF-16 or binary, or null if they are readable text.
-    /// </summary>
-    /// <param name="bytes">The file's contents.</param>
-    /// <param name="example">An example of a valid line.</param>
-    public static string? DescribeUnsupportedEncoding(ReadOnlySpan<byte> bytes, string example)
+    private static string? DescribeUnsupportedEncoding(ReadOnlySpan<byte> bytes, string example)
     {
-        const string SaveAsUtf8 = "save it as UTF-8 and start again";
-        if (bytes.StartsWith(Encoding.Unicode.Preamble) || bytes.StartsWith(Encoding.BigEndianUnicode.Preamble))
-        {
-            return $"in UTF-16; {SaveAsUtf8}";
-        }
-
         var zeros = bytes.Count((byte)0);
         if (zeros == 0)
         {

@@ -22,11 +22,14 @@ internal static class PropertiesFile
         List<PropertyEntry> entries;
         try
         {
-            entries = Parse(path, ReadBytes(path));
+            // A client ignores the byte order mark even if the rest of the file is not UTF-8.
+            var bytes = ReadBytes(path).AsSpan();
+            var start = bytes.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
+            entries = JavaProperties.Decode(path, bytes[start..], "bootstrap.servers=localhost:9092");
         }
         catch (FormatException error)
         {
-            throw new ArgumentException($"{path}, {error.Message}; write Windows paths with / or \\\\", error);
+            throw new ArgumentException(error.Message, error);
         }
 
         if (entries.Exists(entry => entry.Key.StartsWith("-----BEGIN", StringComparison.Ordinal)))
@@ -55,26 +58,6 @@ internal static class PropertiesFile
                 throw new ArgumentException($"{path}, line {entry.Line}: {error.Message}", error);
             }
         }
-    }
-
-    private static List<PropertyEntry> Parse(string path, ReadOnlySpan<byte> bytes)
-    {
-        if (bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..] and not [0xff, 0xfe, 0, 0, ..])
-        {
-            try
-            {
-                var utf16 = new UnicodeEncoding(bigEndian: bytes[0] == 0xfe, byteOrderMark: false, throwOnInvalidBytes: true);
-                return JavaProperties.Read(utf16.GetString(bytes[2..]));
-            }
-            catch (DecoderFallbackException error)
-            {
-                throw new ArgumentException($"{path} starts as UTF-16 but is not valid UTF-16; save it as UTF-8", error);
-            }
-        }
-
-        return JavaProperties.DescribeUnsupportedEncoding(bytes, "bootstrap.servers=localhost:9092") is { } kind
-            ? throw new ArgumentException($"{path} is {kind}")
-            : JavaProperties.Read(bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes);
     }
 
     // Read in chunks up to a limit, because pipes and devices have no length, and some never end.

@@ -42,7 +42,7 @@ internal sealed class SettingValues(string path, IReadOnlyDictionary<string, Pro
     /// <summary>Returns a value with its placeholders resolved, or null if the key is missing or empty.</summary>
     public string? Find(string key) =>
         entries.TryGetValue(key, out var entry)
-        && Convert(key, () => SecretResolver.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value
+        && Convert(key, () => BuiltInProviders.Resolve(entry.Value, Directory, environment)) is { Length: > 0 } value
             ? value
             : null;
 

@@ -31,6 +31,29 @@ public sealed class JavaPropertiesTests
         Assert.Equal([new PropertyEntry("a", "12", 4), new PropertyEntry("b", "3", 7)], entries);
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    [InlineData("iso-8859-1")]
+    public void File_has_the_same_entries_in_each_encoding(string name)
+    {
+        var encoding = Encoding.GetEncoding(name);
+        var entries = JavaProperties.Decode("f", [.. encoding.GetPreamble(), .. encoding.GetBytes("a=é \r\na=2")], "k=v");
+        Assert.Equal([new PropertyEntry("a", "é ", 1), new PropertyEntry("a", "2", 2)], entries);
+    }
+
+    [Theory]
+    [InlineData("FFFE000061000000", "f is in UTF-32")]
+    [InlineData("FFFE610062", "f starts as UTF-16 but is not valid")]
+    [InlineData("61003D006200", "f is in UTF-16")]
+    [InlineData("7F000000", "f is a binary file")]
+    public void Undecodable_file_is_rejected(string hex, string expected) =>
+        Assert.StartsWith(
+            expected,
+            Assert.Throws<FormatException>(() => JavaProperties.Decode("f", Convert.FromHexString(hex), "k=v")).Message
+        );
+
     [Fact]
     public void Comment_has_no_line_continuation() => Assert.Equal("a", Assert.Single(JavaProperties.Read("# one \\\na=1")).Key);
 

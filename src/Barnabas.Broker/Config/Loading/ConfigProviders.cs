@@ -20,7 +20,11 @@ public sealed class ConfigProviders(
     private const string FileClass = Package + "FileConfigProvider";
     private const string DirectoryClass = Package + "DirectoryConfigProvider";
 
-    private readonly Dictionary<string, Dictionary<string, string>> _files = new(StringComparer.Ordinal);
+    private readonly SecretResolver _resolver = new(
+        name => environment.FirstOrDefault(variable => variable.Key == name).Value ?? Environment.GetEnvironmentVariable(name),
+        PropertiesFile.Read,
+        ReadText
+    );
 
     /// <summary>
     /// Whether a provider must restrict its paths or variables. Settings from a request could otherwise read any secret of the host.
@@ -42,55 +46,61 @@ public sealed class ConfigProviders(
 
     private string GetValue(ConfigSetting setting, Placeholder placeholder)
     {
+        var subject = $"{setting.Origin}: {setting.Key}: {placeholder.Text}";
+        try
+        {
+            return _resolver.Resolve(Locate(placeholder));
+        }
+        catch (FormatException error)
+        {
+            throw new StartupException($"{subject} cannot be resolved: {error.Message}")
+            {
+                DependsOnHost = error is MissingSecretException,
+            };
+        }
+        catch (StartupException error)
+        {
+            throw new StartupException($"{subject}: {error.Message}", error.InnerException);
+        }
+    }
+
+    private SecretLocation Locate(Placeholder placeholder)
+    {
         var name = placeholder.Provider;
         var prefix = $"config.providers.{name}.";
         var type = Array.IndexOf(Items("config.providers"), name) < 0 ? null : Find(prefix + "class");
-        var value = type switch
+        return type switch
         {
-            null => throw Unresolved(
-                setting,
-                placeholder,
+            null => throw new FormatException(
                 $"there is no provider named '{name}'; add config.providers={name} and " + $"{prefix}class={SuggestProviderClass(name)}"
             ),
-            EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(setting, placeholder, prefix),
-            FileClass => FromFile(setting, placeholder, prefix),
-            DirectoryClass => FromDirectory(setting, placeholder, prefix),
-            _ => throw Unresolved(
-                setting,
-                placeholder,
+            EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(placeholder, prefix),
+            FileClass => new SecretLocation.Entry(GetAllowedPath(placeholder, prefix), placeholder.Key),
+            DirectoryClass => FromDirectory(placeholder, prefix),
+            _ => throw new FormatException(
                 $"{prefix}class is {type}, a Java plugin that Barnabas cannot load; use "
                     + $"{EnvironmentClass}, FileConfigProvider or DirectoryConfigProvider"
             ),
         };
-        return value;
     }
 
-    private string FromEnvironment(ConfigSetting setting, Placeholder placeholder, string prefix)
+    private SecretLocation.Variable FromEnvironment(Placeholder placeholder, string prefix)
     {
         if (placeholder.Path.Trim().Length > 0)
         {
-            throw Unresolved(setting, placeholder, $"an environment variable has no path; write ${{{placeholder.Provider}:NAME}}");
+            throw new FormatException($"an environment variable has no path; write ${{{placeholder.Provider}:NAME}}");
         }
 
-        CheckHasAllowList(setting, placeholder, prefix + "param.allowlist.pattern");
-        if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*" && !IsMatch(setting, placeholder, pattern, prefix))
+        CheckHasAllowList(prefix + "param.allowlist.pattern");
+        if (Find(prefix + "param.allowlist.pattern") is { } pattern && pattern != ".*" && !IsMatch(placeholder, pattern, prefix))
         {
-            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern does not allow it");
+            throw new FormatException($"{prefix}param.allowlist.pattern does not allow it");
         }
 
-        foreach (var (variable, value) in environment)
-        {
-            if (variable == placeholder.Key)
-            {
-                return value;
-            }
-        }
-
-        return Environment.GetEnvironmentVariable(placeholder.Key)
-            ?? throw NotFound(setting, placeholder, $"the environment variable {placeholder.Key} is not set");
+        return new(placeholder.Key);
     }
 
-    private static bool IsMatch(ConfigSetting setting, Placeholder placeholder, string pattern, string prefix)
+    private static bool IsMatch(Placeholder placeholder, string pattern, string prefix)
     {
         try
         {
@@ -98,67 +108,55 @@ public sealed class ConfigProviders(
         }
         catch (Exception exception) when (exception is ArgumentException or RegexMatchTimeoutException)
         {
-            throw Unresolved(setting, placeholder, $"{prefix}param.allowlist.pattern is not a supported regular expression");
+            throw new FormatException($"{prefix}param.allowlist.pattern is not a supported regular expression");
         }
     }
 
-    private string FromFile(ConfigSetting setting, Placeholder placeholder, string prefix)
+    private SecretLocation.Content FromDirectory(Placeholder placeholder, string prefix)
     {
-        var path = GetAllowedPath(setting, placeholder, prefix);
-        if (!_files.TryGetValue(path, out var values))
-        {
-            values = new Dictionary<string, string>(StringComparer.Ordinal);
-            foreach (var entry in PropertiesFile.Read(path, $"{setting.Origin}: {setting.Key}: {placeholder.Text}: "))
-            {
-                values[entry.Key] = entry.Value;
-            }
-
-            _files[path] = values;
-        }
-
-        return values.GetValueOrDefault(placeholder.Key) ?? throw NotFound(setting, placeholder, $"{path} has no key '{placeholder.Key}'");
-    }
-
-    private string FromDirectory(ConfigSetting setting, Placeholder placeholder, string prefix)
-    {
-        var folder = GetAllowedPath(setting, placeholder, prefix);
+        var folder = GetAllowedPath(placeholder, prefix);
         // The key must be a plain file name, so that it cannot escape the directory.
         var file = Path.Join(folder, placeholder.Key);
         if (placeholder.Key.Length == 0 || Path.GetFileName(placeholder.Key) != placeholder.Key || !File.Exists(file))
         {
-            throw NotFound(setting, placeholder, $"{folder} has no file '{placeholder.Key}'");
+            throw new MissingSecretException($"{folder} has no file '{placeholder.Key}'");
         }
 
+        return new(file);
+    }
+
+    private static string ReadText(string file)
+    {
         try
         {
             return File.ReadAllText(file);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
         {
-            throw NotFound(setting, placeholder, $"{file} cannot be read: {exception.Message}");
+            throw new MissingSecretException($"{file} cannot be read: {exception.Message}");
         }
     }
 
-    private string GetAllowedPath(ConfigSetting setting, Placeholder placeholder, string prefix)
+    private string GetAllowedPath(Placeholder placeholder, string prefix)
     {
         if (placeholder.Path.Length == 0)
         {
-            throw Unresolved(setting, placeholder, $"the path is missing; write ${{{placeholder.Provider}:PATH:KEY}}");
+            throw new FormatException($"the path is missing; write ${{{placeholder.Provider}:PATH:KEY}}");
         }
 
-        CheckHasAllowList(setting, placeholder, prefix + "param.allowed.paths");
+        CheckHasAllowList(prefix + "param.allowed.paths");
         var path = Path.GetFullPath(placeholder.Path);
         var allowed = Items(prefix + "param.allowed.paths");
         return allowed.Length == 0 || allowed.Any(root => IsUnder(path, Path.GetFullPath(root)))
             ? path
-            : throw Unresolved(setting, placeholder, $"{prefix}param.allowed.paths does not allow it");
+            : throw new FormatException($"{prefix}param.allowed.paths does not allow it");
     }
 
-    private void CheckHasAllowList(ConfigSetting setting, Placeholder placeholder, string key)
+    private void CheckHasAllowList(string key)
     {
         if (RequiresAllowList && Items(key).Length == 0)
         {
-            throw Unresolved(setting, placeholder, $"a dynamic setting can use only a restricted provider; set {key} on every broker");
+            throw new FormatException($"a dynamic setting can use only a restricted provider; set {key} on every broker");
         }
     }
 
@@ -173,10 +171,4 @@ public sealed class ConfigProviders(
         provider.Contains("file", StringComparison.OrdinalIgnoreCase) ? FileClass
         : provider.Contains("dir", StringComparison.OrdinalIgnoreCase) ? DirectoryClass
         : EnvironmentClass;
-
-    private static StartupException NotFound(ConfigSetting setting, Placeholder placeholder, string reason) =>
-        new(Unresolved(setting, placeholder, reason).Message) { DependsOnHost = true };
-
-    private static StartupException Unresolved(ConfigSetting setting, Placeholder placeholder, string reason) =>
-        new($"{setting.Origin}: {setting.Key}: {placeholder.Text} cannot be resolved: {reason}");
 }

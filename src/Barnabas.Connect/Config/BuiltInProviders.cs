@@ -7,7 +7,7 @@ namespace Barnabas.Connect.Config;
 /// Resolves <c>${env:NAME}</c>, <c>${file:PATH:KEY}</c> and <c>${dir:DIRECTORY:FILE}</c> as Kafka's providers do, and
 /// <c>${file:PATH}</c> to the content of a file. Stateless.
 /// </summary>
-internal static class SecretResolver
+internal static class BuiltInProviders
 {
     private const int MaxFileBytes = 1 << 20;
 
@@ -24,16 +24,19 @@ internal static class SecretResolver
             throw CreateUnknownError();
         }
 
-        return Placeholders.Replace(value, placeholder => (placeholder.Provider, SplitPath(placeholder)) switch
-            {
-                ("env", _) when placeholder.Path == "" => environment(placeholder.Key)
-                    ?? throw new FormatException($"the environment variable {placeholder.Key} is not set"),
-                ("file", (var path, null)) => ReadText(Path.Combine(directory, path)),
-                ("file", (var path, { } key)) => ReadKey(Path.Combine(directory, path), key),
-                ("dir" or "directory", (var path, { } file)) => ReadText(Path.Combine(directory, path, file)),
-                _ => throw CreateUnknownError(),
-            });
+        var resolver = new SecretResolver(environment, path => Read(path, PropertiesFile.Read), path => Read(path, ReadText));
+        return Placeholders.Replace(value, placeholder => resolver.Resolve(Locate(placeholder, directory)));
     }
+
+    private static SecretLocation Locate(Placeholder placeholder, string directory) =>
+        (placeholder.Provider, SplitPath(placeholder)) switch
+        {
+            ("env", _) when placeholder.Path == "" => new SecretLocation.Variable(placeholder.Key),
+            ("file", (var path, null)) => new SecretLocation.Content(Path.Combine(directory, path)),
+            ("file", (var path, { } key)) => new SecretLocation.Entry(Path.Combine(directory, path), key),
+            ("dir" or "directory", (var path, { } file)) => new SecretLocation.Content(Path.Combine(directory, path, file)),
+            _ => throw CreateUnknownError(),
+        };
 
     private static FormatException CreateUnknownError() =>
         new("the placeholder is unknown; write ${env:NAME}, ${file:PATH}, ${file:PATH:KEY} or ${dir:DIRECTORY:FILE}");
@@ -47,26 +50,20 @@ internal static class SecretResolver
             : (text, null);
     }
 
-    private static string ReadKey(string path, string key) =>
-        Read(path, () => PropertiesFile.Read(path).Where(entry => entry.Key == key).Select(entry => entry.Value).FirstOrDefault())
-        ?? throw new FormatException($"{path} has no key '{key}'");
-
     // An editor ends a file with a line break, which is not part of a password.
-    private static string ReadText(string path) => Read(path, () =>
-        {
-            using var reader = new StreamReader(path);
-            var text = new char[MaxFileBytes];
-            var length = reader.ReadBlock(text);
-            return length < text.Length
-                ? new string(text, 0, length).TrimEnd('\r', '\n')
-                : throw new IOException("The file exceeds 1 MiB.");
-        })!;
+    private static string ReadText(string path)
+    {
+        using var reader = new StreamReader(path);
+        var text = new char[MaxFileBytes];
+        var length = reader.ReadBlock(text);
+        return length < text.Length ? new string(text, 0, length).TrimEnd('\r', '\n') : throw new IOException("The file exceeds 1 MiB.");
+    }
 
-    private static string? Read(string path, Func<string?> read)
+    private static T Read<T>(string path, Func<string, T> read)
     {
         try
         {
-            return read();
+            return read(path);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
