@@ -1,3 +1,5 @@
+using Barnabas.Base.Failures;
+
 namespace Barnabas.Extensions.Hosting;
 
 /// <summary>
@@ -39,8 +41,8 @@ public sealed class BackoffOptions
     /// <summary>Returns the delay before the next retry of a record that has had this many retries.</summary>
     internal TimeSpan GetDelay(int retries)
     {
-        var delayMs = Math.Min(InitialDelay.TotalMilliseconds * Math.Pow(Multiplier, retries), MaxDelay.TotalMilliseconds);
-        return TimeSpan.FromMilliseconds(delayMs * (1 - (Jitter * Random.Shared.NextDouble())));
+        var backoff = new RetryBackoff(InitialDelay.TotalMilliseconds, MaxDelay.TotalMilliseconds, MaxExponent: int.MaxValue, Multiplier);
+        return TimeSpan.FromMilliseconds(backoff.GetExactDelayMs(retries) * (1 - (Jitter * Random.Shared.NextDouble())));
     }
 
     /// <param name="handling">The options that contain these options.</param>

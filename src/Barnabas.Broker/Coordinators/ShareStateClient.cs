@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Peers;
@@ -22,9 +23,9 @@ namespace Barnabas.Broker.Coordinators;
 internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, BrokerConnections brokers, AutoTopicCreator topics)
 {
     private const int RetryForMs = 10_000,
-        RequestTimeoutMs = 10_000,
-        MinBackoffMs = 20,
-        MaxBackoffMs = 1_000;
+        RequestTimeoutMs = 10_000;
+
+    private static readonly RetryBackoff Backoff = new(InitialMs: 20, MaxMs: 1_000);
 
     private static readonly ShareStateResult Unavailable = new(
         ErrorCode.CoordinatorNotAvailable,
@@ -124,7 +125,7 @@ internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, Brok
     private sealed class Call(ShareStateClient client, ShareStateRequest request, Action<ShareStateResult> done) : TimerEntry
     {
         private long _giveUpUs;
-        private int _backoffMs;
+        private long _backoffMs;
 
         public ShareStateRequest Request => request;
 
@@ -156,7 +157,7 @@ internal sealed class ShareStateClient(ShareCoordinators local, int nodeId, Brok
         {
             var loop = client.Loop;
             _giveUpUs = _backoffMs == 0 ? loop.DueIn(RetryForMs) : _giveUpUs;
-            _backoffMs = Math.Clamp(_backoffMs * 2, MinBackoffMs, MaxBackoffMs);
+            _backoffMs = Backoff.GetNextDelayMs(_backoffMs);
             if (loop.NowUs >= _giveUpUs)
             {
                 done(result);

@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config.Security;
@@ -158,7 +159,8 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
         _reportedState = now;
     }
 
-    private long RetryMs() => Math.Min(config.Renewal.MaxRetryMs, config.Renewal.RetryMs << Math.Min(_failures - 1, 16));
+    private long RetryMs() =>
+        new RetryBackoff(config.Renewal.RetryMs, config.Renewal.MaxRetryMs, MaxExponent: 16).GetDelayMs(_failures - 1);
 
     /// <summary>Returns the delay until the next refresh, using Kafka's formula so that the keys have the same meaning.</summary>
     private long RenewalMs(CachedToken cached)

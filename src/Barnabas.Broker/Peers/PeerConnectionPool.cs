@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -65,9 +66,6 @@ internal sealed class PeerConnectionPool(ITransport transport, Loop loop, Random
     }
 
     /// <summary>Returns the backoff, with jitter, after a number of consecutive failures.</summary>
-    public long GetBackoffMs(int failures)
-    {
-        var backoffMs = Math.Min(Timeouts.MaxBackoffMs, Timeouts.BackoffMs << Math.Min(failures, 16));
-        return backoffMs - (backoffMs / 5) + randomness.Next((int)(backoffMs / 5 * 2) + 1);
-    }
+    public long GetBackoffMs(int failures) =>
+        new RetryBackoff(Timeouts.BackoffMs, Timeouts.MaxBackoffMs, MaxExponent: 16).GetDelayMs(failures, randomness);
 }

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Peers;
@@ -89,9 +90,8 @@ internal sealed class DeadBrokerDetector(
                 address.IsReachable = error is not (PeerFailure.Refused or PeerFailure.Unreachable);
                 if (!address.IsReachable)
                 {
-                    new LoopTimer(context.Loop, () => Verify(brokerId, address, endpoint, Math.Min(2 * backoffMs, MaxVerifyBackoffMs))).Set(
-                        backoffMs
-                    );
+                    var nextMs = new RetryBackoff(RetryMs, MaxVerifyBackoffMs).GetNextDelayMs(backoffMs);
+                    new LoopTimer(context.Loop, () => Verify(brokerId, address, endpoint, nextMs)).Set(backoffMs);
                 }
             });
         }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Framing;
@@ -478,7 +479,8 @@ internal sealed class ReplicaFetcher
         if (IsCurrent(followed))
         {
             _catchUp.Release(followed);
-            BackOff(followed, Math.Min(_dependencies.Config.BackoffMs, InitialBackoffMs << Math.Min(followed.ErrorCount++, 16)));
+            var backoff = new RetryBackoff(InitialBackoffMs, _dependencies.Config.BackoffMs, MaxExponent: 16);
+            BackOff(followed, backoff.GetDelayMs(followed.ErrorCount++));
         }
     }
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 
@@ -22,8 +23,7 @@ internal sealed class BatchedRequest<TKey, TResponse, TValue>(
     where TKey : notnull
     where TResponse : class, IMessage<TResponse>
 {
-    private const int InitialBackoffMs = 20,
-        MaxBackoffMs = 500;
+    private static readonly RetryBackoff Backoff = new(InitialMs: 20, MaxMs: 500);
 
     private readonly ConcurrentDictionary<TKey, ItemResult<TValue>> _results = [];
 
@@ -37,8 +37,7 @@ internal sealed class BatchedRequest<TKey, TResponse, TValue>(
         {
             if (attempts > 0)
             {
-                await Task.Delay((int)RetryBackoff.GetDelayMs(InitialBackoffMs, MaxBackoffMs, attempts), deadline.CancellationToken)
-                    .ConfigureAwait(false);
+                await Task.Delay((int)Backoff.GetDelayMs(attempts - 1, Random.Shared), deadline.CancellationToken).ConfigureAwait(false);
             }
 
             try

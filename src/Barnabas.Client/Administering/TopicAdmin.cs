@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Messages;
@@ -305,8 +306,7 @@ public sealed class TopicAdmin
     /// </summary>
     private async Task WaitForLeadersAsync(Dictionary<string, int> counts, Deadline deadline)
     {
-        const int initialBackoffMs = 5,
-            maxBackoffMs = 200;
+        var backoff = new RetryBackoff(InitialMs: 5, MaxMs: 200);
         for (var attempts = 1; counts.Count > 0; attempts++)
         {
             var view = await _calls.GetMetadataAsync([.. counts.Keys], deadline).ConfigureAwait(false);
@@ -318,8 +318,7 @@ public sealed class TopicAdmin
                 break;
             }
 
-            await Task.Delay((int)RetryBackoff.GetDelayMs(initialBackoffMs, maxBackoffMs, attempts), deadline.CancellationToken)
-                .ConfigureAwait(false);
+            await Task.Delay((int)backoff.GetDelayMs(attempts - 1, Random.Shared), deadline.CancellationToken).ConfigureAwait(false);
         }
 
         var partitions = counts.SelectMany(topic => Enumerable.Range(0, topic.Value).Select(index => new TopicPartition(topic.Key, index)));

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Messages;
 
@@ -41,7 +42,8 @@ internal sealed class ClientCore : IAsyncDisposable
     public CallFailure? DisposedFailure { get; private set; }
 
     /// <summary>Returns the backoff, with jitter, after this many failed attempts.</summary>
-    public long GetRetryBackoffMs(int attempts) => RetryBackoff.GetDelayMs(Settings.RetryBackoffMs, Settings.MaxBackoffMs, attempts);
+    public long GetRetryBackoffMs(int attempts) =>
+        new RetryBackoff(Settings.RetryBackoffMs, Settings.MaxBackoffMs, MaxExponent: 20).GetDelayMs(attempts - 1, Random.Shared);
 
     /// <summary>Runs an action on the loop, inline if the loop is idle. Call it from any thread outside the loop.</summary>
     public void Run(Action action) => Loop.PostOrRun(new ActionTask(action));

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 
 namespace Barnabas.Client.Connections;
@@ -97,7 +98,8 @@ internal sealed class Endpoint(BrokerAddress address, Loop loop, ConnectionSetti
         _probeSasl = connection is { ApiVersions: not null, HasResponded: false };
         ConsecutiveFailures = connection.HasResponded ? 1 : ConsecutiveFailures + 1;
         _addressIndex++;
-        BackoffUntilUs = loop.DueIn(RetryBackoff.GetDelayMs(settings.ReconnectBackoffMs, settings.MaxBackoffMs, ConsecutiveFailures));
+        var backoff = new RetryBackoff(settings.ReconnectBackoffMs, settings.MaxBackoffMs, MaxExponent: 20);
+        BackoffUntilUs = loop.DueIn(backoff.GetDelayMs(ConsecutiveFailures - 1, Random.Shared));
         if (ConsecutiveFailures is 1 or 10 or 100 && connection.Failure!.Error.IsRetriable() && (wasProbingSasl || !_probeSasl))
         {
             settings.OnWarning($"{address}: {connection.Failure!.Message}");

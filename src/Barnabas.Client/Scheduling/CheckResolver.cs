@@ -1,4 +1,4 @@
-using Barnabas.Client.Connections;
+using Barnabas.Base.Failures;
 
 namespace Barnabas.Client.Scheduling;
 
@@ -9,8 +9,7 @@ internal sealed class CheckResolver<TKey, TValue>(
     Action<string>? warn
 )
 {
-    private const int MinRetryDelayMs = 100,
-        MaxRetryDelayMs = 10_000;
+    private static readonly RetryBackoff Backoff = new(InitialMs: 100, MaxMs: 10_000);
 
     /// <summary>Completes when the broker has acknowledged the outcome, or when there is no outcome to send.</summary>
     public async ValueTask ResolveAsync(ConsumeRecord<TKey, TValue> record, CancellationToken cancellationToken)
@@ -48,6 +47,6 @@ internal sealed class CheckResolver<TKey, TValue>(
         }
 
         warn?.Invoke($"The outcome for {record.Partition} at offset {record.Offset} was not sent, and is retried: {error.Message}");
-        return new(TimeSpan.FromMilliseconds(RetryBackoff.GetDelayMs(MinRetryDelayMs, MaxRetryDelayMs, failures)));
+        return new(TimeSpan.FromMilliseconds(Backoff.GetDelayMs(failures - 1, Random.Shared)));
     }
 }

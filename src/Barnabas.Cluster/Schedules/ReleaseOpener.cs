@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Protocol.Records;
@@ -101,7 +102,7 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     /// <summary>Opens nothing for a while, because a release was abandoned. The pause grows until a release is sent.</summary>
     public void Pause(string problem)
     {
-        _pauseMs = Math.Clamp(2 * _pauseMs, PollMs, MaxPauseMs);
+        _pauseMs = new RetryBackoff(PollMs, MaxPauseMs).GetNextDelayMs(_pauseMs);
         _resumeAtUs = leader.Loop.DueIn(_pauseMs);
         if (_pauseMs == MaxPauseMs)
         {

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
@@ -265,7 +266,7 @@ internal sealed class ReleaseSender(ScheduleLeader leader, RecordCarrier carrier
 
     private void BackOff(string problem)
     {
-        var backoffMs = Math.Min(MaxBackoffMs, MinBackoffMs << Math.Min(_failures++, 10));
+        var backoffMs = new RetryBackoff(MinBackoffMs, MaxBackoffMs).GetDelayMs(_failures++);
         _retryAtUs = leader.Loop.DueIn(backoffMs);
         leader.Wake();
         if (_failures >= ReportAfterFailures)

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
@@ -302,7 +303,7 @@ internal sealed class SharePartition
         }
 
         var doublings = settings.ReleaseBackoffMode == ReleaseBackoffMode.Exponential ? Math.Clamp(deliveryCount - 1, 0, 30) : 0;
-        var delayMs = Math.Min((long)settings.ReleaseBackoffMs << doublings, settings.MaxReleaseBackoffMs);
+        var delayMs = new RetryBackoff(settings.ReleaseBackoffMs, settings.MaxReleaseBackoffMs).GetDelayMs(doublings);
         var percent = 100 - JitterPercent + _group.Shard.Random.Next((2 * JitterPercent) + 1);
         return (int)Math.Min(delayMs * percent / 100, settings.MaxReleaseBackoffMs);
     }

@@ -1,3 +1,5 @@
+using Barnabas.Base.Failures;
+
 namespace Barnabas.Connect.Runtime;
 
 /// <summary>Reports a failure and waits before the next attempt. Owned by one retry loop.</summary>
@@ -15,7 +17,8 @@ internal sealed class RetryDelay(ConnectorKind kind, InstanceLimits limits, Acti
     {
         var now = Environment.TickCount64;
         updateStatus(failure);
-        _delayMs = now - _attemptedMs > RecoveredAfterMs ? limits.MinBackoffMs : Math.Min(2 * _delayMs, limits.MaxBackoffMs);
+        var backoff = new RetryBackoff(limits.MinBackoffMs, limits.MaxBackoffMs);
+        _delayMs = now - _attemptedMs > RecoveredAfterMs ? limits.MinBackoffMs : (int)backoff.GetNextDelayMs(_delayMs);
         if (failure != _warning || now - _warnedMs >= RepeatWarningMs)
         {
             _warning = failure;

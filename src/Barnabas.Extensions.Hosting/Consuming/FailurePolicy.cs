@@ -1,3 +1,4 @@
+using Barnabas.Base.Failures;
 using Barnabas.Client;
 using Microsoft.Extensions.Logging;
 
@@ -75,7 +76,7 @@ internal sealed class FailurePolicy(
     /// </summary>
     public TimeSpan BackOff(RawRecord record, int count, Exception error, int failures)
     {
-        var delayMs = (long)Math.Min(options.MinRetryDelayMs * Math.Pow(2, Math.Min(failures - 1, 32)), options.MaxRetryDelayMs);
+        var delayMs = new RetryBackoff(options.MinRetryDelayMs, options.MaxRetryDelayMs).GetDelayMs(failures - 1);
         if (count == 1)
         {
             Log.Rests(logger, record.Partition.ToString(), record.Offset, failures, delayMs, error);

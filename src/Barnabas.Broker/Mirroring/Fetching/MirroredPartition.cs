@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
@@ -525,7 +526,7 @@ internal sealed class MirroredPartition
     {
         if (!IsStopped)
         {
-            _retryTimer.Set(Math.Min(MaxBackoffMs, InitialBackoffMs << Math.Min(_errorCount++, 16)));
+            _retryTimer.Set(new RetryBackoff(InitialBackoffMs, MaxBackoffMs).GetDelayMs(_errorCount++));
         }
     }
 

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Client.Connections;
+using Barnabas.Base.Failures;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Client.Administering.Schedules;
@@ -7,8 +7,7 @@ namespace Barnabas.Client.Administering.Schedules;
 /// <summary>Creates a schedule topic, with its target and its check topic, or restores its settings. Owned by one operation.</summary>
 internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule, CancellationToken cancellationToken)
 {
-    private const int InitialBackoffMs = 5,
-        MaxBackoffMs = 200;
+    private static readonly RetryBackoff Backoff = new(InitialMs: 5, MaxMs: 200);
 
     private readonly TopicAdmin _topics = new(calls);
     private readonly Dictionary<string, string> _configs = ScheduleTopicConfig.ToConfigs(schedule);
@@ -215,8 +214,7 @@ internal sealed class ScheduleCreation(AdminCalls calls, ScheduleTopic schedule,
                 return found;
             }
 
-            await Task.Delay((int)RetryBackoff.GetDelayMs(InitialBackoffMs, MaxBackoffMs, attempts), cancellationToken)
-                .ConfigureAwait(false);
+            await Task.Delay((int)Backoff.GetDelayMs(attempts - 1, Random.Shared), cancellationToken).ConfigureAwait(false);
         }
 
         throw new BarnabasException(ErrorCode.RequestTimedOut, $"the controller has stored {subject}, but no broker reports it");
