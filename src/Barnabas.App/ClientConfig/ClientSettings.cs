@@ -6,7 +6,6 @@ using Barnabas.Broker.Config.Loading;
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Options;
-using PropertiesFile = Barnabas.Client.Options.PropertiesFile;
 
 namespace Barnabas.App.ClientConfig;
 

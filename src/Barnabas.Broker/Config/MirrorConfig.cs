@@ -1,7 +1,7 @@
 using System.Globalization;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Broker.Config;
 

@@ -1,6 +1,6 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.Mirroring;
 

@@ -1,7 +1,7 @@
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Config.Tables;
-using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Broker.Config.Dynamic;
 

@@ -163,7 +163,7 @@ public static class ConfigLoader
             );
         }
 
-        var entries = PropertiesFile.Read(file);
+        var entries = ConfigFile.Read(file);
         foreach (var entry in entries)
         {
             settings[entry.Key] = new ConfigSetting(entry.Key, entry.Value, $"{file}, line {entry.Line}");

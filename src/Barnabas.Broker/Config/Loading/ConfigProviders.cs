@@ -22,7 +22,7 @@ public sealed class ConfigProviders(
 
     private readonly SecretResolver _resolver = new(
         name => environment.FirstOrDefault(variable => variable.Key == name).Value ?? Environment.GetEnvironmentVariable(name),
-        PropertiesFile.Read,
+        ConfigFile.Read,
         ReadText
     );
 

@@ -1,10 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Groups.Consumer.Patterns;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Messages;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Broker.Handlers.Transactions;
 

@@ -51,7 +51,7 @@ public sealed class CertificateNames
     {
         try
         {
-            return FromSettings(PropertiesFile.Read(file).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)), listener, file);
+            return FromSettings(ConfigFile.Read(file).Select(entry => KeyValuePair.Create(entry.Key, entry.Value)), listener, file);
         }
         catch (StartupException exception)
         {

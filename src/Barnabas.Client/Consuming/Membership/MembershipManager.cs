@@ -17,7 +17,7 @@ internal sealed class MembershipManager
     private readonly LoopTimer _pollTimer;
     private string[] _topics = [];
     private string? _pattern;
-    private TopicPattern? _matcher;
+    private PatternSubscription? _matcher;
     private bool _hasJoined,
         _hasTimedOut,
         _hasWarned;
@@ -53,14 +53,14 @@ internal sealed class MembershipManager
     public GroupMembership Member { get; }
 
     /// <summary>Subscribes to topic names or to a pattern.</summary>
-    /// <inheritdoc cref="TopicPattern(ClientCore, string, bool, Action{string[]}, Action{CallFailure})" path="/exception"/>
+    /// <inheritdoc cref="PatternSubscription(ClientCore, string, bool, Action{string[]}, Action{CallFailure})" path="/exception"/>
     public void Subscribe(string[] topics, string? pattern)
     {
         // With the consumer protocol, the broker matches the pattern.
         var matcher =
             pattern is null || _settings.UsesConsumerProtocol
                 ? null
-                : new TopicPattern(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
+                : new PatternSubscription(_core, pattern, _settings.ExcludeInternalTopics, found => Member.Subscribe(found, null), _fail);
         _matcher?.Close();
         _topics = topics;
         _pattern = pattern;

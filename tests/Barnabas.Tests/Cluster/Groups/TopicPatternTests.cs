@@ -1,7 +1,6 @@
 using System.Text.RegularExpressions;
-using Barnabas.Cluster.Groups.Consumer.Patterns;
+using Barnabas.Protocol.Patterns;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Cluster.Groups;
 

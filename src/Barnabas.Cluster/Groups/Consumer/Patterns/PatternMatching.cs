@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Records;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 

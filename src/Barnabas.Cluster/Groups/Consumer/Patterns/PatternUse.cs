@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Records;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Cluster.Groups.Consumer.Patterns;
 

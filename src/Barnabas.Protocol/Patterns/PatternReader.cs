@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>Reads the text of a regular expression from left to right. Owned by one parse.</summary>
 internal sealed class PatternReader(string text)

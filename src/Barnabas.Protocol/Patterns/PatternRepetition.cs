@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>The bounds of a repetition operator.</summary>
 /// <param name="Min">The minimum number of occurrences.</param>

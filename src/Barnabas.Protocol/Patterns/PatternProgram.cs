@@ -1,4 +1,4 @@
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>
 /// A regular expression compiled to an NFA, whose paths are all simulated in parallel. Matching costs at most the name's length times the

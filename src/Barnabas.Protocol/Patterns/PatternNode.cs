@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>A zero-width assertion.</summary>
 internal enum PatternAnchor

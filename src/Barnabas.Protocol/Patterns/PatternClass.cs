@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>
 /// A character class of a regular expression. Topic names are ASCII, so only ASCII characters are represented exactly. Of the non-ASCII

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>
 /// Parses RE2/J syntax, as far as it matters for topic names: groups do not capture, and greediness does not affect a full match. Owned by

@@ -1,4 +1,4 @@
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>Parses one bracketed character class.</summary>
 internal sealed class PatternSet(PatternReader reader, bool ignoresCase)

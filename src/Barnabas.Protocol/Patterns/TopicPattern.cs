@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>
 /// A subscription by regular expression in RE2/J syntax. Matching takes linear time (see <see cref="PatternProgram"/>), so no expression

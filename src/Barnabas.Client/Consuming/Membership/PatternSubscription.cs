@@ -9,7 +9,7 @@ namespace Barnabas.Client.Consuming.Membership;
 /// <summary>
 /// Periodically matches a pattern against all topic names, for the classic protocol, which subscribes by name. Owned by the client's loop.
 /// </summary>
-internal sealed class TopicPattern
+internal sealed class PatternSubscription
 {
     private readonly ClientCore _core;
     private readonly Regex _regex;
@@ -29,7 +29,7 @@ internal sealed class TopicPattern
     /// <param name="fail">Receives an error that a retry cannot fix.</param>
     /// <exception cref="ArgumentException">The pattern is invalid.</exception>
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>
-    public TopicPattern(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFailure> fail)
+    public PatternSubscription(ClientCore core, string pattern, bool excludesInternal, Action<string[]> changed, Action<CallFailure> fail)
     {
         _core = core;
         _pattern = pattern;

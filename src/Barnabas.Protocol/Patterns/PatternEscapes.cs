@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>Parses RE2/J escape sequences. Stateless.</summary>
 internal static class PatternEscapes

@@ -1,4 +1,4 @@
-namespace Barnabas.Cluster.Groups.Consumer.Patterns;
+namespace Barnabas.Protocol.Patterns;
 
 /// <summary>Each fault that a pattern can have, with its remedy. Callers put the text after a colon, and add the period.</summary>
 internal static class PatternErrors

@@ -3,7 +3,7 @@ using Barnabas.Base.Text;
 namespace Barnabas.Broker.Config.Loading;
 
 /// <summary>Reads a properties file, and explains why a file cannot be read as one. Stateless.</summary>
-internal static class PropertiesFile
+internal static class ConfigFile
 {
     /// <summary>Returns the entries in file order.</summary>
     /// <exception cref="StartupException">The file is missing, unreadable or not a properties file.</exception>
