@@ -19,7 +19,8 @@ public interface IConsumer<TKey, TValue> : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Subscribes to all topics whose whole name matches a regular expression, including topics that are created later. With the consumer
-    /// protocol, the broker evaluates the pattern (RE2/J syntax). With the classic protocol, the client evaluates it (.NET syntax).
+    /// protocol, the broker evaluates the pattern (RE2/J syntax). With the classic protocol, the client evaluates it (.NET syntax, or RE2/J
+    /// syntax if the pattern is not valid in .NET).
     /// </summary>
     /// <exception cref="ArgumentException">The pattern is invalid. With the consumer protocol, reading reports this instead.</exception>
     /// <exception cref="NotSupportedException">The pattern uses lookarounds or backreferences.</exception>

@@ -64,18 +64,11 @@ internal sealed class MirrorConfig
     public static HostAndPort? ParseAddress(string text) =>
         HostAndPort.TryParse(text, out var address) && address is { Host.Length: > 0, Port: > 0 } ? address : null;
 
-    /// <summary>Returns a predicate for whole names, which is not thread-safe. An empty list of patterns matches nothing.</summary>
-    public static Predicate<string> CompilePatterns(string patterns)
-    {
-        var matchers = MirrorKeys.SplitPatterns(patterns).Select(pattern => TopicPattern.Compile(pattern).CreateMatcher()).ToList();
-        return name => matchers.Exists(matches => matches(name));
-    }
-
     /// <summary>Returns a key's value or default, or null.</summary>
     public string? Text(string key) => _values.GetValueOrDefault(key) ?? MirrorConfigRules.FindKey(key)!.Default;
 
     /// <summary>Returns a predicate for the names that match one of a key's patterns. The predicate is not thread-safe.</summary>
-    public Predicate<string> CreateMatcher(string key) => CompilePatterns(Text(key) ?? "");
+    public Predicate<string> CreateMatcher(string key) => PatternList.Compile(Text(key) ?? "");
 
     private bool IsTrue(string key) => bool.Parse(Text(key)!);
 

@@ -1,34 +1,26 @@
 using System.Text.RegularExpressions;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Connect.Config;
 
-/// <summary>A literal name, or a regular expression over a whole name. Immutable.</summary>
+/// <summary>An entry of a list of patterns in a settings file, whose errors name the setting. Immutable.</summary>
 internal sealed class NamePattern
 {
-    private readonly RegexOptions _options = RegexOptions.CultureInvariant | RegexOptions.Singleline;
     private readonly string _key;
-    private readonly Regex? _expression;
+    private readonly NameMatcher _matcher;
 
     /// <summary>Parses a pattern. It is a regular expression if it contains any of <c>*?+|(){}[]\$^</c>.</summary>
     /// <param name="key">The setting that contains the pattern, for the error message.</param>
     /// <param name="text">The pattern.</param>
-    /// <param name="ignoresCase">Whether case is ignored, as it is in the names of tables.</param>
+    /// <param name="syntax">The syntax, or null for Canal's.</param>
     /// <exception cref="ConnectException">The regular expression is invalid.</exception>
-    public NamePattern(string key, string text, bool ignoresCase = true)
+    public NamePattern(string key, string text, PatternSyntax? syntax = null)
     {
         _key = key;
         Text = text;
-        _options |= ignoresCase ? RegexOptions.IgnoreCase : RegexOptions.None;
-        if (!IsExpression(text))
-        {
-            return;
-        }
-
         try
         {
-            // The anchors would hide unbalanced parentheses such as those of "a)(b".
-            _ = new Regex(text, _options);
-            _expression = Compile($@"\A(?:{text})\z");
+            _matcher = new NameMatcher(text, syntax ?? PatternSyntax.Canal);
         }
         catch (ArgumentException invalid)
         {
@@ -38,9 +30,7 @@ internal sealed class NamePattern
 
     public string Text { get; }
 
-    public bool IsLiteral => _expression is null;
-
-    public static bool IsExpression(string text) => text.AsSpan().ContainsAny(@"*?+|(){}[]\$^");
+    public bool IsLiteral => _matcher.IsLiteral;
 
     /// <summary>Splits a list at commas and semicolons, except within the braces of a quantifier such as <c>{1,3}</c>.</summary>
     public static IReadOnlyList<string> SplitList(string? list)
@@ -67,11 +57,7 @@ internal sealed class NamePattern
     {
         try
         {
-            return _expression?.IsMatch(name)
-                ?? Text.Equals(
-                    name,
-                    _options.HasFlag(RegexOptions.IgnoreCase) ? StringComparison.OrdinalIgnoreCase : StringComparison.Ordinal
-                );
+            return _matcher.IsMatch(name);
         }
         catch (RegexMatchTimeoutException slow)
         {
@@ -94,18 +80,5 @@ internal sealed class NamePattern
                 && IsBoundary(start - 1)
                 && IsBoundary(start + name.Length)
             );
-    }
-
-    // Matching takes linear time. Only the backtracking engine supports lookarounds and backreferences, so it gets a time limit.
-    private Regex Compile(string expression)
-    {
-        try
-        {
-            return new Regex(expression, _options | RegexOptions.NonBacktracking);
-        }
-        catch (NotSupportedException)
-        {
-            return new Regex(expression, _options, TimeSpan.FromSeconds(5));
-        }
     }
 }

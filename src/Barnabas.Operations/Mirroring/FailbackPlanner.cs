@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Operations.Mirroring;
@@ -14,16 +15,8 @@ namespace Barnabas.Operations.Mirroring;
 /// <param name="remote">Their new source.</param>
 /// <param name="source">What the new mirror's principal finds there.</param>
 /// <param name="name">The mirror's name, in both clusters.</param>
-/// <param name="createMatcher">Compiles a list of patterns as the brokers do.</param>
 /// <param name="cancellationToken">Cancels the waits.</param>
-internal sealed class FailbackPlanner(
-    Admin local,
-    Admin remote,
-    MirrorSource source,
-    string name,
-    Func<string, Predicate<string>> createMatcher,
-    CancellationToken cancellationToken
-)
+internal sealed class FailbackPlanner(Admin local, Admin remote, MirrorSource source, string name, CancellationToken cancellationToken)
 {
     private readonly MirrorAdmin _local = new(local),
         _remote = new(remote);
@@ -257,8 +250,8 @@ internal sealed class FailbackPlanner(
         var keys = MirrorKeys.OptionKeys.ToDictionary(key => key, findOption);
         List<string> names = [.. _pending.Select(each => each.Local.Name), .. _others];
         keys[MirrorKeys.Topics] = Cover(keys[MirrorKeys.Topics], names);
-        var isIncluded = createMatcher(keys[MirrorKeys.Topics] ?? "");
-        var isExcluded = createMatcher(keys[MirrorKeys.Exclude] ?? "");
+        var isIncluded = PatternList.Compile(keys[MirrorKeys.Topics] ?? "");
+        var isExcluded = PatternList.Compile(keys[MirrorKeys.Exclude] ?? "");
         _problems.AddRange(
             names
                 .Where(isExcluded.Invoke)
@@ -314,7 +307,7 @@ internal sealed class FailbackPlanner(
             .FindAsync(
                 [.. _pending.Select(each => each.Local.Name), .. plan.Others],
                 [.. staying],
-                createMatcher(mirror.Find(MirrorKeys.Groups) ?? ".*")
+                PatternList.Compile(mirror.Find(MirrorKeys.Groups) ?? ".*")
             )
             .ConfigureAwait(false);
         return plan with { RevokedAcls = revoked, PlaceholderAcls = placeholders, Problems = problems };
@@ -353,7 +346,7 @@ internal sealed class FailbackPlanner(
     // Returns a list of patterns that also matches these topics, or null if it is empty.
     private string? Cover(string? patterns, IEnumerable<string> topics)
     {
-        var isCovered = createMatcher(patterns ?? "");
+        var isCovered = PatternList.Compile(patterns ?? "");
         var added = topics.Where(topic => !isCovered(topic)).Select(topic => topic.Replace(".", @"\.", StringComparison.Ordinal));
         return string.Join(',', added.Prepend(patterns).OfType<string>()) is [_, ..] list ? list : null;
     }

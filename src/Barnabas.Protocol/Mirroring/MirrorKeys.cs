@@ -75,36 +75,6 @@ public static class MirrorKeys
     public static bool IsValidName(string name) =>
         name.Length is > 0 and <= MaxNameLength && name.All(character => char.IsAsciiLetterOrDigit(character) || character is '-' or '_');
 
-    /// <summary>Splits a list of patterns at the commas that are not escaped and not inside brackets, braces or parentheses.</summary>
-    public static IEnumerable<string> SplitPatterns(string list)
-    {
-        var start = 0;
-        var depth = 0;
-        var isInClass = false;
-        var patterns = new List<string>();
-        for (var i = 0; i < list.Length; i++)
-        {
-            switch (list[i])
-            {
-                case '\\':
-                    i++;
-                    break;
-                case '[' or ']':
-                    isInClass = list[i] == '[';
-                    break;
-                case '(' or '{' or ')' or '}' when !isInClass:
-                    depth += list[i] is '(' or '{' ? 1 : -1;
-                    break;
-                case ',' when depth <= 0 && !isInClass:
-                    patterns.Add(list[start..i].Trim());
-                    start = i + 1;
-                    break;
-            }
-        }
-
-        return patterns.Append(list[start..].Trim()).Where(pattern => pattern.Length > 0);
-    }
-
     /// <summary>Returns the cluster-wide broker key for one key of a mirror.</summary>
     public static string GetBrokerKey(string mirror, string key) => $"{Prefix}{mirror}.{key}";
 

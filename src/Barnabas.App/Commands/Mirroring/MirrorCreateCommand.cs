@@ -4,11 +4,11 @@ using Barnabas.App.Output;
 using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Base.Text;
-using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Operations.Mirroring;
 using Barnabas.Operations.Text;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -147,12 +147,12 @@ internal sealed class MirrorCreateCommand
     {
         var source = connection.Source;
         var patterns = parsed.GetValue(_options.Topics)!;
-        var includes = MirrorConfig.CompilePatterns(patterns);
-        var excludes = MirrorConfig.CompilePatterns(parsed.GetValue(_options.Exclude) ?? "");
+        var includes = PatternList.Compile(patterns);
+        var excludes = PatternList.Compile(parsed.GetValue(_options.Exclude) ?? "");
         var topics = source.Topics.Select(topic => topic.Name).Where(topic => includes(topic) && !excludes(topic)).ToList();
-        var unmatched = MirrorKeys
-            .SplitPatterns(patterns)
-            .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(MirrorConfig.CompilePatterns(pattern).Invoke))
+        var unmatched = PatternList
+            .Split(patterns)
+            .Where(pattern => !source.Topics.Select(topic => topic.Name).Any(PatternList.Compile(pattern).Invoke))
             .Select(pattern => DescribeUnmatched(pattern, source))
             .ToList();
         PlanOutput.Reject(source.FindProblems((await admin.Cluster.DescribeBrokersAsync(token).ConfigureAwait(false)).Id, topics));
@@ -187,7 +187,7 @@ internal sealed class MirrorCreateCommand
             && groups is not ""
             && !(await connection.Admin.Groups.ListAsync(token).ConfigureAwait(false))
                 .Select(group => group.Id)
-                .Any(MirrorConfig.CompilePatterns(groups ?? ".*").Invoke)
+                .Any(PatternList.Compile(groups ?? ".*").Invoke)
         )
         {
             unmatched.Add("the source has no matching group yet, or its principal lacks Describe on them");

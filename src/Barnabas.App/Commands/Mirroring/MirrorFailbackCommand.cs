@@ -2,7 +2,6 @@ using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.App.Parsing;
-using Barnabas.Broker.Config;
 using Barnabas.Client;
 using Barnabas.Operations.Mirroring;
 using Barnabas.Operations.Text;
@@ -152,7 +151,7 @@ internal sealed class MirrorFailbackCommand(string fromDescription, string noun,
         var remote = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
         await using var _ = remote.ConfigureAwait(false);
         var plan = await planAsync(
-                new FailbackPlanner(admin, remote.Admin, remote.Source, mirror, MirrorConfig.CompilePatterns, token)
+                new FailbackPlanner(admin, remote.Admin, remote.Source, mirror, token)
                 {
                     Connection = remote.Keys,
                     IdleTime = MirrorCommands.GetIdleTime(parsed, _idle),

@@ -4,6 +4,7 @@ using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Parsing;
 using Barnabas.Operations.Mirroring;
 using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.Mirroring;
 
@@ -72,7 +73,7 @@ internal sealed class MirrorOptions(bool needsTopics)
             MirrorPatterns.Parse(option.Name, parsed.GetValue<string?>(option.Name) ?? "");
         }
 
-        if (parsed.GetValue(Topics) is { } topics && !MirrorKeys.SplitPatterns(topics).Any())
+        if (parsed.GetValue(Topics) is { } topics && !PatternList.Split(topics).Any())
         {
             throw new ArgumentException($"the value of {Topics.Name} is empty; '.*' selects all topics");
         }

@@ -1,5 +1,3 @@
-using Barnabas.Broker.Config;
-using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.Mirroring;
@@ -13,7 +11,7 @@ internal static class MirrorPatterns
     /// <exception cref="ArgumentException">A pattern is invalid.</exception>
     public static Predicate<string> Parse(string option, string patterns)
     {
-        foreach (var pattern in MirrorKeys.SplitPatterns(patterns))
+        foreach (var pattern in PatternList.Split(patterns))
         {
             if (TopicPattern.Validate(pattern) is { } error)
             {
@@ -23,6 +21,6 @@ internal static class MirrorPatterns
             }
         }
 
-        return MirrorConfig.CompilePatterns(patterns);
+        return PatternList.Compile(patterns);
     }
 }

@@ -5,6 +5,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Text;
 using Barnabas.Operations.Topics;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.App.Commands.ProduceConsume;
 
@@ -58,12 +59,8 @@ internal static class TopicLookup
         var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
         try
         {
-            var expressions = Array.ConvertAll(patterns, pattern => new Regex(
-                $@"\A(?:{new Regex(pattern)})\z",
-                RegexOptions.None,
-                TimeSpan.FromSeconds(1)
-            ));
-            var matching = topics.Where(topic => !topic.IsInternal && expressions.Any(regex => regex.IsMatch(topic.Name))).ToList();
+            var matchers = Array.ConvertAll(patterns, pattern => new NameMatcher(pattern, PatternSyntax.Expression));
+            var matching = topics.Where(topic => !topic.IsInternal && matchers.Any(matcher => matcher.IsMatch(topic.Name))).ToList();
             return matching.Count > 0
                 ? matching
                 : throw new ArgumentException(

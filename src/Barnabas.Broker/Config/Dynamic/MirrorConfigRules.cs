@@ -68,9 +68,9 @@ internal static class MirrorConfigRules
                 when ConfigRules.Items(value) is var items
                     && (items.Length == 0 || Array.Exists(items, item => MirrorConfig.ParseAddress(item) is null)) =>
                 "expected a comma-separated list of HOST:PORT",
-            MirrorKeys.Topics when !MirrorKeys.SplitPatterns(value).Any() => "expected at least one topic name or pattern",
-            MirrorKeys.Topics or MirrorKeys.Exclude or MirrorKeys.Groups => MirrorKeys
-                .SplitPatterns(value)
+            MirrorKeys.Topics when !PatternList.Split(value).Any() => "expected at least one topic name or pattern",
+            MirrorKeys.Topics or MirrorKeys.Exclude or MirrorKeys.Groups => PatternList
+                .Split(value)
                 .Select(TopicPattern.Validate)
                 .FirstOrDefault(problem => problem is not null),
             MirrorKeys.ClusterId when value.Length == 0 => "expected a cluster ID",

@@ -1,8 +1,8 @@
-using System.Text.RegularExpressions;
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Client.Consuming.Membership;
 
@@ -12,7 +12,7 @@ namespace Barnabas.Client.Consuming.Membership;
 internal sealed class PatternSubscription
 {
     private readonly ClientCore _core;
-    private readonly Regex _regex;
+    private readonly NameMatcher _matcher;
     private readonly string _pattern;
     private readonly bool _excludesInternal;
     private readonly Action<string[]> _changed;
@@ -35,7 +35,7 @@ internal sealed class PatternSubscription
         _pattern = pattern;
         _excludesInternal = excludesInternal;
         _fail = fail;
-        _regex = new Regex($@"\A(?:{pattern})\z", RegexOptions.CultureInvariant | RegexOptions.NonBacktracking);
+        _matcher = new NameMatcher(pattern, PatternSyntax.Subscription);
         _changed = changed;
         _refreshTimer = new LoopTimer(core.Loop, Refresh);
     }
@@ -70,7 +70,7 @@ internal sealed class PatternSubscription
                 [
                     .. response!
                         .Topics.Where(topic => !(topic.IsInternal && _excludesInternal))
-                        .Where(topic => topic.ErrorCode == ErrorCode.None && _regex.IsMatch(topic.Name!))
+                        .Where(topic => topic.ErrorCode == ErrorCode.None && _matcher.IsMatch(topic.Name!))
                         .Select(topic => topic.Name!)
                         .Order(StringComparer.Ordinal),
                 ];

@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Connect.Capture.Config;
 using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Config;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Connect.Capture.Routing;
 
@@ -39,7 +40,7 @@ internal sealed class CanalRules(CanalRouting settings)
         entry.Split(':', 2, StringSplitOptions.TrimEntries) switch
         {
             ["", _] or [_, ""] => throw Invalid(TopicKey, entry, "PATTERN or TOPIC:PATTERN"),
-            [var topic, var pattern] when !NamePattern.IsExpression(topic) => new TopicRule(new NamePattern(TopicKey, pattern), topic),
+            [var topic, var pattern] when !NameMatcher.IsExpression(topic) => new TopicRule(new NamePattern(TopicKey, pattern), topic),
             _ => new TopicRule(new NamePattern(TopicKey, entry), null),
         };
 

@@ -1,7 +1,7 @@
 using Barnabas.Base.Text;
 using Barnabas.Client;
-using Barnabas.Client.Options;
 using Barnabas.Connect.Config;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Connect.Copying.Config;
 
@@ -108,7 +108,7 @@ internal static class MirrorFile
         };
 
     private static bool CannotMatchTopic(string text) =>
-        text.AsSpan().ContainsAny(" \t\"'#") || (!NamePattern.IsExpression(text) && !IsTopicName(text));
+        text.AsSpan().ContainsAny(" \t\"'#") || (!NameMatcher.IsExpression(text) && !IsTopicName(text));
 
     // A group ID can contain any character, so only the usual mistakes are rejected.
     private static bool IsQuotedOrComment(string text) =>

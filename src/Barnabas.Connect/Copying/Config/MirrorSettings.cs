@@ -1,5 +1,6 @@
 using System.Net;
 using Barnabas.Connect.Config;
+using Barnabas.Protocol.Patterns;
 
 namespace Barnabas.Connect.Copying.Config;
 
@@ -53,5 +54,5 @@ internal sealed class NameFilter(string key, string? included, string? excluded 
         _included.Where(each => !names.Any(each.IsMatch)).Select(each => each.Text);
 
     private static NamePattern[] Parse(string key, string? list) =>
-        [.. NamePattern.SplitList(list).Select(text => new NamePattern(key, text, ignoresCase: false))];
+        [.. NamePattern.SplitList(list).Select(text => new NamePattern(key, text, PatternSyntax.NameOrExpression))];
 }

@@ -109,7 +109,7 @@ public sealed class FailbackTests : MirroredClusters
         await West.AssertAsync("mirror promote dr --force --execute");
         await East.Admin.Topics.SetPartitionCountAsync("orders", 3);
         var source = await MirrorSource.ReadAsync(West.Admin, default);
-        var plan = await new FailbackPlanner(East.Admin, West.Admin, source, "dr", MirrorConfig.CompilePatterns, default)
+        var plan = await new FailbackPlanner(East.Admin, West.Admin, source, "dr", default)
         {
             Connection = new Dictionary<string, string?> { [MirrorKeys.BootstrapServers] = West.Address },
             IdleTime = TimeSpan.Zero,
