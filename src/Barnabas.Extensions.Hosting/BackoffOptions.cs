@@ -50,20 +50,54 @@ public sealed class BackoffOptions
     /// <exception cref="ArgumentException">An option is missing or out of range, or a topic has two roles.</exception>
     internal void Validate(HandlingOptions handling, string[] topics)
     {
-        var problem =
-            string.IsNullOrWhiteSpace(ScheduleTopic) || string.IsNullOrWhiteSpace(RetryTopic) ? "set both ScheduleTopic and RetryTopic"
-            : ScheduleTopic == RetryTopic || topics.Append(handling.DeadLetterTopic).Intersect([ScheduleTopic, RetryTopic]).Any()
-                ? $"{ScheduleTopic} and {RetryTopic} must differ from each other, from the consumed topics and from the dead-letter topic"
-            : handling.RetryTopics.Count > 0 ? "it replaces RetryTopics, so set only one of them"
-            : InitialDelay <= TimeSpan.Zero ? $"InitialDelay is {InitialDelay}; it must be positive"
-            : MaxDelay < InitialDelay ? $"MaxDelay is {MaxDelay}; it must be at least InitialDelay, which is {InitialDelay}"
-            : Multiplier is not >= 1 ? $"Multiplier is {Multiplier}; it must be at least 1"
-            : Jitter is not (>= 0 and <= 1) ? $"Jitter is {Jitter}; it must be from 0 to 1"
-            : MaxRetries < 1 ? $"MaxRetries is {MaxRetries}; it must be at least 1"
-            : null;
-        if (problem is not null)
+        if (FindProblem(handling, topics) is { } problem)
         {
             throw new ArgumentException($"The Backoff of group {handling.Consumer.GroupId} is invalid: {problem}.");
         }
+    }
+
+    private string? FindProblem(HandlingOptions handling, string[] topics)
+    {
+        if (string.IsNullOrWhiteSpace(ScheduleTopic) || string.IsNullOrWhiteSpace(RetryTopic))
+        {
+            return "set both ScheduleTopic and RetryTopic";
+        }
+
+        if (ScheduleTopic == RetryTopic || topics.Append(handling.DeadLetterTopic).Intersect([ScheduleTopic, RetryTopic]).Any())
+        {
+            return $"{ScheduleTopic} and {RetryTopic} must differ from each other, from the consumed topics and from the dead-letter topic";
+        }
+
+        if (handling.RetryTopics.Count > 0)
+        {
+            return "it replaces RetryTopics, so set only one of them";
+        }
+
+        if (InitialDelay <= TimeSpan.Zero)
+        {
+            return $"InitialDelay is {InitialDelay}; it must be positive";
+        }
+
+        if (MaxDelay < InitialDelay)
+        {
+            return $"MaxDelay is {MaxDelay}; it must be at least InitialDelay, which is {InitialDelay}";
+        }
+
+        if (Multiplier is not >= 1)
+        {
+            return $"Multiplier is {Multiplier}; it must be at least 1";
+        }
+
+        if (Jitter is not (>= 0 and <= 1))
+        {
+            return $"Jitter is {Jitter}; it must be from 0 to 1";
+        }
+
+        if (MaxRetries < 1)
+        {
+            return $"MaxRetries is {MaxRetries}; it must be at least 1";
+        }
+
+        return null;
     }
 }

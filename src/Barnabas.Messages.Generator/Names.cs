@@ -83,10 +83,13 @@ internal static class Names
 
     /// <summary>Returns a string or number field's default as a C# literal, or an empty string for the type's zero value.</summary>
     public static string Default(FieldSchema field) =>
-        field.Kind == FieldKind.String ? "\"" + field.Default + "\""
-        : field.Kind is FieldKind.Error && field.Default.Length > 0 ? $"(ErrorCode)({field.Default})"
-        : field.Kind is FieldKind.Bytes or FieldKind.Records or FieldKind.Struct or FieldKind.Uuid ? ""
-        : field.Default;
+        field.Kind switch
+        {
+            FieldKind.String => "\"" + field.Default + "\"",
+            FieldKind.Error when field.Default.Length > 0 => $"(ErrorCode)({field.Default})",
+            FieldKind.Bytes or FieldKind.Records or FieldKind.Struct or FieldKind.Uuid => "",
+            _ => field.Default,
+        };
 
     /// <summary>Escapes text for a C# string literal.</summary>
     public static string Escape(string text) => text.Replace("\\", "\\\\").Replace("\"", "\\\"").Replace("\n", "\\n");

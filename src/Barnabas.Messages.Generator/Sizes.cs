@@ -46,10 +46,12 @@ internal static class Sizes
         {
             if (field.Versions.Contains(version) && !field.Tagged.Contains(version))
             {
-                bytes +=
-                    field.IsArray ? (flexible ? 1 : 4)
-                    : field.Kind == FieldKind.Struct && field.Nullable.Contains(version) ? 1
-                    : GetMinValueBytes(field, message, version);
+                bytes += field switch
+                {
+                    { IsArray: true } => flexible ? 1 : 4,
+                    { Kind: FieldKind.Struct } when field.Nullable.Contains(version) => 1,
+                    _ => GetMinValueBytes(field, message, version),
+                };
             }
         }
 

@@ -46,12 +46,14 @@ internal static class MetadataQuorumTool
         );
         var admin = await arguments.CreateAdminAsync(token).ConfigureAwait(false);
         await using var _ = admin.ConfigureAwait(false);
-        await (
-            action == "add-controller" ? AddAsync(admin, arguments, output, token)
-            : action == "remove-controller" ? RemoveAsync(admin, arguments, output, token)
-            : arguments.Has("status") ? PrintStatusAsync(admin, arguments.Has("bootstrap-controller"), output, token)
-            : PrintReplicationAsync(admin, arguments.Has("human-readable"), output, token)
-        ).ConfigureAwait(false);
+        var running = action switch
+        {
+            "add-controller" => AddAsync(admin, arguments, output, token),
+            "remove-controller" => RemoveAsync(admin, arguments, output, token),
+            _ when arguments.Has("status") => PrintStatusAsync(admin, arguments.Has("bootstrap-controller"), output, token),
+            _ => PrintReplicationAsync(admin, arguments.Has("human-readable"), output, token),
+        };
+        await running.ConfigureAwait(false);
         return 0;
     }
 

@@ -155,13 +155,22 @@ internal static class QuotaConfigs
             }
         }
 
-        return parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } otherType }
-                ? throw new ArgumentException($"--entity-type {otherType} cannot be combined with users, clients or ips")
-            : parts.Select(part => part.Type).Distinct().Count() < parts.Count
-                ? throw new ArgumentException("each --entity-type can be given only once")
-            : parts.Count > 1 && parts.Exists(part => part.Type == "ips")
-                ? throw new ArgumentException("--entity-type ips cannot be combined with another entity type")
-            : parts;
+        if (parts.Find(part => !Array.Exists(Kinds, kind => kind.Type == part.Type)) is { Type: { } otherType })
+        {
+            throw new ArgumentException($"--entity-type {otherType} cannot be combined with users, clients or ips");
+        }
+
+        if (parts.Select(part => part.Type).Distinct().Count() < parts.Count)
+        {
+            throw new ArgumentException("each --entity-type can be given only once");
+        }
+
+        if (parts.Count > 1 && parts.Exists(part => part.Type == "ips"))
+        {
+            throw new ArgumentException("--entity-type ips cannot be combined with another entity type");
+        }
+
+        return parts;
     }
 
     private static double ParseNumber(string key, string value) =>

@@ -145,19 +145,12 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
         var rate = arguments.GetLong("throttle") ?? -1;
         var dirRate = arguments.GetLong(DirThrottleOption) ?? -1;
         var cluster = await ClusterSnapshot.ReadAsync(admin, token).ConfigureAwait(false);
-        var problem =
-            plan.Count == 0 ? "the plan lists no partitions; add at least one"
-            : cluster.Reassignments.Count > 0 && !arguments.Has("additional")
-                ? "A reassignment is already running. Use --additional to add to it, " + "or to change its throttle."
-            : plan.SelectMany(each => each.Replicas).Except(cluster.LiveBrokers).ToList() is [var id, ..] ? $"Unknown broker id {id}"
-            : plan.Find(each => !cluster.Partitions.ContainsKey(each.Partition)) is { } unknown
-                ? $"Unable to find partition: {unknown.Partition}"
-            : null;
-        output.WriteLine(
-            problem is not null
-                ? throw new ArgumentException(problem)
-                : $"Current partition replica assignment\n\n{FormatCurrent(cluster, plan.Select(each => each.Partition))}\n"
-        );
+        if (FindPlanProblem(plan, cluster) is { } problem)
+        {
+            throw new ArgumentException(problem);
+        }
+
+        output.WriteLine($"Current partition replica assignment\n\n{FormatCurrent(cluster, plan.Select(each => each.Partition))}\n");
         output.WriteLine($"Save this to use as the --{FileOption} option during rollback");
         var moves = plan.Select(each => new PartitionMove(each.Partition, cluster.GetTargetReplicas(each.Partition), each.Replicas, 0));
         foreach (var change in arguments.Has("disallow-replication-factor-change") ? [] : MoveChecks.DescribeFactorChanges(moves))
@@ -180,6 +173,31 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
             $"Successfully started partition reassignment{(plan.Count == 1 ? "" : "s")} for {Join(plan.Select(each => each.Partition))}"
         );
         await MoveDirsAsync(GetDirMoves(plan)).ConfigureAwait(false);
+    }
+
+    private string? FindPlanProblem(List<Assignment> plan, ClusterSnapshot cluster)
+    {
+        if (plan.Count == 0)
+        {
+            return "the plan lists no partitions; add at least one";
+        }
+
+        if (cluster.Reassignments.Count > 0 && !arguments.Has("additional"))
+        {
+            return "A reassignment is already running. Use --additional to add to it, or to change its throttle.";
+        }
+
+        if (plan.SelectMany(each => each.Replicas).Except(cluster.LiveBrokers).ToList() is [var id, ..])
+        {
+            return $"Unknown broker id {id}";
+        }
+
+        if (plan.Find(each => !cluster.Partitions.ContainsKey(each.Partition)) is { } unknown)
+        {
+            return $"Unable to find partition: {unknown.Partition}";
+        }
+
+        return null;
     }
 
     private async Task MoveDirsAsync(IEnumerable<(TopicPartition Partition, int Broker, string Path)> moves)
@@ -233,23 +251,37 @@ internal sealed class ReassignPartitionsTool(Admin admin, ToolOptions arguments,
             )
             .ToList();
         output.WriteLine(
-            string.Join(
-                '\n',
-                dirs.Select(move =>
-                    move.Current is null ? $"Partition {move.Partition} cannot be found in any live log directory on broker {move.Broker}."
-                    : move.Future == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} is still in progress."
-                    : move.Future is not null
-                        ? $"Partition {move.Partition} on broker {move.Broker} is being moved to log dir {move.Future} "
-                            + $"instead of {move.Target}."
-                    : move.Current == move.Target ? $"Reassignment of replica {move.Partition}-{move.Broker} completed successfully."
-                    : $"Partition {move.Partition} on broker {move.Broker} is not being moved from log dir {move.Current} to {move.Target}."
-                )
-            )
+            string.Join('\n', dirs.Select(move => DescribeDirMove(move.Partition, move.Broker, move.Target, move.Current, move.Future)))
         );
         if (cluster.Reassignments.Count == 0 && dirs.TrueForAll(move => move.Future is null) && !arguments.Has("preserve-throttles"))
         {
             await _throttles.ClearAsync(cluster, plan).ConfigureAwait(false);
         }
+    }
+
+    private static string DescribeDirMove(TopicPartition partition, int broker, string target, string? current, string? future)
+    {
+        if (current is null)
+        {
+            return $"Partition {partition} cannot be found in any live log directory on broker {broker}.";
+        }
+
+        if (future == target)
+        {
+            return $"Reassignment of replica {partition}-{broker} is still in progress.";
+        }
+
+        if (future is not null)
+        {
+            return $"Partition {partition} on broker {broker} is being moved to log dir {future} instead of {target}.";
+        }
+
+        if (current == target)
+        {
+            return $"Reassignment of replica {partition}-{broker} completed successfully.";
+        }
+
+        return $"Partition {partition} on broker {broker} is not being moved from log dir {current} to {target}.";
     }
 
     private async Task CancelAsync(List<Assignment> plan)

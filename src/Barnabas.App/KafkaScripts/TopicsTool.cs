@@ -259,10 +259,22 @@ internal static class TopicsTool
     )
     {
         var found = await FindAsync(admin, arguments, cancellationToken).ConfigureAwait(false);
-        return found.Count > 0 || arguments.Has("if-exists") ? found
-            : arguments.GetValue("topic-id") is { } id ? throw new ArgumentException($"TopicId '{id}' does not exist as expected")
-            : arguments.GetValue("topic") is { } topic ? throw new ArgumentException($"Topic '{topic}' does not exist as expected")
-            : found;
+        if (found.Count > 0 || arguments.Has("if-exists"))
+        {
+            return found;
+        }
+
+        if (arguments.GetValue("topic-id") is { } id)
+        {
+            throw new ArgumentException($"TopicId '{id}' does not exist as expected");
+        }
+
+        if (arguments.GetValue("topic") is { } topic)
+        {
+            throw new ArgumentException($"Topic '{topic}' does not exist as expected");
+        }
+
+        return found;
     }
 
     private static async Task<IReadOnlyList<TopicInfo>> FindAsync(Admin admin, ToolOptions arguments, CancellationToken cancellationToken)

@@ -128,18 +128,35 @@ internal static class UsageErrors
             return null;
         }
 
+        option = option.Split('=')[0];
+        return $"{command.Name} has no option {option}{GetOptionAdvice(command, option)}";
+    }
+
+    private static string GetOptionAdvice(Command command, string option)
+    {
         var visible = command.Options.Where(candidate => !candidate.Hidden).ToList();
         var known = visible.SelectMany(candidate => candidate.Aliases.Prepend(candidate.Name)).ToList();
-        option = option.Split('=')[0];
         var key = option.TrimStart('-').Replace('-', '.');
-        return $"{command.Name} has no option {option}"
-            + (
-                option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..] ? "; the topic is the first argument"
-                : known.Contains(option) ? $" in this position; write options after '{command.Name}' and before any --"
-                : Suggestions.FindOption(command.Name, option, known) is { } nearest ? $"; did you mean {nearest}?"
-                : command.Arguments is [{ Name: "server.properties" }] && ConfigLoader.IsKnown(key)
-                    ? $"; set a configuration key with --config {key}=VALUE"
-                : $"; the options are {string.Join(", ", visible.Select(candidate => candidate.Name).DefaultIfEmpty("--help"))}"
-            );
+        if (option is "-t" or "--topic" && command.Arguments is [{ Name: "topic" }, ..])
+        {
+            return "; the topic is the first argument";
+        }
+
+        if (known.Contains(option))
+        {
+            return $" in this position; write options after '{command.Name}' and before any --";
+        }
+
+        if (Suggestions.FindOption(command.Name, option, known) is { } nearest)
+        {
+            return $"; did you mean {nearest}?";
+        }
+
+        if (command.Arguments is [{ Name: "server.properties" }] && ConfigLoader.IsKnown(key))
+        {
+            return $"; set a configuration key with --config {key}=VALUE";
+        }
+
+        return $"; the options are {string.Join(", ", visible.Select(candidate => candidate.Name).DefaultIfEmpty("--help"))}";
     }
 }

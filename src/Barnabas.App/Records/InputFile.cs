@@ -92,9 +92,12 @@ internal sealed class InputFile : IDisposable
         try
         {
             var line = await _reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-            return line is { } bytes ? (_encoding is null ? bytes : Decode(bytes))
-                : Line == 1 && _options.Delimiter is [] ? ReadOnlyMemory<byte>.Empty
-                : line;
+            if (line is { } bytes)
+            {
+                return _encoding is null ? bytes : Decode(bytes);
+            }
+
+            return Line == 1 && _options.Delimiter is [] ? ReadOnlyMemory<byte>.Empty : line;
         }
         catch (LineTooLongException)
         {

@@ -205,14 +205,7 @@ internal sealed class StartOptions
 
             foreach (var token in given.Tokens)
             {
-                var error =
-                    token.Value.Length == 0 ? UsageErrors.DescribeMissingValue(option)
-                    : option == _config ? FindSettingError(token.Value)
-                    : option == _nodes && !LocalClusterPlan.IsSupportedCount(ParseNodeCount(token.Value))
-                        ? $"--nodes {token.Value}: expected {LocalClusterPlan.SupportedCounts}; "
-                            + $"an even number of nodes adds no fault tolerance"
-                    : null;
-                if (error is not null)
+                if (FindValueError(option, token.Value) is { } error)
                 {
                     return error;
                 }
@@ -228,5 +221,25 @@ internal sealed class StartOptions
             { Tls: not null, Nodes: > 1 } => "--tls cannot be combined with --nodes; configure TLS in each node's server.properties",
             _ => null,
         };
+    }
+
+    private string? FindValueError(Option option, string value)
+    {
+        if (value.Length == 0)
+        {
+            return UsageErrors.DescribeMissingValue(option);
+        }
+
+        if (option == _config)
+        {
+            return FindSettingError(value);
+        }
+
+        if (option == _nodes && !LocalClusterPlan.IsSupportedCount(ParseNodeCount(value)))
+        {
+            return $"--nodes {value}: expected {LocalClusterPlan.SupportedCounts}; an even number of nodes adds no fault tolerance";
+        }
+
+        return null;
     }
 }

@@ -47,15 +47,24 @@ internal sealed class CertificateDiagnostics
         }
 
         var status = (chain?.ChainStatus ?? []).Aggregate(X509ChainStatusFlags.NoError, (all, each) => all | each.Status);
-        return status.HasFlag(X509ChainStatusFlags.NotTimeValid)
-                ? $"the {peer}'s certificate is expired or not yet valid: "
-                    + $"it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}"
-            : (status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!)
-                ? $"the {peer}'s certificate is not signed by a trusted CA; set {caKey} to the file with its CA certificate"
-            : errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch)
-                ? $"the {peer}'s certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, "
-                    + $"or reissue the certificate"
-            : $"the {peer}'s certificate was rejected: {status}";
+        if (status.HasFlag(X509ChainStatusFlags.NotTimeValid))
+        {
+            return $"the {peer}'s certificate is expired or not yet valid: "
+                + $"it is valid from {certificate.NotBefore:yyyy-MM-dd HH:mm} to {certificate.NotAfter:yyyy-MM-dd HH:mm}";
+        }
+
+        if ((status & (X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.PartialChain)) != 0 && !HasTrustedElement(chain!))
+        {
+            return $"the {peer}'s certificate is not signed by a trusted CA; set {caKey} to the file with its CA certificate";
+        }
+
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+        {
+            return $"the {peer}'s certificate is for {GetHostNames(certificate)}, not for {host}; connect to one of those names, "
+                + $"or reissue the certificate";
+        }
+
+        return $"the {peer}'s certificate was rejected: {status}";
     }
 
     /// <summary>

@@ -11,14 +11,17 @@ namespace Barnabas.Client.Connections;
 internal sealed class SecurityProtocolProbe(BrokerSocket transport, BrokerAddress broker, int addressIndex, ConnectionSettings settings)
 {
     /// <summary>Describes the mismatch and the setting that fixes it, or returns null if none is found.</summary>
-    public string? FindMismatch() =>
-        settings.Tls is null
-            ? AcceptsTls()
-                ? "the listener requires TLS: set security.protocol=SSL or SASL_SSL (Security.UseTls in .NET)"
-                : null
-            : AcceptsPlaintext()
-                ? "the listener does not use TLS: set security.protocol=PLAINTEXT or SASL_PLAINTEXT (Security.UseTls in .NET)"
-                : null;
+    public string? FindMismatch()
+    {
+        if (settings.Tls is null)
+        {
+            return AcceptsTls() ? "the listener requires TLS: set security.protocol=SSL or SASL_SSL (Security.UseTls in .NET)" : null;
+        }
+
+        return AcceptsPlaintext()
+            ? "the listener does not use TLS: set security.protocol=PLAINTEXT or SASL_PLAINTEXT (Security.UseTls in .NET)"
+            : null;
+    }
 
     private bool AcceptsTls()
     {

@@ -77,20 +77,23 @@ public static class Serdes
         );
 
     private static object? Find(Type type) =>
-        type == typeof(string) ? Text
-        : type == typeof(byte[]) ? Bytes
-        : type == typeof(ReadOnlyMemory<byte>) ? Memory
-        : type == typeof(int) ? Int32
-        : type == typeof(long) ? Int64
-        : type == typeof(short) ? Int16
-        : type == typeof(float) ? Single
-        : type == typeof(double) ? Double
-        : type == typeof(Guid) ? Guid
-        : type == typeof(int?) ? Optional(Int32)
-        : type == typeof(long?) ? Optional(Int64)
-        : type == typeof(short?) ? Optional(Int16)
-        : type == typeof(float?) ? Optional(Single)
-        : type == typeof(double?) ? Optional(Double)
-        : type == typeof(Guid?) ? Optional(Guid)
-        : null;
+        type switch
+        {
+            _ when type == typeof(string) => Text,
+            _ when type == typeof(byte[]) => Bytes,
+            _ when type == typeof(ReadOnlyMemory<byte>) => Memory,
+            _ when type == typeof(int) => Int32,
+            _ when type == typeof(long) => Int64,
+            _ when type == typeof(short) => Int16,
+            _ when type == typeof(float) => Single,
+            _ when type == typeof(double) => Double,
+            _ when type == typeof(Guid) => Guid,
+            _ when type == typeof(int?) => Optional(Int32),
+            _ when type == typeof(long?) => Optional(Int64),
+            _ when type == typeof(short?) => Optional(Int16),
+            _ when type == typeof(float?) => Optional(Single),
+            _ when type == typeof(double?) => Optional(Double),
+            _ when type == typeof(Guid?) => Optional(Guid),
+            _ => null,
+        };
 }

@@ -40,9 +40,23 @@ public readonly struct VersionRange
     }
 
     /// <inheritdoc/>
-    public override string ToString() =>
-        IsEmpty ? "none"
-        : Highest == short.MaxValue ? $"{Lowest}+"
-        : Lowest == Highest ? $"{Lowest}"
-        : $"{Lowest}-{Highest}";
+    public override string ToString()
+    {
+        if (IsEmpty)
+        {
+            return "none";
+        }
+
+        if (Highest == short.MaxValue)
+        {
+            return $"{Lowest}+";
+        }
+
+        if (Lowest == Highest)
+        {
+            return $"{Lowest}";
+        }
+
+        return $"{Lowest}-{Highest}";
+    }
 }

@@ -14,12 +14,23 @@ internal static class QuorumChecks
     {
         var remaining = quorum.Voters.Where(voter => !voters.Contains(voter.Id)).ToList();
         var down = remaining.Where(voter => !quorum.IsAvailable(voter)).Select(voter => voter.Id).Order().ToList();
-        return remaining.Count == 0 ? "the quorum would have no voter: first add another controller with 'barnabas cluster quorum add'"
-            : quorum.IsStatic ? StaticQuorum
-            : 2 * down.Count >= remaining.Count
-                ? $"the controller quorum would lose its majority: of the remaining voters "
-                    + $"{string.Join(", ", remaining.Select(voter => voter.Id).Order())}, these are down: {string.Join(", ", down)}"
-            : null;
+        if (remaining.Count == 0)
+        {
+            return "the quorum would have no voter: first add another controller with 'barnabas cluster quorum add'";
+        }
+
+        if (quorum.IsStatic)
+        {
+            return StaticQuorum;
+        }
+
+        if (2 * down.Count >= remaining.Count)
+        {
+            return $"the controller quorum would lose its majority: of the remaining voters "
+                + $"{string.Join(", ", remaining.Select(voter => voter.Id).Order())}, these are down: {string.Join(", ", down)}";
+        }
+
+        return null;
     }
 
     /// <summary>Returns the running observer with a node ID, or null. A node that has replaced its disk is listed twice.</summary>
@@ -27,11 +38,24 @@ internal static class QuorumChecks
         quorum.Observers.Where(node => node.Id == id && quorum.IsAvailable(node)).MaxBy(node => node.LastFetched);
 
     /// <summary>Returns why a node must not become a voter, or null.</summary>
-    public static string? CheckAddition(QuorumInfo quorum, int id) =>
-        quorum.IsStatic ? StaticQuorum
-        : FindObserver(quorum, id) is null
-            ? $"node {id} does not replicate the metadata: start it with the controller role and controller.quorum.bootstrap.servers"
-        : quorum.Voters.FirstOrDefault(voter => voter.Id == id) is { } previous
-            ? $"node {id} is a voter with its previous directory {previous.DirectoryId}: first run 'barnabas cluster quorum remove {id}'"
-        : null;
+    public static string? CheckAddition(QuorumInfo quorum, int id)
+    {
+        if (quorum.IsStatic)
+        {
+            return StaticQuorum;
+        }
+
+        if (FindObserver(quorum, id) is null)
+        {
+            return $"node {id} does not replicate the metadata: start it with the controller role and controller.quorum.bootstrap.servers";
+        }
+
+        if (quorum.Voters.FirstOrDefault(voter => voter.Id == id) is { } previous)
+        {
+            return $"node {id} is a voter with its previous directory {previous.DirectoryId}: "
+                + $"first run 'barnabas cluster quorum remove {id}'";
+        }
+
+        return null;
+    }
 }

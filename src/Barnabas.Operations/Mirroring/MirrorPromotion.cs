@@ -176,23 +176,58 @@ internal sealed class MirrorPromotion(MirrorAdmin mirrors, string name, Predicat
     internal string? FindObstacle(MirrorStatus status, TimeSpan idleTime, long elapsedMs)
     {
         var topics = Select(status).FindAll(IsWaiting);
-        return topics.Count == 0 ? null
-            : status.Error is { } error ? $"{error}. If the source is lost, add --force"
-            : topics.Select(FindObstacle).OfType<string>().FirstOrDefault() is { } obstacle ? obstacle
-            : topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < idleTime.TotalMilliseconds)
-                ? $"the source must receive no record for {Wording.Count((long)idleTime.TotalSeconds, "second")}; stop its producers"
-                    + (topics.Exists(topic => topic.ScheduleTarget is not null) ? ", or lower --idle-seconds if it releases records" : "")
-            // Only a synchronization after the start has found all topics and partitions.
-            : !status.IsSynchronizedWithin(elapsedMs) || topics.Exists(topic => !SourceConfirmation.IsCurrent(topic.SourceAgeMs, elapsedMs))
-                ? "the source must confirm its state"
-            : null;
+        if (topics.Count == 0)
+        {
+            return null;
+        }
+
+        if (status.Error is { } error)
+        {
+            return $"{error}. If the source is lost, add --force";
+        }
+
+        if (topics.Select(FindObstacle).OfType<string>().FirstOrDefault() is { } obstacle)
+        {
+            return obstacle;
+        }
+
+        if (topics.SelectMany(topic => topic.Partitions).Any(each => each.SourceUnchangedMs < idleTime.TotalMilliseconds))
+        {
+            return $"the source must receive no record for {Wording.Count((long)idleTime.TotalSeconds, "second")}; stop its producers"
+                + (topics.Exists(topic => topic.ScheduleTarget is not null) ? ", or lower --idle-seconds if it releases records" : "");
+        }
+
+        // Only a synchronization after the start has found all topics and partitions.
+        if (!status.IsSynchronizedWithin(elapsedMs) || topics.Exists(topic => !SourceConfirmation.IsCurrent(topic.SourceAgeMs, elapsedMs)))
+        {
+            return "the source must confirm its state";
+        }
+
+        return null;
     }
 
-    private static string? FindObstacle(MirrorTopic topic) =>
-        topic.Problem is { } problem ? $"topic {topic.Name}: {problem}"
-        : topic.LastKnownLag is null ? $"the lag of topic {topic.Name} is not known yet"
-        : topic.LastKnownLag > 0 ? $"topic {topic.Name} has lag"
-        : topic.Partitions.FirstOrDefault(each => each.OpenTransactions.Count > 0) is { } open
-            ? $"producer {open.OpenTransactions[0].ProducerId} has an open transaction in {topic.Name}-{open.Partition} at the source"
-        : null;
+    private static string? FindObstacle(MirrorTopic topic)
+    {
+        if (topic.Problem is { } problem)
+        {
+            return $"topic {topic.Name}: {problem}";
+        }
+
+        if (topic.LastKnownLag is null)
+        {
+            return $"the lag of topic {topic.Name} is not known yet";
+        }
+
+        if (topic.LastKnownLag > 0)
+        {
+            return $"topic {topic.Name} has lag";
+        }
+
+        if (topic.Partitions.FirstOrDefault(each => each.OpenTransactions.Count > 0) is { } open)
+        {
+            return $"producer {open.OpenTransactions[0].ProducerId} has an open transaction in {topic.Name}-{open.Partition} at the source";
+        }
+
+        return null;
+    }
 }

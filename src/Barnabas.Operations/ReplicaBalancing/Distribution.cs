@@ -43,11 +43,25 @@ internal sealed class Distribution
     public bool CanMove(Placement placement, int from, int to) => !placement.Brokers.Contains(to) && _isAllowed(placement, from, to);
 
     /// <summary>Returns the lowest cost of a move between two brokers, or null if no placement can move.</summary>
-    public int? GetLowestCost(int from, int to) =>
-        _possibleMoves[from, to, 0] > 0 ? -1
-        : _possibleMoves[from, to, 1] > 0 ? 0
-        : _possibleMoves[from, to, 2] > 0 ? 1
-        : null;
+    public int? GetLowestCost(int from, int to)
+    {
+        if (_possibleMoves[from, to, 0] > 0)
+        {
+            return -1;
+        }
+
+        if (_possibleMoves[from, to, 1] > 0)
+        {
+            return 0;
+        }
+
+        if (_possibleMoves[from, to, 2] > 0)
+        {
+            return 1;
+        }
+
+        return null;
+    }
 
     public void Move(Placement placement, int from, int to)
     {

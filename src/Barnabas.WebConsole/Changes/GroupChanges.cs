@@ -96,12 +96,7 @@ internal static class GroupChanges
         var topic = await visit.RequireTopicAsync();
         var to = visit.Require("to");
         var only = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
-        long? number =
-            to is "start" or "end"
-                ? (visit.Has("at") ? throw new ArgumentException("Clear the value, or move to a time, an offset or a shift.") : null)
-            : !visit.Has("at") ? throw new ArgumentException($"Enter the {to}.")
-            : to == "time" ? RecordQuery.ParseTime(visit.Require("at"))
-            : visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
+        var number = ReadResetValue(visit, to);
         long? FindCommitted(int partition) => committed.GetValueOrDefault(new(topic.Name, partition))?.Offset;
 
         // A confirmation applies the offsets that the visitor saw, although the end of the log and the time have moved.
@@ -144,6 +139,26 @@ internal static class GroupChanges
                 ]
             ),
         };
+    }
+
+    private static long? ReadResetValue(Visit visit, string to)
+    {
+        if (to is "start" or "end")
+        {
+            return visit.Has("at") ? throw new ArgumentException("Clear the value, or move to a time, an offset or a shift.") : null;
+        }
+
+        if (!visit.Has("at"))
+        {
+            throw new ArgumentException($"Enter the {to}.");
+        }
+
+        if (to == "time")
+        {
+            return RecordQuery.ParseTime(visit.Require("at"));
+        }
+
+        return visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
     }
 
     private static async Task<Dictionary<int, long>> FindTargetsAsync(

@@ -109,10 +109,11 @@ internal static class RecordChanges
 
     private static Field[] CreateFields(string name, string label, byte[]? bytes, bool isNew)
     {
-        var format =
-            bytes is null ? (isNew ? "optional" : "null")
-            : IsEditable(bytes) ? "text"
-            : "base64";
+        var format = bytes switch
+        {
+            null => isNew ? "optional" : "null",
+            _ => IsEditable(bytes) ? "text" : "base64",
+        };
         (string, string)[] optional = name == "key" ? [("optional", "Text; null if empty")] : [];
         return
         [

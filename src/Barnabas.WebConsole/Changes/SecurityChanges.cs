@@ -191,11 +191,12 @@ internal static class SecurityChanges
         string? Read(string part) => visit.Get(part) == DefaultEntity ? "" : visit.Get(part);
         var entity = new QuotaEntity(Read("user"), Read("client"), Read("ip"));
         var key = visit.Require("key");
-        double? limit =
-            entity == default ? throw new ArgumentException("Name a user, a client ID or an IP address.")
-            : visit.Get("limit") is not { } text ? null
-            : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
-            : throw new ArgumentException($"The limit '{text}' is not a number.");
+        if (entity == default)
+        {
+            throw new ArgumentException("Name a user, a client ID or an IP address.");
+        }
+
+        var limit = ReadLimit(visit);
         var command = new[] { "user", "client", "ip" }.Aggregate(
             limit is null ? new ShellCommand("quota remove", key) : new("quota set", FormattableString.Invariant($"{key}={limit}")),
             (each, part) => Read(part) == "" ? each.WithFlag($"--{part}-defaults") : each.With($"--{part}", Read(part))
@@ -205,5 +206,20 @@ internal static class SecurityChanges
             await visit.Visitor.Operator.Quotas.SetAsync(entity, new Dictionary<string, double?> { [key] = limit });
             return new($"{(limit is null ? "Removed" : "Set")} {key} for {entity}");
         });
+    }
+
+    private static double? ReadLimit(Visit visit)
+    {
+        if (visit.Get("limit") is not { } text)
+        {
+            return null;
+        }
+
+        if (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            return number;
+        }
+
+        throw new ArgumentException($"The limit '{text}' is not a number.");
     }
 }

@@ -89,12 +89,27 @@ internal sealed class RequestHandler(ConsoleOptions options, VisitorStore visito
 
         path = path.StartsWith(_prefix, StringComparison.Ordinal) ? path[_prefix.Length..] : path.TrimStart('/');
         var route = Routes.Find(path);
-        return !isRead && !(HttpMethods.IsPost(request.Method) && (route is Route.Form || SignIn.Handles(path)))
-                ? SendTextAsync(http, StatusCodes.Status405MethodNotAllowed, "This path does not support the method.")
-            : StaticAssets.Contains(path) ? StaticAssets.SendAsync(http, path)
-            : SignIn.Handles(path) ? _signIn.HandleAsync(http, path)
-            : route is null ? SendTextAsync(http, StatusCodes.Status404NotFound, "The console has no such page.")
-            : AuthenticateAsync(http, path, route);
+        if (!isRead && !(HttpMethods.IsPost(request.Method) && (route is Route.Form || SignIn.Handles(path))))
+        {
+            return SendTextAsync(http, StatusCodes.Status405MethodNotAllowed, "This path does not support the method.");
+        }
+
+        if (StaticAssets.Contains(path))
+        {
+            return StaticAssets.SendAsync(http, path);
+        }
+
+        if (SignIn.Handles(path))
+        {
+            return _signIn.HandleAsync(http, path);
+        }
+
+        if (route is null)
+        {
+            return SendTextAsync(http, StatusCodes.Status404NotFound, "The console has no such page.");
+        }
+
+        return AuthenticateAsync(http, path, route);
     }
 
     private async Task AuthenticateAsync(HttpContext http, string path, Route route)

@@ -36,16 +36,27 @@ internal static class ConfigGrid
     }
 
     private static Cell FormatValue(ConfigEntry entry) =>
-        entry.IsSensitive
-            ? Cell.Muted("(secret)")
-            : Cell.Code(entry.Value) with
-            {
-                Detail =
-                    !long.TryParse(entry.Value, CultureInfo.InvariantCulture, out var number) || number is < 1000 or long.MaxValue ? null
-                    : entry.Name.EndsWith(".ms", StringComparison.Ordinal) ? Figures.Duration(number / 1000.0)
-                    : entry.Name.EndsWith(".bytes", StringComparison.Ordinal) ? Figures.Bytes(number)
-                    : null,
-            };
+        entry.IsSensitive ? Cell.Muted("(secret)") : Cell.Code(entry.Value) with { Detail = FormatWithUnit(entry) };
+
+    private static string? FormatWithUnit(ConfigEntry entry)
+    {
+        if (!long.TryParse(entry.Value, CultureInfo.InvariantCulture, out var number) || number is < 1000 or long.MaxValue)
+        {
+            return null;
+        }
+
+        if (entry.Name.EndsWith(".ms", StringComparison.Ordinal))
+        {
+            return Figures.Duration(number / 1000.0);
+        }
+
+        if (entry.Name.EndsWith(".bytes", StringComparison.Ordinal))
+        {
+            return Figures.Bytes(number);
+        }
+
+        return null;
+    }
 
     private static Cell FormatSource(ConfigSource source) =>
         source switch

@@ -110,17 +110,26 @@ internal static class CaptureCommands
     private static async Task<string> FindAsync(Admin admin, string name, CancellationToken cancellationToken)
     {
         var names = (await ListAsync(admin, cancellationToken).ConfigureAwait(false)).ToList();
-        return names.Contains(name)
-            ? name
-            : throw new ArgumentException(
-                $"there is no capture '{name}'; "
-                    + (
-                        File.Exists(name) ? "specify the value of the name key instead of the file"
-                        : NearestName.Find(name, names) is { } nearest ? $"did you mean '{nearest}'?"
-                        : names.Count > 0 ? "'barnabas capture status' lists the captures"
-                        : "the cluster has none, or this principal may not describe the topic "
-                            + $"{ConnectorKind.Capture.StateTopicPrefix}{name}"
-                    )
-            );
+        return names.Contains(name) ? name : throw new ArgumentException($"there is no capture '{name}'; {GetAdvice(name, names)}");
+    }
+
+    private static string GetAdvice(string name, List<string> names)
+    {
+        if (File.Exists(name))
+        {
+            return "specify the value of the name key instead of the file";
+        }
+
+        if (NearestName.Find(name, names) is { } nearest)
+        {
+            return $"did you mean '{nearest}'?";
+        }
+
+        if (names.Count > 0)
+        {
+            return "'barnabas capture status' lists the captures";
+        }
+
+        return $"the cluster has none, or this principal may not describe the topic {ConnectorKind.Capture.StateTopicPrefix}{name}";
     }
 }

@@ -18,17 +18,29 @@ internal static class ReassignmentFile
             var entry = each.Entry;
             var replicas = each.Entry.GetIds("replicas");
             var dirs = entry.GetTextsOrNull("log_dirs") ?? replicas.ConvertAll(_ => AnyDirectory);
-            return replicas.Count == 0 ? throw entry.Fail("\"replicas\" is empty")
-                : replicas.Distinct().Count() < replicas.Count ? throw entry.Fail("\"replicas\" lists a broker twice")
-                : dirs.Count != replicas.Count ? throw entry.Fail($"\"log_dirs\" needs one path or \"{AnyDirectory}\" for each replica")
-                : new Assignment(
-                    each.Partition,
-                    replicas,
-                    replicas
-                        .Zip(dirs)
-                        .Where(pair => pair.Second != AnyDirectory)
-                        .ToDictionary(pair => pair.First, pair => pair.Second.Length > 1 ? pair.Second.TrimEnd('/') : pair.Second)
-                );
+            if (replicas.Count == 0)
+            {
+                throw entry.Fail("\"replicas\" is empty");
+            }
+
+            if (replicas.Distinct().Count() < replicas.Count)
+            {
+                throw entry.Fail("\"replicas\" lists a broker twice");
+            }
+
+            if (dirs.Count != replicas.Count)
+            {
+                throw entry.Fail($"\"log_dirs\" needs one path or \"{AnyDirectory}\" for each replica");
+            }
+
+            return new Assignment(
+                each.Partition,
+                replicas,
+                replicas
+                    .Zip(dirs)
+                    .Where(pair => pair.Second != AnyDirectory)
+                    .ToDictionary(pair => pair.First, pair => pair.Second.Length > 1 ? pair.Second.TrimEnd('/') : pair.Second)
+            );
         });
 
     /// <summary>Returns a plan as one line.</summary>

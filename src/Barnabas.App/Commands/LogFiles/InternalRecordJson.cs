@@ -90,17 +90,33 @@ internal static class InternalRecordJson
     /// <summary>Returns the schemas of a record's key and value; null for a user record or an unknown record type.</summary>
     public static (MessageSchema Key, MessageSchema Value)? FindSchemas(string? topic, in Record record)
     {
-        var kinds =
-            topic == InternalTopics.ConsumerOffsets.Name ? Groups
-            : topic == InternalTopics.TransactionState.Name ? Transactions
-            : topic == InternalTopics.ShareGroupState.Name ? ShareStates
-            : null;
+        var kinds = FindRecordTypes(topic);
         return
             kinds is not null
             && record.Key.Length >= sizeof(short)
             && kinds.TryGetValue(BinaryPrimitives.ReadInt16BigEndian(record.Key.Span), out var kind)
             ? kind
             : null;
+    }
+
+    private static Dictionary<short, (MessageSchema Key, MessageSchema Value)>? FindRecordTypes(string? topic)
+    {
+        if (topic == InternalTopics.ConsumerOffsets.Name)
+        {
+            return Groups;
+        }
+
+        if (topic == InternalTopics.TransactionState.Name)
+        {
+            return Transactions;
+        }
+
+        if (topic == InternalTopics.ShareGroupState.Name)
+        {
+            return ShareStates;
+        }
+
+        return null;
     }
 
     /// <summary>Writes the type, key and value of a record of an internal topic.</summary>

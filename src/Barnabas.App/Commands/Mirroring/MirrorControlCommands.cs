@@ -160,17 +160,37 @@ internal static class MirrorControlCommands
             : $"the failback of topic {topic.Name} is not complete; run 'barnabas mirror failback' or 'barnabas mirror demote' again";
 
     // The local topic is the only copy unless the source has one too.
-    private static string? FindResyncProblem(MirrorStatus mirror, MirrorTopic topic) =>
-        topic.State is MirrorState.Promoting or MirrorState.Promoted
-            ? $"topic {topic.Name} is {mirror.GetState(topic)}, so it may have records that the source lacks; {GetDemotionAdvice(mirror)}"
-        : FindFailbackProblem(topic) is { } problem ? problem
-        : mirror.Definition.IsPaused ? $"the mirror is paused; run 'barnabas mirror resume {mirror.Name}' first"
-        : mirror.Synchronizer is not { SourceClusterId.Length: > 0 } source
-            ? "the brokers have no contact with the source, so this may be the only copy; 'barnabas mirror status' shows why"
-        : !source.SourceTopics.Contains(topic.Name)
-            ? $"the source has no topic {topic.Name} that the mirror selects, so this may be the only copy; promote it with --force, or "
-                + "delete it with 'barnabas topic delete'"
-        : null;
+    private static string? FindResyncProblem(MirrorStatus mirror, MirrorTopic topic)
+    {
+        if (topic.State is MirrorState.Promoting or MirrorState.Promoted)
+        {
+            return $"topic {topic.Name} is {mirror.GetState(topic)}, so it may have records that the source lacks; "
+                + GetDemotionAdvice(mirror);
+        }
+
+        if (FindFailbackProblem(topic) is { } problem)
+        {
+            return problem;
+        }
+
+        if (mirror.Definition.IsPaused)
+        {
+            return $"the mirror is paused; run 'barnabas mirror resume {mirror.Name}' first";
+        }
+
+        if (mirror.Synchronizer is not { SourceClusterId.Length: > 0 } source)
+        {
+            return "the brokers have no contact with the source, so this may be the only copy; 'barnabas mirror status' shows why";
+        }
+
+        if (!source.SourceTopics.Contains(topic.Name))
+        {
+            return $"the source has no topic {topic.Name} that the mirror selects, so this may be the only copy; "
+                + "promote it with --force, or delete it with 'barnabas topic delete'";
+        }
+
+        return null;
+    }
 
     private static async Task ResyncAsync(Admin admin, MirrorStatus mirror, MirrorTopic copy, CancellationToken token)
     {

@@ -113,14 +113,7 @@ internal sealed class MirrorCreateCommand
         var mirrors = new MirrorAdmin(admin);
         PlanOutput.Reject(await mirrors.FindUnsupportedAsync(token).ConfigureAwait(false));
         var existing = (await mirrors.ListAsync(token).ConfigureAwait(false)).Find(mirror => mirror.Name == name);
-        PlanOutput.Reject(
-            existing is null ? null
-            : !parsed.GetValue(_replace) ? $"mirror {name} already exists; add --replace to change it"
-            : existing.HasOwnRetention && !parsed.Has(_options.OwnRetention)
-                ? $"mirror {name} keeps records that the source has deleted; repeat {_options.OwnRetention.Name}, or delete those "
-                    + $"records with '{_options.OwnRetention.Name} false'"
-            : null
-        );
+        PlanOutput.Reject(FindReplaceProblem(parsed, name, existing));
 
         var connection = await _source.ConnectAsync(parsed, token).ConfigureAwait(false);
         await using var _ = connection.ConfigureAwait(false);
@@ -134,6 +127,27 @@ internal sealed class MirrorCreateCommand
 
         await WaitForFirstFetchAsync(mirrors, name, topics, token).ConfigureAwait(false);
         Console.Error.WriteLine($"{(existing is null ? "created" : "changed")} mirror {name} of {Wording.Count(topics.Count, "topic")}");
+    }
+
+    private string? FindReplaceProblem(ParseResult parsed, string name, MirrorDefinition? existing)
+    {
+        if (existing is null)
+        {
+            return null;
+        }
+
+        if (!parsed.GetValue(_replace))
+        {
+            return $"mirror {name} already exists; add --replace to change it";
+        }
+
+        if (existing.HasOwnRetention && !parsed.Has(_options.OwnRetention))
+        {
+            return $"mirror {name} keeps records that the source has deleted; repeat {_options.OwnRetention.Name}, or delete those "
+                + $"records with '{_options.OwnRetention.Name} false'";
+        }
+
+        return null;
     }
 
     // Returns the topics that the mirror will have.

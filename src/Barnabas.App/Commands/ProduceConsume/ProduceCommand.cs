@@ -183,12 +183,30 @@ internal sealed class ProduceCommand
         return 0;
     }
 
-    private RecordTemplate? ReadTemplate(ParseResult parsed) =>
-        parsed.GetValue(_format) is not { } format ? null
-        : !RecordTemplate.TryParse(format, out var template, out var problem) ? throw new ArgumentException($"-f {problem}")
-        : template.FindInputProblem() is { } unreadable ? throw new ArgumentException($"-f '{format}': {unreadable}")
-        : parsed.Has(_delimiter) || parsed.Has(_wholeFile) ? template
-        : template.WithoutLineEnd(parsed.GetValue(_encoding) == Binary ? "\n"u8 : "\r\n"u8);
+    private RecordTemplate? ReadTemplate(ParseResult parsed)
+    {
+        if (parsed.GetValue(_format) is not { } format)
+        {
+            return null;
+        }
+
+        if (!RecordTemplate.TryParse(format, out var template, out var problem))
+        {
+            throw new ArgumentException($"-f {problem}");
+        }
+
+        if (template.FindInputProblem() is { } unreadable)
+        {
+            throw new ArgumentException($"-f '{format}': {unreadable}");
+        }
+
+        if (parsed.Has(_delimiter) || parsed.Has(_wholeFile))
+        {
+            return template;
+        }
+
+        return template.WithoutLineEnd(parsed.GetValue(_encoding) == Binary ? "\n"u8 : "\r\n"u8);
+    }
 
     private void RejectConflicts(ParseResult parsed, RecordTemplate? template)
     {

@@ -32,14 +32,38 @@ internal static class AclText
         );
 
     /// <summary>Returns the reason why a valid ACL can never match, or null if it can match.</summary>
-    public static string? FindIneffectiveReason(Acl acl) =>
-        acl is { IsPrefix: true, Name: All } ? "no name begins with '*'; use the literal pattern * to match all names"
-        : acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal)
-            ? "'*' is a wildcard only at the end, and topic names cannot contain it"
-        : !AppliesTo(acl.Operation, acl.Resource) ? $"{acl.Operation} does not apply to the resource type {acl.Resource}"
-        : acl.Host != All && !acl.Host.Contains('/', StringComparison.Ordinal) && AddressText.ParseOrNull(acl.Host) is null
-            ? $"{acl.Host} is not an IP address, and host names are not resolved"
-        : acl.Host != NormalizeHost(acl.Host) ? $"brokers compare this address as {NormalizeHost(acl.Host)}"
-        : !acl.Principal.Contains(':', StringComparison.Ordinal) ? $"{acl.Principal} has no principal type; write User:{acl.Principal}"
-        : null;
+    public static string? FindIneffectiveReason(Acl acl)
+    {
+        if (acl is { IsPrefix: true, Name: All })
+        {
+            return "no name begins with '*'; use the literal pattern * to match all names";
+        }
+
+        if (acl.Resource == AclResource.Topic && acl.Name != All && acl.Name.Contains('*', StringComparison.Ordinal))
+        {
+            return "'*' is a wildcard only at the end, and topic names cannot contain it";
+        }
+
+        if (!AppliesTo(acl.Operation, acl.Resource))
+        {
+            return $"{acl.Operation} does not apply to the resource type {acl.Resource}";
+        }
+
+        if (acl.Host != All && !acl.Host.Contains('/', StringComparison.Ordinal) && AddressText.ParseOrNull(acl.Host) is null)
+        {
+            return $"{acl.Host} is not an IP address, and host names are not resolved";
+        }
+
+        if (acl.Host != NormalizeHost(acl.Host))
+        {
+            return $"brokers compare this address as {NormalizeHost(acl.Host)}";
+        }
+
+        if (!acl.Principal.Contains(':', StringComparison.Ordinal))
+        {
+            return $"{acl.Principal} has no principal type; write User:{acl.Principal}";
+        }
+
+        return null;
+    }
 }

@@ -30,16 +30,7 @@ internal sealed class RowLayout
                 );
             }
 
-            var form =
-                isSkipped ? StringForm.Skipped
-                : source.CharacterSet is { IsBinary: false } ? StringForm.Text
-                : source.Type != FieldType.Char ? StringForm.Bytes
-                : (column!.Type, source.Length) switch
-                {
-                    (ColumnType.Uuid, 16) => StringForm.Uuid,
-                    (ColumnType.Text, 4 or 16) => StringForm.Address,
-                    _ => StringForm.Padded,
-                };
+            var form = isSkipped ? StringForm.Skipped : GetStringForm(source, column!);
             var isOld = source.Type is FieldType.OldTime or FieldType.OldDateTime or FieldType.OldTimestamp;
             Columns[i] = new ColumnLayout(source, form, isOld ? Math.Clamp(column?.Scale ?? 0, 0, 6) : source.Scale);
             JsonColumns += source.Type == FieldType.Json ? 1 : 0;
@@ -51,6 +42,26 @@ internal sealed class RowLayout
     public ColumnLayout[] Columns { get; }
 
     public int JsonColumns { get; }
+
+    private static StringForm GetStringForm(BinlogColumn source, Column column)
+    {
+        if (source.CharacterSet is { IsBinary: false })
+        {
+            return StringForm.Text;
+        }
+
+        if (source.Type != FieldType.Char)
+        {
+            return StringForm.Bytes;
+        }
+
+        return (column.Type, source.Length) switch
+        {
+            (ColumnType.Uuid, 16) => StringForm.Uuid,
+            (ColumnType.Text, 4 or 16) => StringForm.Address,
+            _ => StringForm.Padded,
+        };
+    }
 }
 
 /// <summary>How to decode one column.</summary>

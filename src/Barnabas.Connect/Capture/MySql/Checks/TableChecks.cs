@@ -68,14 +68,22 @@ internal static class TableChecks
     private static IEnumerable<Finding> CheckBinlogFilters(GrantChecks grants, string[] databases) =>
         from status in grants.TryReadBinlogStatus() ?? []
         from database in databases
-        let option = status[2] is [_, ..] included ? (included.Split(',').Contains(database) ? null : "binlog_do_db")
-        : status[3]?.Split(',').Contains(database) == true ? "binlog_ignore_db"
-        : null
+        let option = FindExcludingOption(database, status[2], status[3])
         where option is not null
         select new Finding(
             true,
             $"{option} keeps database {database} out of the binlog; remove it from the server's option file, and restart the server"
         );
+
+    private static string? FindExcludingOption(string database, string? included, string? ignored)
+    {
+        if (included is [_, ..])
+        {
+            return included.Split(',').Contains(database) ? null : "binlog_do_db";
+        }
+
+        return ignored?.Split(',').Contains(database) == true ? "binlog_ignore_db" : null;
+    }
 
     private static IEnumerable<Finding> Check(MySqlSession session, TableDefinition table, TableFilter filter)
     {
