@@ -37,10 +37,8 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
     {
         _aborted.Begin(aborted);
         var position = range.Start;
-        for (var rest = batches; position < range.End && RecordBatchHeader.TryRead(rest, out var header); )
+        for (var cursor = new BatchCursor(batches); position < range.End && cursor.TryRead(out var header, out var batch); )
         {
-            var batch = rest[..(int)header.SizeBytes];
-            rest = rest[batch.Length..];
             if (header.BaseOffset >= range.End)
             {
                 return range.End;
@@ -84,27 +82,62 @@ internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDi
         string? transaction = null
     )
     {
+        VerifyChecksum(header, batch);
+        var error = Decompress(header, batch, _decompressed, MaxDecompressedBytes, out var records);
+        if (error != ErrorCode.None)
+        {
+            throw new MalformedException(
+                error == ErrorCode.MessageTooLarge
+                    ? $"it exceeds {MaxDecompressedBytes >> 20} MiB when decompressed"
+                    : "its compression codec is unknown"
+            );
+        }
+
+        Bytes += records.Length + RecordBatchHeader.HeaderBytes - batch.Length;
+        return ReadRecords(header, records, range, visit, transaction);
+    }
+
+    /// <summary>Throws <see cref="MalformedException"/> if a batch does not match its checksum.</summary>
+    public static void VerifyChecksum(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    {
         if (BatchStamp.ComputeCrc(batch) != header.Crc)
         {
             throw new MalformedException("its checksum is invalid");
         }
+    }
 
-        var records = batch[RecordBatchHeader.HeaderBytes..];
-        if (header.Compression != CompressionType.None)
+    /// <summary>Finds the records of a batch. Those of a compressed batch replace the contents of the buffer.</summary>
+    /// <exception cref="MalformedException">The compressed data is corrupt.</exception>
+    public static ErrorCode Decompress(
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> batch,
+        ByteWriter buffer,
+        int maxBytes,
+        out ReadOnlySpan<byte> records
+    )
+    {
+        records = batch[RecordBatchHeader.HeaderBytes..];
+        if (header.Compression == CompressionType.None)
         {
-            _decompressed.Reset();
-            var error = RecordCompression.Decompress(header.Compression, records, _decompressed, MaxDecompressedBytes);
-            records =
-                error == ErrorCode.None
-                    ? _decompressed.Written
-                    : throw new MalformedException(
-                        error == ErrorCode.MessageTooLarge
-                            ? $"it exceeds {MaxDecompressedBytes >> 20} MiB when decompressed"
-                            : "its compression codec is unknown"
-                    );
-            Bytes += records.Length + RecordBatchHeader.HeaderBytes - batch.Length;
+            return ErrorCode.None;
         }
 
+        buffer.Reset();
+        var error = RecordCompression.Decompress(header.Compression, records, buffer, maxBytes);
+        records = buffer.Written;
+        return error;
+    }
+
+    /// <summary>Visits decompressed records. Returns the offset after the record at which the visitor stopped, or null.</summary>
+    /// <exception cref="MalformedException">A record cannot be read.</exception>
+    public static long? ReadRecords(
+        in RecordBatchHeader header,
+        ReadOnlySpan<byte> records,
+        OffsetRange range,
+        RecordVisitor visit,
+        string? transaction = null
+    )
+    {
         var isAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         for (var reader = new RecordReader(records, header.RecordCount); reader.TryRead(out var record); )
         {

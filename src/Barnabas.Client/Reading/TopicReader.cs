@@ -22,6 +22,9 @@ internal enum BatchIsolation
     Unstable,
 }
 
+/// <summary>Where the fetch of one partition starts, and how many bytes it requests.</summary>
+internal readonly record struct ReadPosition(TopicPartition Partition, Uuid TopicId, long Offset, int MaxBytes);
+
 /// <summary>The complete batches of one fetch, in pooled memory. Owned by its receiver, which must dispose it once.</summary>
 internal readonly record struct FetchedBatches(BufferLease? Frame, FetchedPartitionResult Result) : IDisposable
 {
@@ -51,6 +54,41 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
 
     // Only a read_committed response lists the aborted transactions. It ends at the last stable offset.
     private BatchIsolation InitialIsolation => MarksTransactions && !readsCommitted ? BatchIsolation.Stable : BatchIsolation.AsFetched;
+
+    /// <summary>Creates a fetch request without a session, also for callers that need another retry policy or several topics.</summary>
+    public static FetchRequest CreateRequest(
+        IEnumerable<ReadPosition> positions,
+        int minBytes,
+        int maxBytes,
+        int maxWaitMs,
+        bool readsCommitted
+    ) =>
+        new()
+        {
+            MaxWaitMs = maxWaitMs,
+            MinBytes = minBytes,
+            MaxBytes = maxBytes,
+            IsolationLevel = (sbyte)(readsCommitted ? 1 : 0),
+            Topics =
+            [
+                .. positions
+                    .GroupBy(each => each.Partition.Topic)
+                    .Select(group => new FetchRequest.FetchTopic
+                    {
+                        Topic = group.Key,
+                        TopicId = group.First().TopicId,
+                        Partitions =
+                        [
+                            .. group.Select(each => new FetchRequest.FetchPartition
+                            {
+                                Partition = each.Partition.Partition,
+                                FetchOffset = each.Offset,
+                                PartitionMaxBytes = each.MaxBytes,
+                            }),
+                        ],
+                    }),
+            ],
+        };
 
     /// <summary>Returns the readable offsets of those partitions whose leaders respond in time.</summary>
     /// <exception cref="BarnabasException">The topic was deleted, or the principal may not describe it.</exception>
@@ -176,30 +214,13 @@ internal sealed class TopicReader(Admin admin, TopicInfo topic, bool readsCommit
         int maxBytes,
         BatchIsolation isolation
     ) =>
-        new()
-        {
-            MaxWaitMs = isolation == BatchIsolation.Stable ? 0 : MaxWaitMs,
-            MinBytes = 1,
-            MaxBytes = maxBytes,
-            IsolationLevel = (sbyte)(readsCommitted || isolation == BatchIsolation.Stable ? 1 : 0),
-            Topics =
-            [
-                new()
-                {
-                    Topic = topic.Name,
-                    TopicId = topic.Id,
-                    Partitions =
-                    [
-                        .. positions.Select(each => new FetchRequest.FetchPartition
-                        {
-                            Partition = each.Partition,
-                            FetchOffset = each.Offset,
-                            PartitionMaxBytes = each.MaxBytes,
-                        }),
-                    ],
-                },
-            ],
-        };
+        CreateRequest(
+            positions.Select(each => new ReadPosition(new(topic.Name, each.Partition), topic.Id, each.Offset, each.MaxBytes)),
+            minBytes: 1,
+            maxBytes,
+            maxWaitMs: isolation == BatchIsolation.Stable ? 0 : MaxWaitMs,
+            readsCommitted || isolation == BatchIsolation.Stable
+        );
 
     // The call is always awaited, also after a cancellation, so that its frame is released. Null means that the leader is unknown.
     private Task<FetchCall?> SendAsync(int partition, FetchRequest request)

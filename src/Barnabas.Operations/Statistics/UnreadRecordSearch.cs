@@ -3,10 +3,10 @@ using Barnabas.Base.Bytes;
 using Barnabas.Client;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Fetching;
+using Barnabas.Client.Reading;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
-using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Operations.Statistics;
 
@@ -21,7 +21,6 @@ internal sealed class UnreadRecordSearch
         MaxTotalBytes = 32 << 20,
         MaxDecompressedBytes = 16 << 20;
     private const int MaxRounds = 256;
-    private const sbyte ReadCommitted = 1;
 
     private readonly List<PartitionBacklog> _settled = [];
     private readonly Dictionary<TopicPartition, Cursor> _open = [];
@@ -48,33 +47,21 @@ internal sealed class UnreadRecordSearch
     private bool IsAtLimit => _bytes >= MaxTotalBytes || _rounds >= MaxRounds;
 
     /// <summary>Returns the request of the next round, or null if all positions are settled or a limit is reached.</summary>
-    public FetchRequest? CreateRequest(ClusterView view) =>
-        _open.Count == 0 || IsAtLimit
-            ? null
-            : new()
-            {
-                MaxBytes = MaxResponseBytes,
-                IsolationLevel = ReadCommitted,
-                Topics =
-                [
-                    .. _open
-                        .GroupBy(each => each.Key.Topic)
-                        .Select(topic => new FetchRequest.FetchTopic
-                        {
-                            Topic = topic.Key,
-                            TopicId = view.Topics[topic.Key].Id,
-                            Partitions =
-                            [
-                                .. topic.Select(each => new FetchRequest.FetchPartition
-                                {
-                                    Partition = each.Key.Partition,
-                                    FetchOffset = each.Value.Offset,
-                                    PartitionMaxBytes = each.Value.MaxBytes,
-                                }),
-                            ],
-                        }),
-                ],
-            };
+    public FetchRequest? CreateRequest(ClusterView view)
+    {
+        if (_open.Count == 0 || IsAtLimit)
+        {
+            return null;
+        }
+
+        var positions = _open.Select(each => new ReadPosition(
+            each.Key,
+            view.Topics[each.Key.Topic].Id,
+            each.Value.Offset,
+            each.Value.MaxBytes
+        ));
+        return TopicReader.CreateRequest(positions, minBytes: 0, MaxResponseBytes, maxWaitMs: 0, readsCommitted: true);
+    }
 
     /// <summary>Processes the response of a round.</summary>
     public void Read(FetchResponse response, ClusterView view)
@@ -103,6 +90,19 @@ internal sealed class UnreadRecordSearch
         _settled.Concat(_open.Values.SelectMany(cursor => cursor.Positions).Select(position => position with { Unknown = reason }));
 
     private static PartitionBacklog AsCaughtUp(PartitionBacklog position) => position with { IsCaughtUp = true, Seconds = 0 };
+
+    private static PartitionBacklog WithAge(PartitionBacklog position, long writtenMs)
+    {
+        if (writtenMs < 0)
+        {
+            return position with { Unknown = UnknownReason.NoTimestamp };
+        }
+
+        return position with
+        {
+            Seconds = Math.Max(0, ClientClock.Instance.WallMs - writtenMs) / 1000.0,
+        };
+    }
 
     private void Read(Cursor cursor, FetchResponse.PartitionData data)
     {
@@ -139,13 +139,8 @@ internal sealed class UnreadRecordSearch
 
     private void ReadBatches(Cursor cursor, ReadOnlySpan<byte> records, AbortedProducers aborted)
     {
-        for (
-            ;
-            cursor.Positions.Count > 0 && RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length;
-            records = records[(int)header.SizeBytes..]
-        )
+        for (var batches = new BatchCursor(records); cursor.Positions.Count > 0 && batches.TryRead(out var header, out var batch); )
         {
-            var batch = records[..(int)header.SizeBytes];
             if (
                 !aborted.IsAborted(header, batch)
                 && !header.IsControl
@@ -153,7 +148,7 @@ internal sealed class UnreadRecordSearch
                 && header.BaseOffset < cursor.Positions.Peek().End
             )
             {
-                ReadRecords(cursor, header, batch[RecordBatchHeader.HeaderBytes..]);
+                ReadRecords(cursor, header, batch);
             }
 
             cursor.ScannedTo = header.NextOffset;
@@ -164,39 +159,25 @@ internal sealed class UnreadRecordSearch
         }
     }
 
-    private void ReadRecords(Cursor cursor, in RecordBatchHeader header, ReadOnlySpan<byte> body)
+    private void ReadRecords(Cursor cursor, in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
-        using var decompressed = new ByteWriter();
-        if (header.Compression != CompressionType.None)
+        using var buffer = new ByteWriter();
+        if (BatchDecoder.Decompress(header, batch, buffer, MaxDecompressedBytes, out var records) != ErrorCode.None)
         {
-            body =
-                RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes) == ErrorCode.None
-                    ? decompressed.Written
-                    : throw new MalformedException("the batch cannot be decompressed");
-            _bytes += body.Length;
+            throw new MalformedException("the batch cannot be decompressed");
         }
 
-        var reader = new RecordReader(body, header.RecordCount);
-        while (cursor.Positions.Count > 0 && reader.TryRead(out var record))
+        _bytes += buffer.Written.Length;
+        var unread = new OffsetRange(cursor.Positions.Peek().Partition.Partition, cursor.Offset, long.MaxValue);
+        BatchDecoder.ReadRecords(header, records, unread, (in record) =>
         {
-            var writtenMs =
-                header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
-            while (cursor.Positions.Count > 0 && cursor.Offset <= header.BaseOffset + record.OffsetDelta)
+            while (cursor.Positions.Count > 0 && cursor.Offset <= record.Offset)
             {
-                var position = cursor.Positions.Dequeue();
-                _settled.Add(
-                    writtenMs < 0
-                        ? position with
-                        {
-                            Unknown = UnknownReason.NoTimestamp,
-                        }
-                        : position with
-                        {
-                            Seconds = Math.Max(0, ClientClock.Instance.WallMs - writtenMs) / 1000.0,
-                        }
-                );
+                _settled.Add(WithAge(cursor.Positions.Dequeue(), record.TimestampMs));
             }
-        }
+
+            return cursor.Positions.Count > 0;
+        });
     }
 
     /// <summary>The open positions of one partition, in ascending order. Owned by the search.</summary>

@@ -166,9 +166,9 @@ internal sealed class TailReader(Admin local, Admin remote, CancellationToken ca
             using var fetched = await reader.FetchAsync(range.Partition, offset, FetchBytes, cancellationToken).ConfigureAwait(false);
             try
             {
-                for (var rest = fetched.Bytes; RecordBatchHeader.TryRead(rest, out var header); rest = rest[(int)header.SizeBytes..])
+                for (var cursor = new BatchCursor(fetched.Bytes); cursor.TryRead(out var header, out var batch); )
                 {
-                    visit(header, rest[..(int)header.SizeBytes]);
+                    visit(header, batch);
                     offset = header.NextOffset;
                 }
             }

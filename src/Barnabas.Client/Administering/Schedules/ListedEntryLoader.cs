@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Client.Reading;
 using Barnabas.Protocol.Records;
-using Barnabas.Protocol.Records.Compression;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Client.Administering.Schedules;
@@ -88,14 +88,7 @@ internal sealed class ListedEntryLoader(ScheduleLog log, IEnumerable<ListedEntry
 
     private ReadOnlySpan<byte> GetRecords(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
-        var body = batch[RecordBatchHeader.HeaderBytes..];
-        if (header.Compression == CompressionType.None)
-        {
-            return body;
-        }
-
-        _decompressed.Reset();
-        var error = RecordCompression.Decompress(header.Compression, body, _decompressed, ScheduleState.MaxDecompressedBytes);
-        return error == ErrorCode.None ? _decompressed.Written : throw new MalformedException($"it cannot be decompressed: {error}");
+        var error = BatchDecoder.Decompress(header, batch, _decompressed, ScheduleState.MaxDecompressedBytes, out var records);
+        return error == ErrorCode.None ? records : throw new MalformedException($"it cannot be decompressed: {error}");
     }
 }

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
+using Barnabas.Client.Reading;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 
@@ -63,31 +64,16 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
                 .ConfigureAwait(false)
         )[partition].Offset;
 
+    // Unlike TopicReader.FetchAsync, this retries and fails as other admin calls do, and detects a log that has lost its end.
     private async Task<ReadOnlyMemory<byte>?> FetchAsync(long offset, int maxBytes)
     {
-        var request = new FetchRequest
-        {
-            MaxWaitMs = MaxWaitMs,
-            MinBytes = 1,
-            MaxBytes = maxBytes,
-            Topics =
-            [
-                new()
-                {
-                    Topic = partition.Topic,
-                    TopicId = topicId,
-                    Partitions =
-                    [
-                        new()
-                        {
-                            Partition = partition.Partition,
-                            FetchOffset = offset,
-                            PartitionMaxBytes = maxBytes,
-                        },
-                    ],
-                },
-            ],
-        };
+        var request = TopicReader.CreateRequest(
+            [new(partition, topicId, offset, maxBytes)],
+            minBytes: 1,
+            maxBytes,
+            MaxWaitMs,
+            readsCommitted: false
+        );
         for (var deadline = calls.Begin(cancellationToken); deadline.RemainingMs > 1; )
         {
             var reply = await calls
@@ -129,21 +115,21 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
         var fetchedEnd = offset;
         try
         {
-            for (
-                ;
-                RecordBatchHeader.TryRead(records, out var header) && header.SizeBytes <= records.Length && offset < end;
-                records = records[(int)header.SizeBytes..]
-            )
+            for (var cursor = new BatchCursor(records); offset < end && cursor.TryRead(out var header, out var batch); )
             {
                 fetchedEnd = header.NextOffset;
-                if (offset < header.NextOffset)
+                if (offset >= header.NextOffset)
                 {
-                    var batch = records[..(int)header.SizeBytes];
-                    offset =
-                        header.BaseOffset >= end ? end
-                        : BatchStamp.ComputeCrc(batch) == header.Crc ? visit(batch, header)
-                        : throw new MalformedException("its checksum is invalid");
+                    continue;
                 }
+
+                if (header.BaseOffset >= end)
+                {
+                    return (end, fetchedEnd);
+                }
+
+                BatchDecoder.VerifyChecksum(header, batch);
+                offset = visit(batch, header);
             }
 
             return offset > first ? (offset, fetchedEnd) : throw new MalformedException("it is incomplete, or has an old message format");

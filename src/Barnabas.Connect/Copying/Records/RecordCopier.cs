@@ -36,7 +36,7 @@ internal sealed class RecordCopier : IDisposable
     /// <summary>Returns whether any offset from a position on is missing in fetched batches, as it is after compaction.</summary>
     public static bool HasHoles(CompletedFetch fetched, long position)
     {
-        for (var rest = fetched.Records; RecordBatchHeader.TryRead(rest, out var header); rest = rest[(int)header.SizeBytes..])
+        for (var cursor = new BatchCursor(fetched.Records); cursor.TryRead(out var header, out _); )
         {
             if (header.BaseOffset > position || header.RecordCount != header.NextOffset - header.BaseOffset)
             {
