@@ -25,6 +25,18 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
         });
     }
 
+    [PeerTheory(Need.LongRun)]
+    [InlineData("Barnabas.Embedded"), InlineData("Barnabas.Extensions.Hosting")]
+    public void Package_requires_exactly_its_own_version_of_the_client(string id)
+    {
+        using var package = ZipFile.OpenRead(Assert.Single(Directory.GetFiles(Checkout.At("artifacts/packages"), $"{id}.*.nupkg")));
+        using var nuspec = package.GetEntry($"{id}.nuspec")!.Open();
+        var elements = XDocument.Load(nuspec).Descendants().ToList();
+        var version = elements.Single(element => element.Name.LocalName == "version").Value;
+        var client = elements.Single(element => (string?)element.Attribute("id") == "Barnabas.Client");
+        Assert.Equal($"[{version}]", (string?)client.Attribute("version"));
+    }
+
     [PeerFact(Need.LongRun)]
     public void Embedded_package_readme_test_passes()
     {
