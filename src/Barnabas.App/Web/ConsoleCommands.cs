@@ -10,7 +10,6 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Connect;
 using Barnabas.Connect.Capture.Pipeline;
-using Barnabas.Operations.ClusterMembership;
 using Barnabas.Operations.Diagnosis;
 using Barnabas.Operations.Text;
 using Barnabas.WebConsole;

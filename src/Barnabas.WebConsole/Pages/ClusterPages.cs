@@ -1,6 +1,6 @@
 using Barnabas.Base.Text;
 using Barnabas.Client.Administering;
-using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Operations.Reassigning;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;

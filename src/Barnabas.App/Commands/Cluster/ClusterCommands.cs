@@ -1,7 +1,7 @@
 using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
-using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Diagnosis;
 using Barnabas.Operations.Text;
 
 namespace Barnabas.App.Commands.Cluster;

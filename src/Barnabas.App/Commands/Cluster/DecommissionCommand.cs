@@ -2,6 +2,7 @@ using System.CommandLine;
 using Barnabas.App.Commands.Administration;
 using Barnabas.App.Output;
 using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Decommissioning;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -2,7 +2,7 @@ using System.Text;
 using Barnabas.App.Commands;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
-using Barnabas.Operations.ClusterMembership;
+using Barnabas.Operations.Decommissioning;
 using Barnabas.Operations.Reassigning;
 using static Barnabas.Tests.App.Commands.OperatedCluster;
 

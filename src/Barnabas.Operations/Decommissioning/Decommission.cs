@@ -1,10 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Operations.ClusterMembership;
 using Barnabas.Operations.Diagnosis;
 using Barnabas.Operations.Reassigning;
 
-namespace Barnabas.Operations.ClusterMembership;
+namespace Barnabas.Operations.Decommissioning;
 
 /// <summary>What happens to a node after its replicas have moved.</summary>
 internal enum DecommissionAction

@@ -2,7 +2,7 @@ using Barnabas.Client;
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Reassigning;
 
-namespace Barnabas.Operations.ClusterMembership;
+namespace Barnabas.Operations.Diagnosis;
 
 /// <summary>A broker, a controller, or a node with both roles. Immutable.</summary>
 /// <param name="Id">The node ID.</param>
