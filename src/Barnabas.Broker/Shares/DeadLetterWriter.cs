@@ -70,15 +70,33 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
     private string? FindProblem(MetadataImage image, string name)
     {
         var config = broker.Live.Broker;
-        var isEnabled = bool.TryParse(image.Configs.Find(new ConfigResource(ConfigKind.Topic, name), EnableKey), out var value) && value;
-        return name.StartsWith("__", StringComparison.Ordinal) ? "its name starts with two underscores"
-            : !name.StartsWith(config.Text(PrefixKey) ?? "", StringComparison.Ordinal) ? $"its name does not start with {PrefixKey}"
-            : image.Topics.Find(name) is null
-                ? (config.Boolean(AutoCreateKey) ? null : $"it does not exist; create it or set {AutoCreateKey}")
-            : !isEnabled ? $"it does not have {EnableKey}=true"
-            : broker.Live.GetLogConfig(image, name) is { Schedule: not null } ? "it is a schedule topic"
-            : broker.Live.GetLogConfig(image, name).Cleanup.HasFlag(CleanupPolicy.Compact) ? "it is compacted, and a letter may have no key"
-            : null;
+        if (name.StartsWith("__", StringComparison.Ordinal))
+        {
+            return "its name starts with two underscores";
+        }
+
+        if (!name.StartsWith(config.Text(PrefixKey) ?? "", StringComparison.Ordinal))
+        {
+            return $"its name does not start with {PrefixKey}";
+        }
+
+        if (image.Topics.Find(name) is null)
+        {
+            return config.Boolean(AutoCreateKey) ? null : $"it does not exist; create it or set {AutoCreateKey}";
+        }
+
+        if (!bool.TryParse(image.Configs.Find(new ConfigResource(ConfigKind.Topic, name), EnableKey), out var isEnabled) || !isEnabled)
+        {
+            return $"it does not have {EnableKey}=true";
+        }
+
+        var topicConfig = broker.Live.GetLogConfig(image, name);
+        if (topicConfig.Schedule is not null)
+        {
+            return "it is a schedule topic";
+        }
+
+        return topicConfig.Cleanup.HasFlag(CleanupPolicy.Compact) ? "it is compacted, and a letter may have no key" : null;
     }
 
     private void OnCreated(Job job, ErrorCode error)

@@ -77,13 +77,7 @@ public static class Acknowledgements
 
             foreach (ref readonly var range in records.Ranges[records.FindIndex(first)..(records.FindIndex(last) + 1)])
             {
-                var problem =
-                    range.Owner is null ? "No member holds the record. Its lock may have expired."
-                    : range.Owner != member ? "Another member holds the record."
-                    : !range.IsLocked ? "An earlier acknowledgement or release of the record is being stored."
-                    : type == AcknowledgeType.Renew && !allowsRenew ? "The group has share.renew.acknowledge.enable=false."
-                    : null;
-                if (problem is not null)
+                if (FindProblem(range, member, type, allowsRenew) is { } problem)
                 {
                     return new ShareError(ErrorCode.InvalidRecordState, problem);
                 }
@@ -91,5 +85,25 @@ public static class Acknowledgements
         }
 
         return default;
+    }
+
+    private static string? FindProblem(in InFlightRange range, ShareSession member, AcknowledgeType type, bool allowsRenew)
+    {
+        if (range.Owner is null)
+        {
+            return "No member holds the record. Its lock may have expired.";
+        }
+
+        if (range.Owner != member)
+        {
+            return "Another member holds the record.";
+        }
+
+        if (!range.IsLocked)
+        {
+            return "An earlier acknowledgement or release of the record is being stored.";
+        }
+
+        return type == AcknowledgeType.Renew && !allowsRenew ? "The group has share.renew.acknowledge.enable=false." : null;
     }
 }

@@ -132,20 +132,7 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     private ErrorCode EnterSession()
     {
         var session = shard.Find(groupId)?.FindSession(memberId);
-        var error =
-            epoch != OpeningEpoch
-                ? session is null
-                    ? ErrorCode.ShareSessionNotFound
-                    : epoch != ClosingEpoch && epoch != session.Epoch
-                        ? ErrorCode.InvalidShareSessionEpoch
-                        : ErrorCode.None
-                : Budget is null
-                    ? ErrorCode.InvalidShareSessionEpoch
-                    : _parts.Count > 0
-                        ? ErrorCode.InvalidRequest
-                        : session is null && !shard.Dependencies.SessionSlots.TryTake()
-                            ? ErrorCode.ShareSessionLimitReached
-                            : ErrorCode.None;
+        var error = epoch == OpeningEpoch ? AdmitOpening(session) : ValidateEpoch(session);
         if (error == ErrorCode.None)
         {
             _session = session ?? shard.GetOrAdd(groupId).AddSession(memberId);
@@ -158,6 +145,32 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         }
 
         return error;
+    }
+
+    /// <summary>Validates a request that opens a session, and takes a slot if the session is new.</summary>
+    private ErrorCode AdmitOpening(ShareSession? session)
+    {
+        if (Budget is null)
+        {
+            return ErrorCode.InvalidShareSessionEpoch;
+        }
+
+        if (_parts.Count > 0)
+        {
+            return ErrorCode.InvalidRequest;
+        }
+
+        return session is not null || shard.Dependencies.SessionSlots.TryTake() ? ErrorCode.None : ErrorCode.ShareSessionLimitReached;
+    }
+
+    private ErrorCode ValidateEpoch(ShareSession? session)
+    {
+        if (session is null)
+        {
+            return ErrorCode.ShareSessionNotFound;
+        }
+
+        return epoch == ClosingEpoch || epoch == session.Epoch ? ErrorCode.None : ErrorCode.InvalidShareSessionEpoch;
     }
 
     private void Execute(ShareSession session)
@@ -224,10 +237,22 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     {
         var topic = shard.Dependencies.Image().Topics.Find(topicId);
         replica = shard.Dependencies.Replicas.Find(topicId, partition);
-        return topic is null ? ErrorCode.UnknownTopicId
-            : !CanRead(topic.Name) ? ErrorCode.TopicAuthorizationFailed
-            : topic.Find(partition) is null ? ErrorCode.UnknownTopicOrPartition
-            : replica?.CheckLeader(-1) ?? ErrorCode.NotLeaderOrFollower;
+        if (topic is null)
+        {
+            return ErrorCode.UnknownTopicId;
+        }
+
+        if (!CanRead(topic.Name))
+        {
+            return ErrorCode.TopicAuthorizationFailed;
+        }
+
+        if (topic.Find(partition) is null)
+        {
+            return ErrorCode.UnknownTopicOrPartition;
+        }
+
+        return replica?.CheckLeader(-1) ?? ErrorCode.NotLeaderOrFollower;
     }
 
     /// <summary>

@@ -35,12 +35,22 @@ internal abstract class ShareRequest(
     protected sealed override bool IsCancelled => request.IsCancelled;
 
     /// <summary>Returns the error for a request that cannot refer to any session.</summary>
-    public static ShareError Validate(BrokerShares shares, string? groupId, string? memberId) =>
-        !shares.IsEnabled ? new(ErrorCode.UnsupportedVersion)
-        : groupId is null ? new(ErrorCode.InvalidRequest, "The request has no group ID.")
-        : memberId is not { Length: > 0 and <= MaxMemberIdLength }
-            ? new(ErrorCode.InvalidRequest, $"The member ID must have 1 to {MaxMemberIdLength} characters.")
-        : default;
+    public static ShareError Validate(BrokerShares shares, string? groupId, string? memberId)
+    {
+        if (!shares.IsEnabled)
+        {
+            return new(ErrorCode.UnsupportedVersion);
+        }
+
+        if (groupId is null)
+        {
+            return new(ErrorCode.InvalidRequest, "The request has no group ID.");
+        }
+
+        return memberId is { Length: > 0 and <= MaxMemberIdLength }
+            ? default
+            : new(ErrorCode.InvalidRequest, $"The member ID must have 1 to {MaxMemberIdLength} characters.");
+    }
 
     /// <summary>Adds a batch of acknowledgements. An invalid batch fails all acknowledgements of its partition.</summary>
     public static void AddBatch(ShareCallPart part, long firstOffset, long lastOffset, List<sbyte> types, bool allowsRenew)
