@@ -3,7 +3,14 @@ using Barnabas.Log.Segments;
 namespace Barnabas.Log;
 
 /// <summary>The offsets of a log at one moment.</summary>
-internal readonly record struct LogOffsets(long LogStart, long LogEnd, long HighWatermark, long LastStable, long FirstDirty);
+internal readonly record struct LogOffsets(long LogStart, long LogEnd, long HighWatermark, long LastStable, long FirstDirty)
+{
+    /// <summary>
+    /// Whether the records before the first segment are stored remotely. The offsets cannot show this, because a gap that compaction has
+    /// left also puts the first segment above the log start offset. No log sets it, because there is no tiered storage.
+    /// </summary>
+    public bool IsTiered { get; init; }
+}
 
 /// <summary>
 /// The file positions of the log end, high watermark and last stable offset in the active segment, or -1 if not in that segment.

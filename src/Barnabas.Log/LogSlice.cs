@@ -33,7 +33,8 @@ public readonly struct LogSlice
     }
 
     /// <summary>
-    /// NONE, OFFSET_OUT_OF_RANGE, CORRUPT_MESSAGE if the fetch offset is in a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
+    /// NONE, OFFSET_OUT_OF_RANGE, OFFSET_MOVED_TO_TIERED_STORAGE if the fetch offset is in range but not local, CORRUPT_MESSAGE if it is in
+    /// a corrupt range, or KAFKA_STORAGE_ERROR if the log is closed.
     /// </summary>
     public ErrorCode ErrorCode { get; }
 

@@ -16,6 +16,8 @@ public sealed class LogView
         _highWatermarkPosition,
         _lastStablePosition;
 
+    private readonly bool _isTiered;
+
     internal LogView(Segment[] segments, in LogOffsets offsets, LeaderEpochs epochs, in LogPositions positions, LogGeneration generation)
     {
         Generation = generation;
@@ -26,6 +28,7 @@ public sealed class LogView
         LastStableOffset = offsets.LastStable;
         FirstDirtyOffset = offsets.FirstDirty;
         Epochs = epochs;
+        _isTiered = offsets.IsTiered;
         _endPosition = positions.End;
         _highWatermarkPosition = positions.HighWatermark;
         _lastStablePosition = positions.LastStable;
@@ -35,7 +38,10 @@ public sealed class LogView
     private LogView(LogView open)
         : this(
             open.Segments,
-            new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset),
+            new LogOffsets(open.LogStartOffset, open.LogEndOffset, open.HighWatermark, open.LastStableOffset, open.FirstDirtyOffset)
+            {
+                IsTiered = open._isTiered,
+            },
             open.Epochs,
             new LogPositions(open._endPosition, open._highWatermarkPosition, open._lastStablePosition),
             open.Generation
@@ -50,14 +56,20 @@ public sealed class LogView
     /// <summary>The segments in offset order. The last is the active segment.</summary>
     internal Segment[] Segments { get; }
 
-    /// <summary>The base offset of the first segment, which can be below <see cref="LogStartOffset"/>.</summary>
+    /// <summary>The base offset of the first segment, which can be below or above <see cref="LogStartOffset"/>.</summary>
     public long FirstSegmentOffset => Segments[0].BaseOffset;
 
     /// <summary>The base offset of the active segment.</summary>
     public long ActiveSegmentOffset => Segments[^1].BaseOffset;
 
-    /// <summary>The first offset that may be read.</summary>
+    /// <summary>The first offset that may be read, wherever its record is stored. Clients and followers see this offset.</summary>
     public long LogStartOffset { get; }
+
+    /// <summary>
+    /// The first offset that the segments of this view cover. From here on, an offset without a record has none anywhere. It equals
+    /// <see cref="LogStartOffset"/> unless earlier records are stored remotely.
+    /// </summary>
+    public long LocalLogStartOffset => _isTiered ? Math.Max(LogStartOffset, FirstSegmentOffset) : LogStartOffset;
 
     /// <summary>The offset of the next record.</summary>
     public long LogEndOffset { get; }
@@ -124,6 +136,9 @@ public sealed class LogView
     /// </summary>
     public bool ContainsAllSegments(LogView earlier) =>
         Segments.Length >= earlier.Segments.Length && Segments.AsSpan(0, earlier.Segments.Length).SequenceEqual(earlier.Segments);
+
+    /// <summary>Returns whether an offset is between the log start offset and the log end offset, both inclusive.</summary>
+    public bool IsInRange(long offset) => offset >= LogStartOffset && offset <= LogEndOffset;
 
     public long GetOffset(ReadLimit limit) =>
         limit switch
@@ -283,9 +298,9 @@ public sealed class LogView
 
     private bool TryFind(long fetchOffset, int maxBytes, ReadLimit limit, bool minOneBatch, bool mayWait, out LogSlice slice)
     {
-        if (fetchOffset < LogStartOffset || fetchOffset > LogEndOffset)
+        if (fetchOffset < LocalLogStartOffset || fetchOffset > LogEndOffset)
         {
-            slice = LogSlice.Failed(ErrorCode.OffsetOutOfRange);
+            slice = LogSlice.Failed(IsInRange(fetchOffset) ? ErrorCode.OffsetMovedToTieredStorage : ErrorCode.OffsetOutOfRange);
             return true;
         }
 

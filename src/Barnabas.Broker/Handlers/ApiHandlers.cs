@@ -63,7 +63,7 @@ internal sealed record BrokerHandlerDependencies
     public required FetchSessionCache FetchSessions { get; init; }
 
     /// <summary>Reads records that are not in the page cache.</summary>
-    public required ColdReads ColdReads { get; init; }
+    public required BackgroundReader BackgroundReader { get; init; }
 
     /// <summary>Loops that may block, for batches that are expensive to validate.</summary>
     public required Loop[] SlowBatches { get; init; }
@@ -115,7 +115,7 @@ internal static class ApiHandlers
         Broker(node => new FetchHandler(
             node.Partitions,
             node.FetchSessions,
-            node.ColdReads,
+            node.BackgroundReader,
             node.Admin.Config().Network.MaxFetchBytes,
             node.IsrProposals.RequestCheck,
             new ReplicationConfig(node.Admin.Config()).IsRackAware,

@@ -6,9 +6,9 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Schedules;
 using Barnabas.Log;
-using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
@@ -43,17 +43,17 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
             return new DescribeStatisticsResponse { ErrorCode = ErrorCode.NotLeaderOrFollower };
         }
 
-        var view = replica.View;
+        var lookup = PartitionReader.FindByTimestamp(replica, request.SinceMs, out var view, out var first);
+        if (lookup.Status != ReadStatus.Completed)
+        {
+            return new DescribeStatisticsResponse { ErrorCode = GetError(lookup) };
+        }
+
         var response = new DescribeStatisticsResponse();
         try
         {
             var end = Math.Min(view.LogEndOffset, state.Config.Mirror?.GetEnd(replica.Partition.Partition) ?? 0);
-            response.ErrorCode = Read(view, LogLookup.ByTimestamp(view, request.SinceMs)?.Offset ?? end, end, response.Releases);
-        }
-        catch (IOException error)
-        {
-            replica.ReadFailed(error, view);
-            response.ErrorCode = ErrorCode.KafkaStorageError;
+            response.ErrorCode = Read(replica, first?.Offset ?? end, end, response.Releases);
         }
         catch (MalformedException)
         {
@@ -90,19 +90,19 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
             );
     }
 
-    private static ErrorCode Read(LogView view, long offset, long end, List<Release> found)
+    private static ErrorCode Read(Replica replica, long offset, long end, List<Release> found)
     {
         using var decompressed = new ByteWriter();
         for (var searched = 0L; offset < end && searched < MaxSearchedBytes && found.Count < MaxReleases; )
         {
-            var slice = view.Slice(offset, ChunkBytes, ReadLimit.LogEnd, minOneBatch: true);
-            if (slice.IsStale || slice.ErrorCode != ErrorCode.None)
+            var read = PartitionReader.Copy(replica, new ReadRange(offset, ChunkBytes, ReadLimit.LogEnd), out var chunk);
+            if (read.Status != ReadStatus.Completed)
             {
-                return ErrorCode.OffsetNotAvailable;
+                return GetError(read);
             }
 
             var start = offset;
-            ReadOnlySpan<byte> bytes = slice.Bytes.IsEmpty ? [] : ReadAndRelease(slice);
+            ReadOnlySpan<byte> bytes = chunk;
             searched += bytes.Length;
             while (offset < end && RecordBatchHeader.TryRead(bytes, out var header) && header.SizeBytes <= bytes.Length)
             {
@@ -125,18 +125,7 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
         return ErrorCode.None;
     }
 
-    private static byte[] ReadAndRelease(LogSlice slice)
-    {
-        try
-        {
-            var bytes = new byte[slice.Bytes.Length];
-            return slice.Bytes.Data.Read(bytes, slice.Bytes.Position) == bytes.Length ? bytes : [];
-        }
-        finally
-        {
-            slice.Bytes.Release();
-        }
-    }
+    private static ErrorCode GetError(ReadResult read) => read.Cause is null ? ErrorCode.OffsetNotAvailable : read.Error;
 
     private static void AddReleases(in RecordBatchHeader header, ReadOnlySpan<byte> records, ByteWriter decompressed, List<Release> found)
     {

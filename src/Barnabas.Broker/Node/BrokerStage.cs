@@ -43,7 +43,7 @@ internal sealed class BrokerStage
     private readonly FetchSessionCache _fetchSessions;
     private readonly BrokerReplication _replication;
     private readonly BrokerMirrors _mirrors;
-    private readonly ColdReads _coldReads;
+    private readonly BackgroundReader _backgroundReader;
     private readonly ContainedFailures _failures;
 
     /// <summary>Connections to other brokers for metrics, separate so that a slow read does not delay transactions.</summary>
@@ -101,7 +101,7 @@ internal sealed class BrokerStage
         {
             OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
         };
-        _coldReads = new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes);
+        _backgroundReader = new BackgroundReader(new ColdReads(CreateBackgroundLoops("fetch-cold", 2), clock, dependencies.MemoryBytes));
 
         Coordinators = new BrokerCoordinators(
             _broker,
@@ -122,7 +122,7 @@ internal sealed class BrokerStage
             new()
             {
                 State = Coordinators.ShareState,
-                ColdReads = _coldReads,
+                BackgroundReader = _backgroundReader,
                 AutoTopics = _autoTopics,
                 HasValidSession = () => lifecycle.HasValidSession,
                 DeadLetterProducer = CreateProducer(CreateConnections()),
@@ -263,7 +263,7 @@ internal sealed class BrokerStage
                 Brokers = _connections,
                 DeletedTopics = deletedTopics,
                 FetchSessions = _fetchSessions,
-                ColdReads = _coldReads,
+                BackgroundReader = _backgroundReader,
                 SlowBatches = CreateBackgroundLoops("produce-slow", 2),
                 Lookups = CreateBackgroundLoops("lookups", 1)[0],
                 Clock = _broker.Clock,
@@ -307,7 +307,7 @@ internal sealed class BrokerStage
     /// <summary>Stops replication and closes the logs. <paramref name="closed"/> receives the directories that closed cleanly.</summary>
     public void CloseLogs(Action<IReadOnlyList<LogDirectory>> closed)
     {
-        _coldReads.Blocks.Close();
+        _backgroundReader.Close();
         _replication.Close(() => Logs.Close(closed));
     }
 

@@ -89,8 +89,8 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
                     SessionSlots = SessionSlots,
                     SendState = dependencies.State.Send,
                     WriteDeadLetters = new DeadLetterWriter(broker, dependencies, () => _isStopped).Write,
-                    RunInBackground = dependencies.ColdReads.Post,
-                    LoadIntoPageCache = ColdReads.LoadIntoPageCache,
+                    RunInBackground = dependencies.BackgroundReader.Post,
+                    Preload = BackgroundReader.Preload,
                     HasValidSession = dependencies.HasValidSession,
                     Report = message => broker.Log.Warn("shares", message),
                 };

@@ -14,7 +14,7 @@ internal sealed record BrokerSharesDependencies
     public required ShareStateClient State { get; init; }
 
     /// <summary>Provides the loops that wait for the disk.</summary>
-    public required ColdReads ColdReads { get; init; }
+    public required BackgroundReader BackgroundReader { get; init; }
 
     public required AutoTopicCreator AutoTopics { get; init; }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Shares;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
@@ -36,11 +37,13 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
 
     /// <summary>
     /// Builds a batch from the current position. A letter loses its key and value if the source record is gone or unreadable, or if the
-    /// letter exceeds the topic's size limit even when it is compressed; its headers still identify the record.
+    /// letter exceeds the topic's size limit even when it is compressed; its headers still identify the record. Returns null if a
+    /// source record may be readable later; <paramref name="read"/> then has the reason.
     /// </summary>
-    /// <exception cref="IOException">The disk failed.</exception>
-    public DeadLetterBatch Build(LogConfig destination, long nowMs)
+    public DeadLetterBatch? Build(LogConfig destination, long nowMs, out ReadResult read)
     {
+        read = ReadResult.Completed;
+
         // The margin allows for a codec that enlarges the records.
         var sharedBytes = Math.Min(TargetBatchBytes, Math.Min(GetMaxBytes(destination), destination.MaxDecompressedMessageBytes) / 4 * 3);
         using ByteWriter output = new(),
@@ -56,7 +59,14 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
             var offset = _builtEnd.Offset;
             if (letters.Settings.CopiesDeadLetterRecords && (sourceHeader is null || offset > sourceHeader.Value.LastOffset))
             {
-                sourceHeader = ReadSourceBatch(offset, source);
+                // A new leader resumes letters before its high watermark has reached their records.
+                read = PartitionReader.Copy(letters.Source, new ReadRange(offset, MaxBytes: 0, ReadLimit.LogEnd), out var bytes);
+                if (read.ShouldRetry)
+                {
+                    return null;
+                }
+
+                sourceHeader = DecodeSourceBatch(bytes, source);
                 reader = new RecordReader(source.Written, sourceHeader?.RecordCount ?? 0);
             }
 
@@ -157,26 +167,13 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
         return false;
     }
 
-    /// <summary>Reads the uncompressed records of the batch at an offset. Returns null if there is no valid batch.</summary>
-    private RecordBatchHeader? ReadSourceBatch(long offset, ByteWriter records)
+    /// <summary>Writes the uncompressed records of a batch. Returns null if the bytes are not a valid batch.</summary>
+    private static RecordBatchHeader? DecodeSourceBatch(byte[] bytes, ByteWriter records)
     {
         records.Reset();
-        LogSlice slice;
-        do
-        {
-            // A new leader resumes letters before its high watermark has reached their records.
-            slice = letters.Source.View.Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true);
-        } while (slice.IsStale);
-
         try
         {
-            var bytes = new byte[slice.Bytes.Length];
-            if (
-                slice.Bytes.IsEmpty
-                || slice.Bytes.Data.Read(bytes, slice.Bytes.Position) != bytes.Length
-                || !RecordBatchHeader.TryRead(bytes, out var header)
-                || BatchStamp.ComputeCrc(bytes) != header.Crc
-            )
+            if (!RecordBatchHeader.TryRead(bytes, out var header) || BatchStamp.ComputeCrc(bytes) != header.Crc)
             {
                 return null;
             }
@@ -193,10 +190,6 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
         catch (MalformedException)
         {
             return null;
-        }
-        finally
-        {
-            slice.Bytes.Release();
         }
     }
 

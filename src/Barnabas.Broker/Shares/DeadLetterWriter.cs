@@ -114,15 +114,9 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
     // Each attempt builds its batch again, because the topic's limits may have changed.
     private void Send(Job job, TopicImage topic, LogConfig config)
     {
-        DeadLetterBatch batch;
-        try
+        if (job.Batches.Build(config, job.OmitsTimestamps ? -1 : _loop.NowWallMs, out var read) is not { } batch)
         {
-            batch = job.Batches.Build(config, job.OmitsTimestamps ? -1 : _loop.NowWallMs);
-        }
-        catch (IOException e)
-        {
-            job.Letters.Source.ReadFailed(e);
-            RetryLater(job, $"the records cannot be read: {e.Message}");
+            RetryLater(job, $"the records cannot be read: {read.Cause?.Message ?? "they are not on the local disk"}");
             return;
         }
 

@@ -385,7 +385,7 @@ public sealed class MirrorLeader : ReplicaExtension
     {
         var view = _replica.View;
         return view.LogEndOffset < end ? $"its log ends at {view.LogEndOffset}"
-            : view.LogStartOffset > end ? $"its log starts at {view.LogStartOffset}"
+            : view.LocalLogStartOffset > end ? $"its log starts at {view.LocalLogStartOffset}"
             : CleanedOffset > end ? $"its log may be compacted up to {CleanedOffset}"
             : BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch"
             : null;

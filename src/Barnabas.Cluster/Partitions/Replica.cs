@@ -75,7 +75,7 @@ public sealed class Replica
             : replaced is null || LeaderTerm.Begins(replaced.State, state) ? new LeaderTerm(state.LeaderEpoch, log.LogEndOffset)
             : replaced.Term.Continue(log.LogEndOffset);
         StartEpoch(state);
-        _highWatermark = Math.Clamp(highWatermark, log.View.LogStartOffset, log.LogEndOffset);
+        _highWatermark = Math.Clamp(highWatermark, log.View.LocalLogStartOffset, log.LogEndOffset);
         _highWatermark = NextHighWatermark();
         _publishedView = _log.Publish(_highWatermark);
         Extensions = Extensions.WithConfigured(this);
@@ -597,7 +597,7 @@ public sealed class Replica
     {
         Shard.Loop.CheckOwned();
         OnReadFailed = CreateReadListener(_log.View.Generation);
-        _highWatermark = Math.Clamp(_highWatermark, _log.View.LogStartOffset, _log.LogEndOffset);
+        _highWatermark = Math.Clamp(_highWatermark, _log.View.LocalLogStartOffset, _log.LogEndOffset);
         if (_log.RecoveryPoint >= _log.LogEndOffset)
         {
             // The checkpointed recovery point may be beyond the new log end, so after a power failure recovery would trust unflushed

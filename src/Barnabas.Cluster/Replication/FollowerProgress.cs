@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log.Epochs;
 
 namespace Barnabas.Cluster.Replication;
@@ -86,9 +87,9 @@ internal sealed class FollowerProgress(Replica replica)
             }
         }
 
-        if (fetchOffset < view.LogStartOffset || fetchOffset > view.LogEndOffset)
+        if (PartitionReader.CheckRange(view, fetchOffset) is not ErrorCode.None and var rangeError)
         {
-            return new FollowerFetchResult(ErrorCode.OffsetOutOfRange, null);
+            return new FollowerFetchResult(rangeError, null);
         }
 
         var isAllDeletedHere = fetchOffset == view.LogStartOffset && followerStartOffset < fetchOffset;

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
 
@@ -54,7 +55,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         }
 
         Acquisition? acquisition = null;
-        reader.Begin(view, limit, _cachedOffset);
+        reader.Begin(partition.Replica, view, limit, _cachedOffset);
         _cachedOffset = -1;
         try
         {
@@ -62,8 +63,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
         }
         catch (IOException e)
         {
-            partition.Replica.ReadFailed(e, view);
-            error = ErrorCode.KafkaStorageError;
+            error = PartitionReader.Fail(partition.Replica, view, e).Error;
         }
         catch (MalformedException)
         {
@@ -161,31 +161,18 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     {
         var replica = partition.Replica;
         var shard = group.Shard;
-        var limit = Limit;
+        var range = new ReadRange(offset, LoadBytes, Limit);
         _isLoading = true;
         shard.Dependencies.RunInBackground(
             new ActionTask(() =>
             {
-                var view = replica.View;
-                var slice = default(LogSlice);
-                try
+                if (shard.Dependencies.Preload(replica, range).ShouldRetry)
                 {
-                    slice = view.Slice(offset, LoadBytes, limit, minOneBatch: true);
-                    if (!slice.Bytes.IsEmpty)
-                    {
-                        shard.Dependencies.LoadIntoPageCache(slice.Bytes);
-                    }
-
-                    shard.Loop.Post(new ActionTask(() => OnLoaded(offset)));
-                }
-                catch (IOException e)
-                {
-                    replica.ReadFailed(e, view);
                     shard.Loop.Post(new ActionTask(() => new LoopTimer(shard.Loop, () => OnLoaded(-1)).Set(LoadRetryMs)));
                 }
-                finally
+                else
                 {
-                    slice.Bytes.Release();
+                    shard.Loop.Post(new ActionTask(() => OnLoaded(offset)));
                 }
             })
         );

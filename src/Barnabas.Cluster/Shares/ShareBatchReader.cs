@@ -1,5 +1,7 @@
 using System.Buffers.Binary;
 using Barnabas.Base;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Segments;
@@ -15,7 +17,7 @@ internal enum BatchSearch
     /// <summary>The log has no record from the offset up to the read limit.</summary>
     Missing,
 
-    /// <summary>The batch is not in the page cache, or its segment has just been replaced.</summary>
+    /// <summary>The read is pending, or the segment has just been replaced.</summary>
     MustWait,
 
     /// <summary>The log cannot be read; see <see cref="ShareBatchReader.Error"/>.</summary>
@@ -36,6 +38,7 @@ internal sealed class ShareBatchReader
 
     private readonly byte[] _buffer = new byte[BufferBytes];
     private IReadOnlyList<AbortedTransaction> _aborted = [];
+    private Replica _replica = null!;
     private LogView _view = null!;
     private ReadLimit _limit;
     private FileSlice _window;
@@ -64,8 +67,9 @@ internal sealed class ShareBatchReader
     /// <summary>
     /// Starts reading a view. <paramref name="cachedOffset"/> is an offset that has just been loaded into the page cache, or -1.
     /// </summary>
-    public void Begin(LogView view, ReadLimit limit, long cachedOffset)
+    public void Begin(Replica replica, LogView view, ReadLimit limit, long cachedOffset)
     {
+        _replica = replica;
         _view = view;
         _limit = limit;
         _cachedOffset = cachedOffset;
@@ -77,6 +81,7 @@ internal sealed class ShareBatchReader
     {
         _window.Release();
         _window = default;
+        _replica = null!;
         _view = null!;
         _aborted = [];
     }
@@ -97,28 +102,28 @@ internal sealed class ShareBatchReader
 
         _window.Release();
         _window = default;
-        LogSlice slice;
-        if (offset == _cachedOffset)
+        var range = new ReadRange(offset, WindowBytes, _limit);
+        var read = PartitionReader.Read(_replica, _view, range, mayBlock: offset == _cachedOffset, out var slice);
+        Error = read.Error;
+        if (read.Status != ReadStatus.Completed)
         {
-            slice = _view.Slice(offset, WindowBytes, _limit, minOneBatch: true);
+            return read.Status == ReadStatus.Failed ? BatchSearch.Failed : BatchSearch.MustWait;
         }
-        else if (!_view.TrySlice(offset, WindowBytes, _limit, minOneBatch: true, out slice))
+
+        // A slice is too small for its first batch only if that batch's header is invalid.
+        if (slice.IsTooSmall)
         {
-            return BatchSearch.MustWait;
+            Error = ErrorCode.CorruptMessage;
+            return BatchSearch.Failed;
+        }
+
+        if (slice.Bytes.IsEmpty)
+        {
+            return BatchSearch.Missing;
         }
 
         _window = slice.Bytes;
         _bufferLength = 0;
-        Error = slice.ErrorCode;
-        if (_window.IsEmpty)
-        {
-            // A slice is too small for its first batch only if that batch's header is invalid.
-            Error = slice.IsTooSmall ? ErrorCode.CorruptMessage : Error;
-            return slice.IsStale ? BatchSearch.MustWait
-                : Error == ErrorCode.None ? BatchSearch.Missing
-                : BatchSearch.Failed;
-        }
-
         _aborted = _limit == ReadLimit.LastStable ? _view.ListAborted(slice, offset) : [];
         return ReadHeader(_window.Position, offset);
     }

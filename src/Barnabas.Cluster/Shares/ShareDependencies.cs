@@ -2,8 +2,8 @@ using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.ShareState;
-using Barnabas.Log.Segments;
 
 namespace Barnabas.Cluster.Shares;
 
@@ -49,8 +49,8 @@ public sealed record ShareDependencies
     /// <summary>Runs a task on a loop that may wait for the disk.</summary>
     public required Action<LoopTask> RunInBackground { get; init; }
 
-    /// <summary>Loads a slice into the page cache. Blocks, and throws <see cref="IOException"/> if the disk fails.</summary>
-    public required Action<FileSlice> LoadIntoPageCache { get; init; }
+    /// <summary>Loads records into the page cache, so that reading them is no longer pending. Blocks.</summary>
+    public required Func<Replica, ReadRange, ReadResult> Preload { get; init; }
 
     /// <summary>Returns false once the broker's session with the controller may have expired, so that another broker may lead.</summary>
     public required Func<bool> HasValidSession { get; init; }

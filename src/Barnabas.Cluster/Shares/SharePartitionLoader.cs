@@ -2,8 +2,8 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.ShareState;
-using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Shares;
@@ -266,28 +266,20 @@ internal sealed class SharePartitionLoader(SharePartition partition, LocalShareG
     // Runs in the background.
     private void FindByTimestamp(ShareStateResult state, long timestampMs)
     {
-        var replica = partition.Replica;
-        try
+        var read = PartitionReader.FindByTimestamp(partition.Replica, timestampMs, out var view, out var found);
+        if (read.Status == ReadStatus.Completed)
         {
-            var view = replica.View;
-            var offset = Math.Min(LogLookup.ByTimestamp(view, timestampMs)?.Offset ?? long.MaxValue, view.HighWatermark);
-            if (replica.View.ContainsAllSegments(view))
-            {
-                Post(() => partition.OnLoaded(state, offset, mustStoreStart: true));
-                return;
-            }
+            var offset = Math.Min(found?.Offset ?? long.MaxValue, view.HighWatermark);
+            Post(() => partition.OnLoaded(state, offset, mustStoreStart: true));
         }
-        catch (MalformedException)
+        else if (read.Cause is MalformedException)
         {
             Post(() => partition.Close(new ShareError(ErrorCode.CorruptMessage)));
-            return;
         }
-        catch (IOException e)
+        else
         {
-            replica.ReadFailed(e);
+            Post(() => RetryLater(() => SelectStart(state)));
         }
-
-        Post(() => RetryLater(() => SelectStart(state)));
     }
 
     private void Send(ShareStateRequest request, Action<ShareStateResult> next, Action? onFenced = null, Action? retry = null) =>

@@ -47,8 +47,8 @@ public sealed class CompactionPlan
     public static CompactionPlan? Create(LogView view, LogConfig config, long nowMs)
     {
         var dirty =
-            view.FirstDirtyOffset < view.LogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
-                ? view.LogStartOffset
+            view.FirstDirtyOffset < view.LocalLogStartOffset || view.FirstDirtyOffset > view.LogEndOffset
+                ? view.LocalLogStartOffset
                 : view.FirstDirtyOffset;
         var end = FindFirstUncleanable(view, dirty, config, nowMs);
         var clean = 0L;

@@ -6,7 +6,7 @@ namespace Barnabas.Log.Copying;
 /// <summary>
 /// Copies a log chunk by chunk from its published views, to move a replica to another log directory. Owned by one loop on the background
 /// pool; any thread may read <see cref="View"/>. Reading and writing are separate calls, so that a failure identifies the disk at fault.
-/// The copy follows the source's truncations and its log start offset. The source's compaction must be paused.
+/// The copy follows the source's truncations and its local log start offset. The source's compaction must be paused.
 /// </summary>
 public sealed class LogCopy : IDisposable
 {
@@ -53,7 +53,7 @@ public sealed class LogCopy : IDisposable
         while (true)
         {
             var end = source.Epochs.GetEndOffset(_log.LatestEpoch, source.LogEndOffset);
-            if (end.Epoch == Epochs.LeaderEpochs.UndefinedEpoch || _log.LogEndOffset < source.LogStartOffset)
+            if (end.Epoch == Epochs.LeaderEpochs.UndefinedEpoch || _log.LogEndOffset < source.LocalLogStartOffset)
             {
                 return false;
             }
@@ -62,7 +62,7 @@ public sealed class LogCopy : IDisposable
             var commonEnd = localEnd.Epoch == Epochs.LeaderEpochs.UndefinedEpoch ? 0 : Math.Min(end.StartOffset, localEnd.StartOffset);
 
             // The source's first epoch may have begun before its log start offset, so a match up to that offset proves nothing.
-            if (commonEnd <= Math.Max(_log.View.LogStartOffset, source.LogStartOffset))
+            if (commonEnd <= Math.Max(_log.View.LocalLogStartOffset, source.LocalLogStartOffset))
             {
                 return false;
             }
@@ -85,15 +85,15 @@ public sealed class LogCopy : IDisposable
     {
         var truncatedTo = _generation.FindLowestTruncation(source.Generation);
         _generation = source.Generation;
-        var keepsRecords = truncatedTo > View.LogStartOffset;
+        var keepsRecords = truncatedTo > View.LocalLogStartOffset;
         if (keepsRecords)
         {
             _log.TruncateTo(truncatedTo);
         }
 
-        if (!keepsRecords || source.LogStartOffset < View.LogStartOffset || source.LogStartOffset > _log.LogEndOffset)
+        if (!keepsRecords || source.LocalLogStartOffset < View.LocalLogStartOffset || source.LocalLogStartOffset > _log.LogEndOffset)
         {
-            _log.TruncateFully(source.LogStartOffset, nowMs);
+            _log.TruncateFully(source.LocalLogStartOffset, nowMs);
         }
     }
 
@@ -170,7 +170,7 @@ public sealed class LogCopy : IDisposable
 
     private bool ReadChunk(LogView source, ref ErrorCode error)
     {
-        var slice = source.Slice(Math.Max(_log.LogEndOffset, source.LogStartOffset), _chunkBytes, ReadLimit.LogEnd, minOneBatch: true);
+        var slice = source.Slice(Math.Max(_log.LogEndOffset, source.LocalLogStartOffset), _chunkBytes, ReadLimit.LogEnd, minOneBatch: true);
         if (slice.Bytes.IsEmpty)
         {
             error = slice.IsStale ? ErrorCode.None : slice.ErrorCode;

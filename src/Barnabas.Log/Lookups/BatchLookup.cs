@@ -6,8 +6,8 @@ namespace Barnabas.Log.Lookups;
 public static class BatchLookup
 {
     /// <summary>
-    /// Returns the header of the first batch that ends at or after an offset. Returns null if the offset is outside the log, or the batch
-    /// is corrupt or has an old format.
+    /// Returns the header of the first batch that ends at or after an offset. Returns null if the offset is outside the local log, or the
+    /// batch is corrupt or has an old format.
     /// </summary>
     /// <param name="getView">Returns the log's current view.</param>
     /// <param name="offset">The offset.</param>

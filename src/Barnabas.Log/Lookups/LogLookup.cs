@@ -21,8 +21,8 @@ public readonly record struct UnreadRecord(long Offset, bool Exists, long Timest
 }
 
 /// <summary>
-/// Offset lookups on a published view. They may read and decompress batches, so run them on a background thread. Stateless. Disk failures
-/// and corrupt segments throw <see cref="IOException"/>.
+/// Offset lookups in the local segments of a view. They may read and decompress batches, so run them on a background thread. Stateless.
+/// Disk failures and corrupt segments throw <see cref="IOException"/>.
 /// </summary>
 public static class LogLookup
 {
@@ -32,6 +32,10 @@ public static class LogLookup
 
     /// <summary>Returns the log start offset, and its epoch if known.</summary>
     public static TimestampedOffset Earliest(LogView view) => new(view.LogStartOffset, -1, view.Epochs.GetEpochAt(view.LogStartOffset));
+
+    /// <summary>Returns the local log start offset, and its epoch if known.</summary>
+    public static TimestampedOffset EarliestLocal(LogView view) =>
+        new(view.LocalLogStartOffset, -1, view.Epochs.GetEpochAt(view.LocalLogStartOffset));
 
     /// <summary>Returns the offset after the last record that a reader may see.</summary>
     public static TimestampedOffset Latest(LogView view, ReadLimit limit) => new(view.GetOffset(limit), -1, view.Epochs.Latest);
@@ -46,7 +50,7 @@ public static class LogLookup
         {
             if (view.Segments[index].RetentionTimestampMs >= timestampMs)
             {
-                return SearchSegment(view, index, new TimestampQuery(timestampMs, view.LogStartOffset, IsExact: false));
+                return SearchSegment(view, index, new TimestampQuery(timestampMs, view.LocalLogStartOffset, IsExact: false));
             }
         }
 
@@ -78,7 +82,7 @@ public static class LogLookup
     /// </summary>
     public static UnreadRecord? FindUnread(LogView view, long offset)
     {
-        offset = Math.Max(offset, view.LogStartOffset);
+        offset = Math.Max(offset, view.LocalLogStartOffset);
         var budget = MaxSkippedBatches;
         for (var index = view.FindSegmentIndex(offset); offset < view.HighWatermark && index < view.Segments.Length; index++)
         {

@@ -182,7 +182,7 @@ internal sealed class SimNode
     {
         if (_core.Broker is { } broker)
         {
-            PrivateField<BrokerStage, ColdReads>.Get(broker).Blocks.Close();
+            PrivateField<BrokerStage, BackgroundReader>.Get(broker).Close();
         }
     }
 

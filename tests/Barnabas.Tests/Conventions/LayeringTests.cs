@@ -58,6 +58,7 @@ public sealed class LayeringTests
         [
             "Metadata Quotas",
             "Partitions Raft Security",
+            "Reading",
             "Journal LogManagement Replication StateMachines",
             "ShareState Transactions",
             "Groups Mirroring",
@@ -132,6 +133,7 @@ public sealed class LayeringTests
             "Log",
             "Protocol/Records",
             "Cluster/Partitions",
+            "Cluster/Reading",
             "Cluster/Replication",
             "Cluster/Journal",
             "Cluster/LogManagement",

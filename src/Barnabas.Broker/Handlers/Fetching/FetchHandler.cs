@@ -19,7 +19,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 /// <param name="partitions">Resolves partitions.</param>
 /// <param name="sessions">The fetch sessions of this broker.</param>
-/// <param name="cold">Reads records that are not in the page cache.</param>
+/// <param name="background">Reads records that are not in the page cache.</param>
 /// <param name="maxResponseBytes">The value of <c>fetch.max.bytes</c>.</param>
 /// <param name="onFollowerCaughtUp">Called in a shard's turn when a follower outside the ISR may have caught up.</param>
 /// <param name="selectsPreferredReplica">Whether consumers are redirected to a replica in their rack.</param>
@@ -28,7 +28,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 internal sealed class FetchHandler(
     PartitionFinder partitions,
     FetchSessionCache sessions,
-    ColdReads cold,
+    BackgroundReader background,
     int maxResponseBytes,
     Action<Replica> onFollowerCaughtUp,
     bool selectsPreferredReplica = false,
@@ -42,7 +42,7 @@ internal sealed class FetchHandler(
 
     // The first version in which a consumer can be redirected to a follower (KIP-392).
     private const short FirstVersionWithRack = 11;
-    private readonly WorkPool<FetchOperation> _pool = new(pool => new FetchOperation(pool, partitions, sessions, cold, traffic));
+    private readonly WorkPool<FetchOperation> _pool = new(pool => new FetchOperation(pool, partitions, sessions, background, traffic));
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Fetch;

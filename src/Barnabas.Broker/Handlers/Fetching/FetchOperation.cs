@@ -22,7 +22,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     private readonly WorkPool<FetchOperation> _pool;
     private readonly PartitionFinder _partitions;
     private readonly FetchSessionCache _sessions;
-    private readonly ColdReads _cold;
+    private readonly BackgroundReader _background;
     private readonly BrokerTraffic? _traffic;
     private readonly FetchPartitionReads _reads = new();
     private readonly List<FetchPartition> _sessionlessPartitions = [];
@@ -39,7 +39,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         WorkPool<FetchOperation> pool,
         PartitionFinder partitions,
         FetchSessionCache sessions,
-        ColdReads cold,
+        BackgroundReader background,
         BrokerTraffic? traffic
     )
     {
@@ -47,7 +47,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         _traffic = traffic;
         _pool = pool;
         _partitions = partitions;
-        _cold = cold;
+        _background = background;
         _coldReadTask = new ColdReadTask(this);
     }
 
@@ -377,7 +377,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         public void Post()
         {
             _isDone = false;
-            work._cold.Post(this);
+            work._background.Post(this);
         }
 
         public override void Run()
@@ -386,7 +386,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             {
                 using (new BackgroundQuotaScope(work._request))
                 {
-                    work._reads.Read(work._cold);
+                    work._reads.Read(work._background);
                 }
 
                 _isDone = true;

@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Handlers.Partitions;
@@ -8,11 +7,11 @@ using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
-using Barnabas.Log.Segments;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
@@ -142,6 +141,12 @@ internal sealed class FetchPartitionReads
                 continue;
             }
 
+            // Responding for a partition that stays pending would make the client poll without a pause.
+            if (PartitionReader.IsRemote(view, partition.FetchOffset))
+            {
+                continue;
+            }
+
             // As in Kafka, a client that is reading an older segment never waits, even if its minimum size exceeds what one response can
             // hold.
             if (view.IsSegmentsBehind(partition.WaitOffset, _limit))
@@ -174,7 +179,7 @@ internal sealed class FetchPartitionReads
                 || read.Diverging is not null
                 || read.PreferredReadReplica is not null
                 || read.IsThrottled
-                || read.Slice.IsTooSmall
+                || (read.Status == ReadStatus.Completed && read.Slice.IsTooSmall)
             )
             {
                 return false;
@@ -183,7 +188,10 @@ internal sealed class FetchPartitionReads
 
         for (var i = 0; i < Count; i++)
         {
-            _requested[i].OnGapFound(_reads[i].View!.GetOffset(_limit));
+            if (_reads[i].Status == ReadStatus.Completed)
+            {
+                _requested[i].OnGapFound(_reads[i].View!.GetOffset(_limit));
+            }
         }
 
         return _minBytes > 0;
@@ -191,14 +199,14 @@ internal sealed class FetchPartitionReads
 
     /// <summary>
     /// Reads every partition from memory and the page cache, and leases the records until they are passed to the reply. Returns false and
-    /// holds nothing if a read would block on the disk.
+    /// holds nothing if a partition is pending on the disk. A partition that is pending on remote storage does not delay the others.
     /// </summary>
     public bool TryRead() => TryRead(null, _maxBytes);
 
     /// <summary>
     /// Reads every partition, blocking on the disk if necessary so that sending does not block. Must not run on an I/O loop.
     /// </summary>
-    public void Read(ColdReads cold) => TryRead(cold, Math.Min(_maxBytes, ColdReads.MaxResponseBytes));
+    public void Read(BackgroundReader background) => TryRead(background, Math.Min(_maxBytes, BackgroundReader.MaxResponseBytes));
 
     /// <summary>Updates the traffic metrics. Must run before the records are passed to the reply.</summary>
     public void RecordTraffic(BrokerTraffic traffic)
@@ -237,7 +245,7 @@ internal sealed class FetchPartitionReads
         }
     }
 
-    private bool TryRead(ColdReads? cold, int remainingBytes)
+    private bool TryRead(BackgroundReader? background, int remainingBytes)
     {
         // Filling the last few percent of a large response would cost a file read for every remaining partition.
         var fullBelowBytes = remainingBytes >= MinLargeResponseBytes ? remainingBytes / 32 : 0;
@@ -246,8 +254,10 @@ internal sealed class FetchPartitionReads
         {
             ref var read = ref _reads[i];
             read = default;
-            if (!TryReadPartition(_requested[i], ref read, cold, remainingBytes, isFirst))
+            ReadPartition(_requested[i], ref read, background, remainingBytes, isFirst);
+            if (read.Status == ReadStatus.PendingDisk)
             {
+                // A response that waits for the disk has a lower size limit, which all partitions share in order, so all are read again.
                 Release(i);
                 return false;
             }
@@ -272,76 +282,59 @@ internal sealed class FetchPartitionReads
         Count = 0;
     }
 
-    private bool TryReadPartition(FetchPartition partition, ref FetchPartitionResult read, ColdReads? cold, int bytesLeft, bool isFirst)
+    private void ReadPartition(
+        FetchPartition partition,
+        ref FetchPartitionResult read,
+        BackgroundReader? background,
+        int bytesLeft,
+        bool isFirst
+    )
     {
         if (partition.Replica is not { } replica)
         {
             read.Error = partition.MissingReplicaError;
-            return true;
+            return;
         }
 
-        try
-        {
-            return TryReadLog(partition, ref read, cold, bytesLeft, isFirst);
-        }
-        catch (Exception e) when (ContainedFailures.CanContain(e))
-        {
-            var view = read.View ?? replica.View;
-            replica.ReadFailed(e, view);
-            read.Release();
-
-            // Clients retry a storage error without limit, which helps only if the cause is temporary or another broker takes over.
-            read.Error = e is CorruptLogException && !view.Generation.HasEnded ? ErrorCode.CorruptMessage : ErrorCode.KafkaStorageError;
-            read.View = null;
-            return true;
-        }
-    }
-
-    private bool TryReadLog(FetchPartition partition, ref FetchPartitionResult read, ColdReads? cold, int bytesLeft, bool isFirst)
-    {
-        // The segment of an outdated view may be closed. Retry with the current view.
+        // The position is validated again for each view, because a truncation may be what made the previous one stale.
+        ReadResult result;
         LogSlice slice;
         do
         {
-            var view = partition.Replica!.View;
+            var view = replica.View;
             (read.Error, read.Diverging) = Validate(partition, view);
             read.View = read.Error == ErrorCode.None ? view : null;
             read.PreferredReadReplica = read.View is null ? null : FindPreferredReadReplica(partition);
             read.IsThrottled = read.View is not null && IsThrottled(partition);
             if (read.View is null || read.Diverging is not null || read.PreferredReadReplica is not null || read.IsThrottled)
             {
-                return true;
+                return;
             }
 
             // The response is full. The default slice means the same as one whose first batch is too large.
             if (bytesLeft == 0 && !isFirst && partition.FetchOffset < view.GetOffset(_limit))
             {
-                return true;
+                return;
             }
 
-            var maxBytes = Math.Min(partition.MaxBytes, bytesLeft);
-            if (cold is not null)
-            {
-                slice = view.Slice(partition.FetchOffset, maxBytes, _limit, isFirst);
-            }
-            else if (!view.TrySlice(partition.FetchOffset, maxBytes, _limit, isFirst, out slice))
-            {
-                return false;
-            }
-        } while (slice.IsStale);
-        read.Error = slice.ErrorCode;
-        read.Records = slice.Bytes;
-        read.Slice = slice;
-        if (read.Error != ErrorCode.None)
+            var range = new ReadRange(partition.FetchOffset, Math.Min(partition.MaxBytes, bytesLeft), _limit, MinOneBatch: isFirst);
+            result = background is null
+                ? PartitionReader.Read(replica, view, range, mayBlock: false, out slice)
+                : background.Read(replica, view, range, out slice, out read.Blocks);
+        } while (result.Status == ReadStatus.Stale);
+
+        read.Status = result.Status;
+        if (result.Status == ReadStatus.Completed)
         {
+            read.Records = slice.Bytes;
+            read.Slice = slice;
+        }
+        else if (result.Status == ReadStatus.Failed)
+        {
+            // Clients retry a storage error without limit, which helps only if the cause is temporary or another broker takes over.
+            read.Error = result.Cause is CorruptLogException && !read.View.Generation.HasEnded ? ErrorCode.CorruptMessage : result.Error;
             read.View = null;
         }
-        else if (cold is not null && !read.Records.IsEmpty && !PageCacheResidency.IsResident(read.View, slice, partition.FetchOffset))
-        {
-            read.Blocks = cold.Read(read.Records, SliceOrigin.From(read.View, slice));
-        }
-
-        return true;
     }
 
     /// <summary>
@@ -375,12 +368,7 @@ internal sealed class FetchPartitionReads
             }
         }
 
-        return (
-            partition.FetchOffset < view.LogStartOffset || partition.FetchOffset > view.LogEndOffset
-                ? ErrorCode.OffsetOutOfRange
-                : ErrorCode.None,
-            null
-        );
+        return (PartitionReader.CheckRange(view, partition.FetchOffset), null);
     }
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Reading;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Segments;
@@ -10,6 +11,9 @@ namespace Barnabas.Broker.Handlers.Fetching;
 internal struct FetchPartitionResult
 {
     public ErrorCode Error;
+
+    /// <summary>The reader's status, or the default if no read was needed. A pending partition has offsets, but no records.</summary>
+    public ReadStatus Status;
 
     /// <summary>The log view that was read, or null if the partition has an error.</summary>
     public LogView? View;

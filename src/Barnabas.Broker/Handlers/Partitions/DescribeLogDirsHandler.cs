@@ -84,7 +84,7 @@ internal sealed class DescribeLogDirsHandler(
                 new()
                 {
                     PartitionSize = copy?.SizeBytes ?? 0,
-                    OffsetLag = Math.Max(0, source.LogEndOffset - (copy?.LogEndOffset ?? source.LogStartOffset)),
+                    OffsetLag = Math.Max(0, source.LogEndOffset - (copy?.LogEndOffset ?? source.LocalLogStartOffset)),
                     IsFutureKey = true,
                 }
             );

@@ -3,7 +3,6 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Reading;
 using Barnabas.Log;
-using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Partitions;
@@ -39,7 +38,7 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
             {
                 lookup.Fail(error);
             }
-            else if (!TryResolve(lookup, limit, message.ReplicaId == ConsumerId))
+            else if (!lookup.TryResolve(limit, message.ReplicaId == ConsumerId))
             {
                 diskLookups.Enqueue(lookup);
             }
@@ -87,34 +86,6 @@ internal sealed class ListOffsetsHandler(PartitionFinder partitions, Loop lookup
                 : partitions.FindLeader(lookup.Topic, lookup.Partition, lookup.LeaderEpoch, out replica);
         lookup.Replica = replica;
         return error;
-    }
-
-    // Returns false if the lookup needs to read files.
-    private static bool TryResolve(ListOffsetsLookup lookup, ReadLimit limit, bool isConsumer)
-    {
-        var state = lookup.Replica.State;
-        var view = lookup.Replica.View;
-
-        // A new leader cannot report the latest offset until its high watermark reaches the start of its own leader epoch.
-        lookup.IsLatestUnknown = isConsumer && !view.HasHighWatermarkInEpoch(state.LeaderEpoch);
-        switch (lookup.Timestamp)
-        {
-            case SpecialOffsets.Latest when lookup.IsLatestUnknown:
-                lookup.Fail(ErrorCode.OffsetNotAvailable);
-                return true;
-            case SpecialOffsets.Latest:
-                lookup.SetResult(new TimestampedOffset(view.GetOffset(limit), -1, state.LeaderEpoch));
-                return true;
-            case SpecialOffsets.Earliest or SpecialOffsets.EarliestLocal:
-                lookup.SetResult(LogLookup.Earliest(view));
-                return true;
-            case SpecialOffsets.LatestTiered or SpecialOffsets.EarliestPendingUpload:
-                // There is no tiered storage. Kafka returns no offset in that case.
-                lookup.SetResult(null);
-                return true;
-            default:
-                return false;
-        }
     }
 
     /// <summary>

@@ -1,7 +1,7 @@
 using Barnabas.Base;
-using Barnabas.Base.Failures;
 using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Lookups;
@@ -31,7 +31,7 @@ internal sealed class ListOffsetsLookup(
     public Replica Replica { get; set; } = null!;
 
     /// <summary>Whether the leader cannot report the latest offset yet.</summary>
-    public bool IsLatestUnknown { get; set; }
+    public bool IsLatestUnknown { get; private set; }
 
     public ErrorCode Error => result.ErrorCode;
 
@@ -40,55 +40,71 @@ internal sealed class ListOffsetsLookup(
     /// <summary>Clears the leader epoch, for versions without that field.</summary>
     public void ClearLeaderEpoch() => result.LeaderEpoch = LeaderEpochs.UndefinedEpoch;
 
-    /// <summary>Searches the log files. Blocks, so it must run on the lookup loop.</summary>
-    public void LookUp(ReadLimit limit)
+    /// <summary>Sets the result from the published view. Returns false if the lookup needs to read files.</summary>
+    public bool TryResolve(ReadLimit limit, bool isConsumer)
     {
-        var initialView = Replica.View;
-        try
+        var state = Replica.State;
+        var view = Replica.View;
+
+        // A new leader cannot report the latest offset until its high watermark reaches the start of its own leader epoch.
+        IsLatestUnknown = isConsumer && !view.HasHighWatermarkInEpoch(state.LeaderEpoch);
+        switch (Timestamp)
         {
-            var found = Read(out var view);
-            if (found is { } record && record.Offset < view.GetOffset(limit))
-            {
-                SetResult(record);
-            }
-            else if (Replica.Failure is { } failure)
-            {
-                // The log was closed during the lookup, so the empty result is not reliable.
-                Fail(failure.Error);
-            }
-            else if (IsLatestUnknown)
-            {
+            case SpecialOffsets.Latest when IsLatestUnknown:
                 Fail(ErrorCode.OffsetNotAvailable);
-            }
-            else
-            {
+                return true;
+            case SpecialOffsets.Latest:
+                SetResult(new TimestampedOffset(view.GetOffset(limit), -1, state.LeaderEpoch));
+                return true;
+            case SpecialOffsets.Earliest:
+                SetResult(LogLookup.Earliest(view));
+                return true;
+            case SpecialOffsets.EarliestLocal:
+                SetResult(LogLookup.EarliestLocal(view));
+                return true;
+            case SpecialOffsets.LatestTiered or SpecialOffsets.EarliestPendingUpload:
+                // There is no tiered storage. Kafka returns no offset in that case.
                 SetResult(null);
-            }
-        }
-        catch (Exception e) when (ContainedFailures.CanContain(e))
-        {
-            Replica.ReadFailed(e, initialView);
-            Fail(ErrorCode.KafkaStorageError);
+                return true;
+            default:
+                return false;
         }
     }
 
-    private TimestampedOffset? Read(out LogView view)
+    /// <summary>Searches the log files. Blocks, so it must run on the lookup loop.</summary>
+    public void LookUp(ReadLimit limit)
     {
-        while (true)
+        var read = PartitionReader.FindByTimestamp(
+            Replica,
+            Timestamp == SpecialOffsets.MaxTimestamp ? null : Timestamp,
+            out var view,
+            out var found
+        );
+        if (read.Status == ReadStatus.Failed)
         {
-            view = Replica.View;
-            var found = Timestamp == SpecialOffsets.MaxTimestamp ? LogLookup.MaxTimestamp(view) : LogLookup.ByTimestamp(view, Timestamp);
-
-            // The matching segment may have been deleted or compacted meanwhile. In that case, retry with the current view.
-            if (found is not null || Replica.View.ContainsAllSegments(view))
-            {
-                return found;
-            }
+            Fail(read.Error);
+        }
+        else if (found is { } record && record.Offset < view.GetOffset(limit))
+        {
+            SetResult(record);
+        }
+        else if (Replica.Failure is { } failure)
+        {
+            // The log was closed during the lookup, so the empty result is not reliable.
+            Fail(failure.Error);
+        }
+        else if (IsLatestUnknown || read.IsPending)
+        {
+            Fail(ErrorCode.OffsetNotAvailable);
+        }
+        else
+        {
+            SetResult(null);
         }
     }
 
     /// <summary>Sets the result. Null means that there is no matching record.</summary>
-    public void SetResult(TimestampedOffset? found)
+    private void SetResult(TimestampedOffset? found)
     {
         if (found is { } record)
         {

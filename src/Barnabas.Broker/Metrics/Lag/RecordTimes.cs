@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log.Lookups;
 
 namespace Barnabas.Broker.Metrics.Lag;
@@ -18,19 +19,8 @@ internal sealed class RecordTimes(IClock clock, ReplicaTable replicas, RemoteLea
     private Dictionary<(Uuid Topic, int Partition, long Offset), UnreadRecord> _cache = [];
 
     /// <summary>Returns the first unread record in a local replica, or null if it is unknown. It may block on the disk.</summary>
-    public static UnreadRecord? TryRead(Replica? replica, long offset)
-    {
-        var view = replica is { Failure: null } ? replica.View : null;
-        try
-        {
-            return view is null ? null : LogLookup.FindUnread(view, offset);
-        }
-        catch (IOException e)
-        {
-            replica!.ReadFailed(e, view!);
-            return null;
-        }
-    }
+    public static UnreadRecord? TryRead(Replica? replica, long offset) =>
+        replica is { Failure: null } ? PartitionReader.FindUnread(replica, offset) : null;
 
     /// <summary>Sets the unread offset and the age of the positions, and evicts the cached records that none of them uses.</summary>
     public async Task FindUnreadAsync(IReadOnlyList<PartitionLag> positions)

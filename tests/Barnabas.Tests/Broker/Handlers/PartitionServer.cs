@@ -93,7 +93,8 @@ internal sealed class PartitionServer : IAsyncDisposable
             TestServer.Table(
                 new ApiVersionsHandler(() => FeatureView.Empty),
                 new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
-                new FetchHandler(finder, sessions, ColdReads, maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ => { })
+                new FetchHandler(finder, sessions, new BackgroundReader(ColdReads), maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ =>
+                { })
             ),
             limits,
             tls: tls

@@ -1,0 +1,158 @@
+using Barnabas.Base;
+using Barnabas.Base.Failures;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Log.Lookups;
+using Barnabas.Log.Segments;
+
+namespace Barnabas.Cluster.Reading;
+
+/// <summary>
+/// Reads the records of a partition, and returns them, an error or "pending". It decides which offsets are out of range or not local,
+/// whether a read would wait for the disk, and which failures count against that disk. Stateless; any thread may use it.
+/// </summary>
+public static class PartitionReader
+{
+    /// <summary>Returns OFFSET_OUT_OF_RANGE if a read at the offset would, and NONE otherwise. Does not access the disk.</summary>
+    public static ErrorCode CheckRange(LogView view, long offset) => view.IsInRange(offset) ? ErrorCode.None : ErrorCode.OffsetOutOfRange;
+
+    /// <summary>Returns whether an offset is in the log, but below the local log start offset.</summary>
+    public static bool IsRemote(LogView view, long offset) => offset < view.LocalLogStartOffset && offset >= view.LogStartOffset;
+
+    /// <summary>
+    /// Finds batches in a view of the replica. The slice is valid only if the read has completed, and the caller must then release its
+    /// bytes. Reading cached records allocates nothing.
+    /// </summary>
+    public static ReadResult Read(Replica replica, LogView view, in ReadRange range, bool mayBlock, out LogSlice slice)
+    {
+        try
+        {
+            if (mayBlock)
+            {
+                slice = view.Slice(range.Offset, range.MaxBytes, range.Limit, range.MinOneBatch);
+            }
+            else if (!view.TrySlice(range.Offset, range.MaxBytes, range.Limit, range.MinOneBatch, out slice))
+            {
+                return new ReadResult(ReadStatus.PendingDisk);
+            }
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            slice = default;
+            return Fail(replica, view, e);
+        }
+
+        return slice.ErrorCode switch
+        {
+            ErrorCode.None => ReadResult.Completed,
+            ErrorCode.OffsetMovedToTieredStorage => new ReadResult(ReadStatus.PendingRemote),
+            _ when slice.IsStale => new ReadResult(ReadStatus.Stale),
+            var error => new ReadResult(ReadStatus.Failed, error),
+        };
+    }
+
+    /// <summary>
+    /// Finds batches in the replica's current view, and lends them to <paramref name="use"/> if there are any. An exception from that
+    /// callback counts as a failure to read them. Blocks.
+    /// </summary>
+    public static ReadResult Read(Replica replica, in ReadRange range, Action<FileSlice> use)
+    {
+        LogView view;
+        LogSlice slice;
+        ReadResult result;
+        do
+        {
+            view = replica.View;
+            result = Read(replica, view, range, mayBlock: true, out slice);
+        } while (result.Status == ReadStatus.Stale);
+
+        if (result.Status != ReadStatus.Completed || slice.Bytes.IsEmpty)
+        {
+            return result;
+        }
+
+        try
+        {
+            use(slice.Bytes);
+            return result;
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            return Fail(replica, view, e);
+        }
+        finally
+        {
+            slice.Bytes.Release();
+        }
+    }
+
+    /// <summary>Copies batches into a new array, which is empty unless all of their bytes were read. Blocks.</summary>
+    public static ReadResult Copy(Replica replica, in ReadRange range, out byte[] bytes)
+    {
+        byte[] copied = [];
+        var result = Read(replica, range, slice =>
+        {
+            var buffer = new byte[slice.Length];
+            copied = slice.Data.Read(buffer, slice.Position) == buffer.Length ? buffer : [];
+        });
+        bytes = copied;
+        return result;
+    }
+
+    /// <summary>Finds the first record with a timestamp or a later one. Blocks.</summary>
+    /// <param name="replica">The partition.</param>
+    /// <param name="timestampMs">The timestamp, or null for the largest one in the log.</param>
+    /// <param name="view">The view that was searched.</param>
+    /// <param name="found">The record, or null if there is none or the lookup has not completed.</param>
+    public static ReadResult FindByTimestamp(Replica replica, long? timestampMs, out LogView view, out TimestampedOffset? found)
+    {
+        found = null;
+
+        // The matching segment may be deleted or compacted during the search, which then continues in the current view.
+        do
+        {
+            view = replica.View;
+
+            // Timestamps are not ordered, so no local record proves that the remote ones have no match.
+            if (IsRemote(view, view.LogStartOffset))
+            {
+                return new ReadResult(ReadStatus.PendingRemote);
+            }
+
+            try
+            {
+                found = timestampMs is { } earliestMs ? LogLookup.ByTimestamp(view, earliestMs) : LogLookup.MaxTimestamp(view);
+            }
+            catch (Exception e) when (ContainedFailures.CanContain(e))
+            {
+                return Fail(replica, view, e);
+            }
+        } while (found is null && !replica.View.ContainsAllSegments(view));
+
+        return ReadResult.Completed;
+    }
+
+    /// <summary>Returns the first data record from an offset on, or null if the local log cannot determine it. Blocks.</summary>
+    public static UnreadRecord? FindUnread(Replica replica, long offset)
+    {
+        var view = replica.View;
+        try
+        {
+            return IsRemote(view, Math.Max(offset, view.LogStartOffset)) ? null : LogLookup.FindUnread(view, offset);
+        }
+        catch (Exception e) when (ContainedFailures.CanContain(e))
+        {
+            Fail(replica, view, e);
+            return null;
+        }
+    }
+
+    /// <summary>
+    /// Reports an exception from a local segment of the view, such as from the bytes of a slice. An I/O error takes the directory offline.
+    /// </summary>
+    public static ReadResult Fail(Replica replica, LogView view, Exception cause)
+    {
+        replica.ReadFailed(cause, view);
+        return new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError, cause);
+    }
+}
