@@ -18,6 +18,9 @@ public enum CleanupPolicy
 /// </summary>
 public sealed record LogConfig
 {
+    /// <summary>The size of this object, for prefetching.</summary>
+    public const int PrefetchBytes = 192;
+
     /// <summary>Kafka's defaults.</summary>
     public static readonly LogConfig Default = new();
 

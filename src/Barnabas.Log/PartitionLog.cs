@@ -23,6 +23,16 @@ namespace Barnabas.Log;
 /// </summary>
 public sealed class PartitionLog
 {
+    /// <summary>The size of this object, for <see cref="CpuCache"/>.</summary>
+    public const int PrefetchBytes = 192;
+
+    // The ranges to prefetch. The first three include the objects that their constructors create.
+    private const int WriterBytes = 320;
+    private const int BacklogBytes = 128;
+    private const int ProducersBytes = 192;
+    private const int ViewBytes = 64;
+    private const int SegmentBytes = 128;
+
     private readonly IDisk _disk;
     private readonly FlushBacklog _backlog;
     private readonly SegmentWriter _writer;
@@ -202,15 +212,15 @@ public sealed class PartitionLog
         switch (step)
         {
             case 0:
-                CpuCache.Prefetch(_writer, 320);
-                CpuCache.Prefetch(_backlog, 128);
+                CpuCache.Prefetch(_writer, WriterBytes);
+                CpuCache.Prefetch(_backlog, BacklogBytes);
                 CpuCache.Prefetch(Compaction, 0);
-                CpuCache.Prefetch(_producers, 192);
+                CpuCache.Prefetch(_producers, ProducersBytes);
                 CpuCache.Prefetch(_epochs, 0);
-                CpuCache.Prefetch(_view, 64);
+                CpuCache.Prefetch(_view, ViewBytes);
                 break;
             case 1:
-                CpuCache.Prefetch(Active, 128);
+                CpuCache.Prefetch(Active, SegmentBytes);
                 _epochs.Prefetch();
                 break;
             case 2:

@@ -20,6 +20,12 @@ public sealed class Replica
     /// <summary>The number of steps of <see cref="Prefetch"/>.</summary>
     internal const int PrefetchSteps = 6;
 
+    // The ranges to prefetch: a replica's references, which precede its other fields; the replica with the objects that its constructor
+    // creates; and its state.
+    private const int ReferenceBytes = 128;
+    private const int BytesWithParts = 640;
+    private const int StateBytes = 64;
+
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
 
     private readonly ParkedAppends _parked = new();
@@ -237,14 +243,14 @@ public sealed class Replica
         switch (step)
         {
             case 0:
-                CpuCache.Prefetch(this, 128);
+                CpuCache.Prefetch(this, ReferenceBytes);
                 break;
             case 1:
-                CpuCache.Prefetch(_state, 64);
-                CpuCache.Prefetch(_log, 192);
+                CpuCache.Prefetch(_state, StateBytes);
+                CpuCache.Prefetch(_log, PartitionLog.PrefetchBytes);
                 break;
             case 2:
-                CpuCache.Prefetch(this, 640);
+                CpuCache.Prefetch(this, BytesWithParts);
                 CpuCache.Prefetch(_state.Isr, 0);
                 _log.Prefetch(0);
                 break;

@@ -89,7 +89,7 @@ internal sealed class ProduceOperation(WorkPool<ProduceOperation> pool, Partitio
             Parts[index + 6].Replica?.Prefetch(1);
             if (Parts[index + 2].Replica is { } replica)
             {
-                CpuCache.Prefetch(replica.State.Config, 192);
+                CpuCache.Prefetch(replica.State.Config, LogConfig.PrefetchBytes);
                 CpuCache.Prefetch(replica.Partition.Topic, 0);
             }
         }
