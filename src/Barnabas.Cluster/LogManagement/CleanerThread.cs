@@ -22,7 +22,7 @@ internal enum CleaningResult
 
 /// <summary>
 /// Compacts one log at a time for the <see cref="LogCleaner"/>, in small steps. Changes to the log run on its shard. Throttling uses a
-/// timer and holds no thread. Owned by a dedicated loop on the background pool.
+/// timer and holds no thread. Owned by a dedicated loop on the low-priority cleaning threads.
 /// </summary>
 internal sealed class CleanerThread
 {

@@ -135,7 +135,10 @@ internal enum Invariant
     /// <summary>No message advises the operator to start with an empty directory.</summary>
     SafeAdvice,
 
-    /// <summary>No scheduled record is released before its due time, by a clock that ignores large forward jumps.</summary>
+    /// <summary>
+    /// No scheduled record is released before its due time, by a clock that ignores large forward jumps. No clock correction shortens a
+    /// delay.
+    /// </summary>
     NeverEarly,
 
     /// <summary>A scheduled record reaches its target exactly once and unchanged, unless it is cancelled or parked.</summary>
@@ -144,7 +147,10 @@ internal enum Invariant
     /// <summary>A schedule partition releases by due time, and then by original offset.</summary>
     ReleaseOrder,
 
-    /// <summary>A leader releases, checks and copies only records that the preceding log leaves committed and not cancelled.</summary>
+    /// <summary>
+    /// A leader releases, checks and copies only records that the preceding log leaves committed and not cancelled. It releases and checks
+    /// none that an undecided action names.
+    /// </summary>
     LogOrderDecides,
 
     /// <summary>A replay of a schedule partition gives the same state from every permitted log start and with any memory limit.</summary>
@@ -156,7 +162,9 @@ internal enum Invariant
     /// <summary>Trimming never passes a live record, an open transaction or an open release of the committed log.</summary>
     ScheduledRecordsKept,
 
-    /// <summary>A held record gets each check once and on time, and is parked only after its last check.</summary>
+    /// <summary>
+    /// A held record gets each check on time, and once unless the leader abandoned it, and is parked only after its last check.
+    /// </summary>
     ChecksCounted,
 
     /// <summary>A record that is cancelled or purged before its due time is never released.</summary>
@@ -176,10 +184,13 @@ internal enum Invariant
     /// <summary>Every record that a share group has archived without accepting it is in the dead-letter topic.</summary>
     DeadLetterWritten,
 
-    /// <summary>A mirror topic has the source's committed batches, except for their leader epochs, and never fails without cause.</summary>
+    /// <summary>
+    /// A mirror topic has the source's committed batches, except for their leader epochs. It fails only if the source has deleted records
+    /// that it lacks.
+    /// </summary>
     MirrorIdentical,
 
-    /// <summary>A planned promotion keeps every record and every committed offset of the source.</summary>
+    /// <summary>A planned promotion keeps every record, and the latest positions of groups and share groups.</summary>
     PromotionComplete,
 
     /// <summary>No replica of a promoted topic remembers a producer of the source.</summary>

@@ -23,7 +23,7 @@ internal sealed record LeaderContext(long MaxNowMs, long PeakNowMs, long Default
 
 /// <summary>
 /// Replays the whole committed log of one schedule partition without any limit, and checks each decision of the leaders against the
-/// result. Shares only the decoding of journal records with the production code. Owned by the simulator's thread.
+/// result. Shares only the decoding of progress records with the production code. Owned by the simulator's thread.
 /// </summary>
 /// <param name="partition">The partition's index.</param>
 /// <param name="events">Counts the events that a campaign must cover.</param>
@@ -411,7 +411,7 @@ internal sealed class ScheduleModel(int partition, FaultCounts events)
         var record = _all.GetValueOrDefault(originalOffset);
         (record?.Stage == RecordStage.Released ? Invariant.ReleasedOnce : Invariant.LogOrderDecides).Require(
             record is { IsUncommitted: false, Stage: < RecordStage.Released } && (stage is null || record.Stage == stage),
-            $"{_name}: journal record {journalOffset} treats offset {originalOffset} as {stage?.ToString() ?? "live"}, but it is {record}"
+            $"{_name}: progress record {journalOffset} treats offset {originalOffset} as {stage?.ToString() ?? "live"}, but it is {record}"
         );
         return record!;
     }

@@ -237,7 +237,7 @@ public sealed class DeliveryTests
         await broker.WaitUntilApplied();
         await broker.AdvanceUntil(() => broker.GetOffset(Later) > Count, stepMs: 100);
 
-        // Another schedule topic keeps enough memory for large releases, each of which takes two journal records.
+        // Another schedule topic keeps enough memory for large releases, each of which takes two progress records.
         Stored(broker.Produce("other.later", [.. Enumerable.Range(0, Count).Select(i => Delayed($"{i}", 0))]));
         await broker.AdvanceUntil(() => broker.GetOffset("other") == Count, stepMs: 10);
         Assert.InRange(broker.GetOffset("other.later") - Count, 1, 100);
