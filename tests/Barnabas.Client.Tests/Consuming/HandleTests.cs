@@ -72,7 +72,8 @@ public sealed class HandleTests(BrokersFixture brokers)
     public async Task Revocation_waits_for_running_handlers()
     {
         var topic = await CreateTopicWithRecords(BrokerKind.Barnabas, 1, 5);
-        var (started, release) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var first = Subscribe(BrokerKind.Barnabas, topic);
         var handling = first.HandleAsync(
             async (record, _) =>

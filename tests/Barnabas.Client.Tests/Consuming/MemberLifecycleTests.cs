@@ -19,7 +19,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         var topic = CreateTopicWithRecords(kind, 1, 5);
         var settings = Reader.Member("g-" + topic, change: member => member with { SessionTimeoutMs = 300_000 });
-        var (processing, release) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var processing = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var slow = new Reader(Subscribe(kind, settings, topic), async _ =>
         {
             processing.TrySetResult();
@@ -78,7 +79,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
                 Assignors = [new CooperativeStickyAssignor()],
             }
         );
-        var (processing, release) = (new TaskCompletionSource<TopicPartition>(), new TaskCompletionSource());
+        var processing = new TaskCompletionSource<TopicPartition>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var slow = new Reader(Subscribe(kind, settings, topic), async record =>
         {
             if (processing.TrySetResult(record.Partition))
@@ -110,7 +112,8 @@ public sealed class MemberLifecycleTests(BrokersFixture brokers)
     {
         var topic = CreateTopicWithRecords(kind, 1, 10);
         var settings = Reader.Member("g-" + topic, usesConsumerProtocol);
-        var (processing, release) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var processing = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var warnings = new System.Collections.Concurrent.ConcurrentQueue<string>();
         var client = new ClientCore(BrokersFixture.CreateSettings(brokers.Port(kind)) with { OnWarning = warnings.Enqueue });
         await using var slow = new Reader(
