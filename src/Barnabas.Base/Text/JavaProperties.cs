@@ -57,10 +57,11 @@ public static class JavaProperties
     /// <exception cref="FormatException">A <c>\u</c> escape lacks four hexadecimal digits. The message names the line.</exception>
     public static List<PropertyEntry> Read(ReadOnlySpan<byte> bytes)
     {
+        bytes = bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[3..] : bytes;
         string text;
         try
         {
-            text = StrictUtf8.GetString(bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[3..] : bytes);
+            text = StrictUtf8.GetString(bytes);
         }
         catch (DecoderFallbackException)
         {

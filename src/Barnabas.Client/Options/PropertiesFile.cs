@@ -1,4 +1,3 @@
-using System.Text;
 using Barnabas.Base.Text;
 
 namespace Barnabas.Client.Options;
@@ -22,10 +21,7 @@ internal static class PropertiesFile
         List<PropertyEntry> entries;
         try
         {
-            // A client ignores the byte order mark even if the rest of the file is not UTF-8.
-            var bytes = ReadBytes(path).AsSpan();
-            var start = bytes.StartsWith(Encoding.UTF8.Preamble) ? Encoding.UTF8.Preamble.Length : 0;
-            entries = JavaProperties.Decode(path, bytes[start..], "bootstrap.servers=localhost:9092");
+            entries = JavaProperties.Decode(path, ReadBytes(path), "bootstrap.servers=localhost:9092");
         }
         catch (FormatException error)
         {

@@ -63,6 +63,7 @@ public sealed class JavaPropertiesTests
         Assert.Equal("é", JavaProperties.Read(Encoding.UTF8.GetBytes("a=é"))[0].Value);
         Assert.Equal("é", JavaProperties.Read(Encoding.Latin1.GetBytes("a=é"))[0].Value);
         Assert.Equal("a", JavaProperties.Read([0xEF, 0xBB, 0xBF, (byte)'a', (byte)'=', (byte)'b'])[0].Key);
+        Assert.Equal([new PropertyEntry("a", "é", 1)], JavaProperties.Read([0xEF, 0xBB, 0xBF, .. "a="u8, 0xE9]));
     }
 
     [Fact]
