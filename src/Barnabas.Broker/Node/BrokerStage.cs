@@ -311,15 +311,12 @@ internal sealed class BrokerStage
         _replication.Close(() => Logs.Close(closed));
     }
 
-    private InternalProducer CreateProducer(BrokerConnections connections) =>
-        new(
-            _broker.Config.NodeId,
-            Logs.Replicas.Table,
-            connections,
-            CreateBackgroundLoops("produce-internal", 1)[0],
-            _broker.Clock,
-            _traffic
-        );
+    private InternalProducer CreateProducer(BrokerConnections connections)
+    {
+        // With one task per turn, the loop does not keep the background threads from other work.
+        var loop = new Loop("produce-internal", _broker.Threads.Background, _broker.Clock, maxTasksPerTurn: 1) { Failures = _failures };
+        return new(_broker.Config.NodeId, Logs.Replicas.Table, connections, loop, _broker.Clock, _traffic);
+    }
 
     // These loops only serve requests, so they continue after an exception.
     private Loop[] CreateBackgroundLoops(string name, int count) =>

@@ -23,8 +23,8 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
     /// </summary>
     private const int MaxInlineDecompressedBytes = 4 << 20;
 
-    /// <summary>Whether timestamps may be at any distance from the leader's clock.</summary>
-    public bool TrustsTimestamps { get; init; }
+    /// <summary>Whether the limits on timestamps and on the decompressed size of a record do not apply.</summary>
+    public bool SkipsClientLimits { get; init; }
 
     /// <summary>Validates the header, and the records if they are uncompressed. This is fast enough for an I/O loop.</summary>
     public void Begin(PartitionAppend part, long nowMs)
@@ -89,12 +89,14 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
             Partition = replica.Partition.Partition,
             NowMs = nowMs,
             TimestampType = config.TimestampType,
-            TimestampBeforeMaxMs = TrustsTimestamps ? long.MaxValue : config.TimestampBeforeMaxMs,
-            TimestampAfterMaxMs = TrustsTimestamps ? long.MaxValue : config.TimestampAfterMaxMs,
+            TimestampBeforeMaxMs = SkipsClientLimits ? long.MaxValue : config.TimestampBeforeMaxMs,
+            TimestampAfterMaxMs = SkipsClientLimits ? long.MaxValue : config.TimestampAfterMaxMs,
             KeysRequired = (config.Cleanup & CleanupPolicy.Compact) != 0,
             Policy = config.RecordPolicy,
             MaxBatchBytes = config.MaxMessageBytes,
-            MaxDecompressedRecordBytes = config.MaxDecompressedMessageBytes,
+            MaxDecompressedRecordBytes = SkipsClientLimits
+                ? BatchRules.DefaultMaxDecompressedRecordBytes
+                : config.MaxDecompressedMessageBytes,
             StoredCompression = config.StoredCompression,
             StoredCompressionLevel = config.StoredCompressionLevel,
             ValidatesCompressedRecords = validatesCompressedRecords(),

@@ -13,8 +13,8 @@ namespace Barnabas.Broker.Writing;
 
 /// <summary>
 /// Writes a feature's own batches to any topic with acks=all: directly if this broker leads the partition, and with a Produce request
-/// otherwise. Both paths use the <see cref="AppendValidator"/>, so the result does not depend on leadership. Immutable; any thread may use
-/// it.
+/// otherwise. Both paths use the <see cref="AppendValidator"/>, so the record policy does not depend on leadership. Immutable; any thread
+/// may use it.
 /// </summary>
 /// <param name="nodeId">This broker's ID.</param>
 /// <param name="replicas">The local replicas.</param>
@@ -39,8 +39,8 @@ internal sealed class InternalProducer(
     /// <summary>The maximum wait for a response, after which the connection is closed.</summary>
     private const int RequestTimeoutMs = 15_000;
 
-    // A local batch has its timestamps from the leader's clock, so the time that it waits here must not make them invalid.
-    private readonly AppendValidator _validator = new(clock, validatesCompressedRecords: () => false) { TrustsTimestamps = true };
+    // These limits guard against a client's clock and compression. A local batch has the leader's, and could otherwise be rejected forever.
+    private readonly AppendValidator _validator = new(clock, validatesCompressedRecords: () => false) { SkipsClientLimits = true };
 
     /// <summary>
     /// Copies a batch and makes one attempt to write it. Concurrent writes may be reordered. <paramref name="done"/> runs on any thread.

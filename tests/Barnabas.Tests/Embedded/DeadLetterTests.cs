@@ -112,6 +112,21 @@ public sealed class DeadLetterTests : IAsyncLifetime
         Polling.Until(() => ReadLog().Contains("at the offsets 2 (1 in total) have no key and value", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(100), InlineData(1000)]
+    public async Task Letter_reaches_a_local_compressed_topic_with_a_small_record_limit(int maxBytes)
+    {
+        var configs = $"errors.deadletterqueue.group.enable=true compression.type=lz4 max.decompressed.message.bytes={maxBytes}";
+        int[] replicas = [1];
+        await _admin.Topics.CreateAsync(
+            new NewTopic("dlq.local") { ReplicaAssignment = [replicas], Configs = ScheduleBroker.Parse(configs) }
+        );
+        Configure(_leader, "g", ("errors.deadletterqueue.topic.name", "dlq.local"));
+        RejectAll("job");
+        Polling.Until(() => GetOffset(_leader, "dlq.local") == 1 || ReadLog().Contains("INVALID_RECORD", StringComparison.Ordinal));
+        Assert.DoesNotContain("INVALID_RECORD", ReadLog(), StringComparison.Ordinal);
+    }
+
     private void RejectAll(params string[] values)
     {
         Produce(_leader, "jobs", values, options: new BatchOptions { Compression = CompressionType.Zstd });
