@@ -47,12 +47,23 @@ public sealed class DataCheck(string path)
             return new DataCheck(Path.GetDirectoryName(_path)!) { OnLogStarted = OnLogStarted }.CheckFile(_path, this, cancellationToken);
         }
 
-        return !_disk.DirectoryExists(_path)
-                ? throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory")
-            : _disk.FileExists(Path.Join(_path, MetaProperties.FileName)) ? CheckDirectory(_path, _ => true, cancellationToken)
-            : _disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName))
-                ? CheckDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancellationToken)
-            : _disk.List(_path).Any(IsSegment) ? CheckStandaloneLog(_path)
+        if (!_disk.DirectoryExists(_path))
+        {
+            throw new IOException($"{_path} does not exist; specify a file, a partition directory or a data directory");
+        }
+
+        if (_disk.FileExists(Path.Join(_path, MetaProperties.FileName)))
+        {
+            return CheckDirectory(_path, _ => true, cancellationToken);
+        }
+
+        if (_disk.FileExists(Path.Join(_path, "..", MetaProperties.FileName)))
+        {
+            return CheckDirectory(Path.GetDirectoryName(_path)!, folder => folder == _path, cancellationToken);
+        }
+
+        return _disk.List(_path).Any(IsSegment)
+            ? CheckStandaloneLog(_path)
             : throw new IOException($"{_path} contains no log and is not a data directory");
     }
 

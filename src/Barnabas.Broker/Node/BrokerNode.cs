@@ -280,9 +280,16 @@ public sealed class BrokerNode : IAsyncDisposable
     private string? GetNotReadyReason(NodeCore core)
     {
         var driver = core.Metadata.Driver;
-        return core.Failure is not null ? "the broker has failed and is exiting"
-            : driver.Status.ActiveControllerId < 0 ? "there is no active controller"
-            : _options.Config.HasBroker && !driver.Publisher.Image.IsActive(_options.Config.NodeId) ? "the broker is fenced"
-            : null;
+        if (core.Failure is not null)
+        {
+            return "the broker has failed and is exiting";
+        }
+
+        if (driver.Status.ActiveControllerId < 0)
+        {
+            return "there is no active controller";
+        }
+
+        return _options.Config.HasBroker && !driver.Publisher.Image.IsActive(_options.Config.NodeId) ? "the broker is fenced" : null;
     }
 }

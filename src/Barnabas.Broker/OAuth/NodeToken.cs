@@ -126,13 +126,30 @@ internal sealed class NodeToken(FetchToken fetch, NodeTokenConfig config, Loop l
         var token = BearerToken.TryRead(text, out var read) ? read : null;
         var user = token?.GetString(config.UserClaim);
         var endMs = token?.GetTimeMs("exp");
-        problem =
-            token is null ? $"{config} did not return a valid token"
-            : string.IsNullOrEmpty(user) ? $"the token from {config} has no principal in its claim {config.UserClaim}"
-            : endMs is null ? $"the token from {config} has no exp claim"
-            : endMs <= loop.NowWallMs ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct"
-            : null;
+        problem = FindProblem(token, user, endMs);
         return problem is null ? new CachedToken(text, user!, token!.GetTimeMs("iat") ?? loop.NowWallMs, endMs!.Value) : null;
+    }
+
+    private string? FindProblem(BearerToken? token, string? user, long? endMs)
+    {
+        if (token is null)
+        {
+            return $"{config} did not return a valid token";
+        }
+
+        if (string.IsNullOrEmpty(user))
+        {
+            return $"the token from {config} has no principal in its claim {config.UserClaim}";
+        }
+
+        if (endMs is null)
+        {
+            return $"the token from {config} has no exp claim";
+        }
+
+        return endMs <= loop.NowWallMs
+            ? $"the token from {config} has expired; check that it is renewed and that the clocks are correct"
+            : null;
     }
 
     // Only state changes are reported, not every retry.

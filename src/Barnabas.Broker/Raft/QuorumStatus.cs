@@ -38,11 +38,20 @@ public sealed record QuorumStatus(
     /// <summary>
     /// Returns the error for a request that is addressed to the leader of this epoch, or NONE if this node is that leader.
     /// </summary>
-    public ErrorCode CheckLeader(int epoch) =>
-        epoch < LeaderEpoch ? ErrorCode.FencedLeaderEpoch
-        : epoch > LeaderEpoch ? ErrorCode.UnknownLeaderEpoch
-        : IsLeader ? ErrorCode.None
-        : ErrorCode.NotLeaderOrFollower;
+    public ErrorCode CheckLeader(int epoch)
+    {
+        if (epoch < LeaderEpoch)
+        {
+            return ErrorCode.FencedLeaderEpoch;
+        }
+
+        if (epoch > LeaderEpoch)
+        {
+            return ErrorCode.UnknownLeaderEpoch;
+        }
+
+        return IsLeader ? ErrorCode.None : ErrorCode.NotLeaderOrFollower;
+    }
 
     /// <summary>Returns the leader's endpoint on the listener with this name, or null if it is unknown.</summary>
     public VoterEndpoint? FindLeaderEndpoint(string listener) => Voters.FindEndpoint(LeaderId, listener);

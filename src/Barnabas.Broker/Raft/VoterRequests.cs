@@ -203,16 +203,25 @@ internal sealed class VoterRequests(QuorumContext context, QuorumPeers? peers, V
 
     private bool IsOtherCluster(string? clusterId) => clusterId is not null && clusterId != context.Dependencies.Controller.ClusterId;
 
-    private ApiError ValidateRequest(string? clusterId, ReplicaKey key) =>
-        IsOtherCluster(clusterId)
-            ? new ApiError(
+    private ApiError ValidateRequest(string? clusterId, ReplicaKey key)
+    {
+        if (IsOtherCluster(clusterId))
+        {
+            return new ApiError(
                 ErrorCode.InconsistentClusterId,
                 $"The request is for cluster {clusterId}, but this is cluster {context.Dependencies.Controller.ClusterId}"
-            )
-        : !Raft.IsLeader ? NotLeader
-        : key.Id < 0 || key.DirectoryId == Uuid.Zero
+            );
+        }
+
+        if (!Raft.IsLeader)
+        {
+            return NotLeader;
+        }
+
+        return key.Id < 0 || key.DirectoryId == Uuid.Zero
             ? new ApiError(ErrorCode.InvalidRequest, "A voter needs a valid node ID and directory ID")
-        : ApiError.None;
+            : ApiError.None;
+    }
 
     private ApiError ValidateListeners(List<VoterEndpoint> endpoints) =>
         endpoints.Exists(endpoint => endpoint.Listener == context.Listener)

@@ -172,7 +172,7 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
             );
         }
 
-        new LoopTimer(_loop, () => Continue(job)).Set(Math.Min(MaxBackoffMs, MinBackoffMs << Math.Min(job.Failures++, 10)));
+        new LoopTimer(_loop, () => Continue(job)).Set(new RetryBackoff(MinBackoffMs, MaxBackoffMs).GetDelayMs(job.Failures++));
     }
 
     private void EndRetries(Job job)

@@ -117,10 +117,23 @@ public static class QuotaChanges
         }
 
         var address = entity.Find(part => part.EntityType == Ip);
-        return entity.Count == 0 ? "Invalid empty client quota entity"
-            : address is null ? null
-            : entity.Count > 1 ? "The entity mixes 'ip' with another type. Set the IP quota separately."
-            : address.EntityName is null || IPAddress.TryParse(address.EntityName, out _) ? null
+        if (entity.Count == 0)
+        {
+            return "Invalid empty client quota entity";
+        }
+
+        if (address is null)
+        {
+            return null;
+        }
+
+        if (entity.Count > 1)
+        {
+            return "The entity mixes 'ip' with another type. Set the IP quota separately.";
+        }
+
+        return address.EntityName is null || IPAddress.TryParse(address.EntityName, out _)
+            ? null
             : $"'{address.EntityName}' is not an IP address. Use a numeric IPv4 or IPv6 address.";
     }
 

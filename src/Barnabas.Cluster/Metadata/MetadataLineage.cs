@@ -12,16 +12,27 @@ public static class MetadataLineage
     /// <param name="latest">The image at the end of the local log.</param>
     /// <param name="snapshot">The leader's snapshot.</param>
     /// <param name="nodeId">This node's ID.</param>
-    public static string? FindConflict(MetadataImage committed, MetadataImage latest, MetadataImage snapshot, int nodeId) =>
-        FindBrokerConflict(committed, snapshot)
-        ?? FindPartitionConflict(committed, snapshot)
-        ?? (
-            snapshot.Epoch < committed.Epoch ? $"its snapshot ends in epoch {snapshot.Epoch}, but epoch {committed.Epoch} is committed"
-            : snapshot.NextProducerId < committed.NextProducerId ? "its snapshot lacks committed producer ids"
-            : latest.Topics.Count > 0 && !AreRelated(latest, snapshot, nodeId)
-                ? $"its snapshot has neither this node's registration nor any of its topics, such as {latest.Topics.All.First().Name}"
-            : null
-        );
+    public static string? FindConflict(MetadataImage committed, MetadataImage latest, MetadataImage snapshot, int nodeId)
+    {
+        if ((FindBrokerConflict(committed, snapshot) ?? FindPartitionConflict(committed, snapshot)) is { } conflict)
+        {
+            return conflict;
+        }
+
+        if (snapshot.Epoch < committed.Epoch)
+        {
+            return $"its snapshot ends in epoch {snapshot.Epoch}, but epoch {committed.Epoch} is committed";
+        }
+
+        if (snapshot.NextProducerId < committed.NextProducerId)
+        {
+            return "its snapshot lacks committed producer ids";
+        }
+
+        return latest.Topics.Count > 0 && !AreRelated(latest, snapshot, nodeId)
+            ? $"its snapshot has neither this node's registration nor any of its topics, such as {latest.Topics.All.First().Name}"
+            : null;
+    }
 
     // A broker epoch is the offset of the registration, so a committed image contains every registration below its end offset.
     private static string? FindBrokerConflict(MetadataImage committed, MetadataImage snapshot)

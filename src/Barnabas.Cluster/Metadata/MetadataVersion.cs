@@ -51,12 +51,13 @@ public readonly record struct MetadataVersion(short Level)
         );
 
     public short RegisterBrokerRecordVersion =>
-        (short)(
-            Level >= 30 ? 4
-            : HasDirectories ? 3
-            : Level >= 8 ? 2
-            : 1
-        );
+        Level switch
+        {
+            >= 30 => 4,
+            _ when HasDirectories => 3,
+            >= 8 => 2,
+            _ => 1,
+        };
 
     /// <summary>Returns the release name that Kafka's tools use, or the number if the level is unknown.</summary>
     public override string ToString() => MetadataLevels.GetName(Level);

@@ -384,10 +384,21 @@ public sealed class MirrorLeader : ReplicaExtension
     private string? FindObstacle(long end)
     {
         var view = _replica.View;
-        return view.LogEndOffset < end ? $"its log ends at {view.LogEndOffset}"
-            : view.LocalLogStartOffset > end ? $"its log starts at {view.LocalLogStartOffset}"
-            : CleanedOffset > end ? $"its log may be compacted up to {CleanedOffset}"
-            : BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch"
-            : null;
+        if (view.LogEndOffset < end)
+        {
+            return $"its log ends at {view.LogEndOffset}";
+        }
+
+        if (view.LocalLogStartOffset > end)
+        {
+            return $"its log starts at {view.LocalLogStartOffset}";
+        }
+
+        if (CleanedOffset > end)
+        {
+            return $"its log may be compacted up to {CleanedOffset}";
+        }
+
+        return BatchLookup.FindHeader(() => _replica.View, end)?.BaseOffset < end ? "that offset is inside a batch" : null;
     }
 }

@@ -97,12 +97,15 @@ public sealed class MirrorProgress
     /// Returns the milliseconds since the log last had all of the source's records, or -1. If it never had, returns the age of its last
     /// record.
     /// </summary>
-    public long GetBehindMs(LogView view, long nowUs, long nowMs) =>
-        CaughtUpUs is >= 0 and var caughtUpUs
-            ? view.LogEndOffset >= SourceEndOffset && nowUs - caughtUpUs < MaxCurrentAgeUs
+    public long GetBehindMs(LogView view, long nowUs, long nowMs)
+    {
+        if (CaughtUpUs is >= 0 and var caughtUpUs)
+        {
+            return view.LogEndOffset >= SourceEndOffset && nowUs - caughtUpUs < MaxCurrentAgeUs
                 ? 0
-                : Math.Max(0, nowUs - caughtUpUs) / 1000
-            : Volatile.Read(ref _lastTimestampMs) is >= 0 and var timestampMs
-                ? Math.Max(0, nowMs - timestampMs)
-                : -1;
+                : Math.Max(0, nowUs - caughtUpUs) / 1000;
+        }
+
+        return Volatile.Read(ref _lastTimestampMs) is >= 0 and var timestampMs ? Math.Max(0, nowMs - timestampMs) : -1;
+    }
 }

@@ -226,11 +226,7 @@ public sealed class RaftNode
     public void HandleRequest(RaftMessage message, ReplicaKey to, Action<RaftReply> respond, long nowMs)
     {
         var isGranted = false;
-        var error =
-            !message.IsValid ? ErrorCode.InvalidRequest
-            : message.Epoch < State.Epoch ? ErrorCode.FencedLeaderEpoch
-            : !(to with { Id = to.Id < 0 ? SelfId : to.Id }).Matches(Settings.Self.Key) ? ErrorCode.InvalidVoterKey
-            : ErrorCode.None;
+        var error = ValidateRequest(message, to);
         if (error == ErrorCode.None && _role is not ResignedRole)
         {
             if (message is VoteMessage vote)
@@ -446,5 +442,20 @@ public sealed class RaftNode
         }
 
         return true;
+    }
+
+    private ErrorCode ValidateRequest(RaftMessage message, ReplicaKey to)
+    {
+        if (!message.IsValid)
+        {
+            return ErrorCode.InvalidRequest;
+        }
+
+        if (message.Epoch < State.Epoch)
+        {
+            return ErrorCode.FencedLeaderEpoch;
+        }
+
+        return !(to with { Id = to.Id < 0 ? SelfId : to.Id }).Matches(Settings.Self.Key) ? ErrorCode.InvalidVoterKey : ErrorCode.None;
     }
 }

@@ -136,15 +136,24 @@ public sealed class VoterChanges
             ? ApiError.None
             : new ApiError(ErrorCode.InvalidRequest, $"Node {voter.Key.Id} does not support kraft.version {_node.KRaftVersion}");
 
-    private ApiError ValidateCanChange() =>
-        !_leader.HasCommitted ? new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again")
-        : _node.KRaftVersion == 0
-            ? new ApiError(
+    private ApiError ValidateCanChange()
+    {
+        if (!_leader.HasCommitted)
+        {
+            return new ApiError(ErrorCode.RequestTimedOut, "The leader has not committed a record in its epoch yet; try again");
+        }
+
+        if (_node.KRaftVersion == 0)
+        {
+            return new ApiError(
                 ErrorCode.UnsupportedVersion,
                 "The voters are set in controller.quorum.voters and cannot be changed while kraft.version is 0; "
                     + "upgrade kraft.version to 1 first"
-            )
-        : _node.HasUncommittedVoterChange
+            );
+        }
+
+        return _node.HasUncommittedVoterChange
             ? new ApiError(ErrorCode.RequestTimedOut, "The previous voter change is not committed yet; try again")
-        : ApiError.None;
+            : ApiError.None;
+    }
 }

@@ -125,9 +125,18 @@ internal sealed class FollowerAppender(Replica replica)
     public ErrorCode Validate(in LeaderResponse response)
     {
         var error = replica.CheckLeader(response.LeaderEpoch);
-        return error == ErrorCode.None ? ErrorCode.NotLeaderOrFollower
-            : error != ErrorCode.NotLeaderOrFollower || replica.Failure is not null ? error
-            : response.FetchOffset != replica.Log.LogEndOffset || response.LastEpoch != LastEpoch ? ErrorCode.OffsetOutOfRange
+        if (error == ErrorCode.None)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        if (error != ErrorCode.NotLeaderOrFollower || replica.Failure is not null)
+        {
+            return error;
+        }
+
+        return response.FetchOffset != replica.Log.LogEndOffset || response.LastEpoch != LastEpoch
+            ? ErrorCode.OffsetOutOfRange
             : ErrorCode.None;
     }
 

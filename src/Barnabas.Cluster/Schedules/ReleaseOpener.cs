@@ -118,13 +118,30 @@ internal sealed class ReleaseOpener(ScheduleLeader leader, RecordCarrier carrier
     public void DropProducerId() => _producerId = -1;
 
     /// <summary>Returns why a partition cannot receive records, or null if it can.</summary>
-    public string? DescribeOutage(ScheduleDestination? destination, int partition) =>
-        Topic is null ? $"they are held, but {ScheduleSettings.CheckTopicKey} is not set"
-        : destination is null ? $"topic {Topic} does not exist or cannot receive released records"
-        : destination.Topic.Find(partition) is not { } image ? $"topic {Topic} has no partition {partition}"
-        : image.Leader == PartitionImage.NoLeader ? $"{Topic}-{partition} has no leader"
-        : !destination.HasMinIsr(image) ? $"{Topic}-{partition} has fewer in-sync replicas than min.insync.replicas"
-        : null;
+    public string? DescribeOutage(ScheduleDestination? destination, int partition)
+    {
+        if (Topic is null)
+        {
+            return $"they are held, but {ScheduleSettings.CheckTopicKey} is not set";
+        }
+
+        if (destination is null)
+        {
+            return $"topic {Topic} does not exist or cannot receive released records";
+        }
+
+        if (destination.Topic.Find(partition) is not { } image)
+        {
+            return $"topic {Topic} has no partition {partition}";
+        }
+
+        if (image.Leader == PartitionImage.NoLeader)
+        {
+            return $"{Topic}-{partition} has no leader";
+        }
+
+        return !destination.HasMinIsr(image) ? $"{Topic}-{partition} has fewer in-sync replicas than min.insync.replicas" : null;
+    }
 
     private bool TryOpen(ScheduleState state, ScheduleEntryIndex index, ScheduleDestination destination, int partition)
     {

@@ -62,13 +62,32 @@ public sealed class ShareStateOperation(ShareStateRequest request, Action<ShareS
         var isWrite = request.Api == ApiKey.WriteShareGroupState;
         var hasLeaderEpoch = isWrite || request.Api == ApiKey.ReadShareGroupState;
         var hasStateEpoch = isWrite || request.Api == ApiKey.InitializeShareGroupState;
-        return request.Key.Partition < 0 ? NegativePartition
-            : hasLeaderEpoch && request.LeaderEpoch < 0 ? NegativeLeaderEpoch
-            : hasStateEpoch && request.StateEpoch < 0 ? NegativeStateEpoch
-            : entry is null ? (hasLeaderEpoch ? Uninitialized : null)
-            : hasLeaderEpoch && request.LeaderEpoch < entry.HighestLeaderEpoch ? FencedLeader
-            : hasStateEpoch && request.StateEpoch < entry.State.StateEpoch ? FencedState
-            : null;
+        if (request.Key.Partition < 0)
+        {
+            return NegativePartition;
+        }
+
+        if (hasLeaderEpoch && request.LeaderEpoch < 0)
+        {
+            return NegativeLeaderEpoch;
+        }
+
+        if (hasStateEpoch && request.StateEpoch < 0)
+        {
+            return NegativeStateEpoch;
+        }
+
+        if (entry is null)
+        {
+            return hasLeaderEpoch ? Uninitialized : null;
+        }
+
+        if (hasLeaderEpoch && request.LeaderEpoch < entry.HighestLeaderEpoch)
+        {
+            return FencedLeader;
+        }
+
+        return hasStateEpoch && request.StateEpoch < entry.State.StateEpoch ? FencedState : null;
     }
 
     private ShareStateResult Apply(

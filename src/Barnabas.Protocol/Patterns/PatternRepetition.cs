@@ -11,11 +11,20 @@ internal readonly record struct PatternRepetition(int Min, int? Max)
 
     /// <summary>Consumes an operator. Returns null, without consuming, for anything else.</summary>
     /// <exception cref="PatternException">The operator is well formed, but its counts are not allowed.</exception>
-    public static PatternRepetition? TryTake(PatternReader reader) =>
-        reader.TryTake('?') ? new PatternRepetition(0, 1)
-        : reader.TryTake('*') ? new PatternRepetition(0, null)
-        : reader.TryTake('+') ? new PatternRepetition(1, null)
-        : TryTakeCounts(reader);
+    public static PatternRepetition? TryTake(PatternReader reader)
+    {
+        if (reader.TryTake('?'))
+        {
+            return new PatternRepetition(0, 1);
+        }
+
+        if (reader.TryTake('*'))
+        {
+            return new PatternRepetition(0, null);
+        }
+
+        return reader.TryTake('+') ? new PatternRepetition(1, null) : TryTakeCounts(reader);
+    }
 
     private static PatternRepetition? TryTakeCounts(PatternReader reader)
     {

@@ -61,13 +61,22 @@ public static class ScheduleBatchCheck
         return false;
     }
 
-    private static string? CheckSettings(in ScheduleRecord record, ScheduleSettings settings, long nowMs) =>
-        record.Progress.HasValue ? $"{ScheduleHeaders.Journal} is reserved for the broker"
-        : record.Action == ScheduleAction.Hold && settings.CheckTopic is null
-            ? $"hold needs a check topic; set {ScheduleSettings.CheckTopicKey} on the schedule topic"
-        : record.GetDueMs(nowMs, defaultDelayMs: 0) - nowMs is var delayMs && delayMs > settings.MaxDelayMs
+    private static string? CheckSettings(in ScheduleRecord record, ScheduleSettings settings, long nowMs)
+    {
+        if (record.Progress.HasValue)
+        {
+            return $"{ScheduleHeaders.Journal} is reserved for the broker";
+        }
+
+        if (record.Action == ScheduleAction.Hold && settings.CheckTopic is null)
+        {
+            return $"hold needs a check topic; set {ScheduleSettings.CheckTopicKey} on the schedule topic";
+        }
+
+        return record.GetDueMs(nowMs, defaultDelayMs: 0) - nowMs is var delayMs && delayMs > settings.MaxDelayMs
             ? $"the delay of {delayMs} ms exceeds {ScheduleSettings.MaxDelayKey}, which is {settings.MaxDelayMs}"
-        : null;
+            : null;
+    }
 
     private static string? CheckLimits(DestinationLimits? destination, Record record, int payloadBytes)
     {

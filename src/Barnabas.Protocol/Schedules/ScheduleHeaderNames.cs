@@ -25,16 +25,19 @@ internal enum ScheduleHeader : byte
 internal static class ScheduleHeaderNames
 {
     public static ScheduleHeader Identify(ReadOnlySpan<byte> key) =>
-        !key.StartsWith("barnabas."u8) ? ScheduleHeader.Other
-        : Ascii.Equals(key, ScheduleHeaders.DelayMs) ? ScheduleHeader.DelayMs
-        : Ascii.Equals(key, ScheduleHeaders.DeliverAt) ? ScheduleHeader.DeliverAt
-        : Ascii.Equals(key, ScheduleHeaders.DelayLevel) ? ScheduleHeader.DelayLevel
-        : Ascii.Equals(key, ScheduleHeaders.Id) ? ScheduleHeader.Id
-        : Ascii.Equals(key, ScheduleHeaders.Action) ? ScheduleHeader.Action
-        : Ascii.Equals(key, ScheduleHeaders.Journal) ? ScheduleHeader.Progress
-        : key.StartsWith("barnabas.scheduled."u8) || Ascii.Equals(key, ScheduleHeaders.CheckAttempt) ? ScheduleHeader.Added
-        : key.StartsWith("barnabas.delay"u8) || key.StartsWith("barnabas.deliver"u8) ? ScheduleHeader.Misspelled
-        : ScheduleHeader.Other;
+        key switch
+        {
+            _ when !key.StartsWith("barnabas."u8) => ScheduleHeader.Other,
+            _ when Ascii.Equals(key, ScheduleHeaders.DelayMs) => ScheduleHeader.DelayMs,
+            _ when Ascii.Equals(key, ScheduleHeaders.DeliverAt) => ScheduleHeader.DeliverAt,
+            _ when Ascii.Equals(key, ScheduleHeaders.DelayLevel) => ScheduleHeader.DelayLevel,
+            _ when Ascii.Equals(key, ScheduleHeaders.Id) => ScheduleHeader.Id,
+            _ when Ascii.Equals(key, ScheduleHeaders.Action) => ScheduleHeader.Action,
+            _ when Ascii.Equals(key, ScheduleHeaders.Journal) => ScheduleHeader.Progress,
+            _ when key.StartsWith("barnabas.scheduled."u8) || Ascii.Equals(key, ScheduleHeaders.CheckAttempt) => ScheduleHeader.Added,
+            _ when key.StartsWith("barnabas.delay"u8) || key.StartsWith("barnabas.deliver"u8) => ScheduleHeader.Misspelled,
+            _ => ScheduleHeader.Other,
+        };
 
     /// <summary>Returns whether a released record keeps the header.</summary>
     public static bool IsKept(ScheduleHeader header) => header is ScheduleHeader.Other or ScheduleHeader.Id;

@@ -150,13 +150,15 @@ public ref struct ScheduleRecord
             return $"a record may have only one {ScheduleHeaders.Action} header";
         }
 
-        Action =
-            Ascii.Equals(text, ScheduleHeaders.Cancel) ? ScheduleAction.Cancel
-            : Ascii.Equals(text, ScheduleHeaders.Replace) ? ScheduleAction.Replace
-            : Ascii.Equals(text, ScheduleHeaders.Hold) ? ScheduleAction.Hold
-            : Ascii.Equals(text, ScheduleHeaders.Commit) ? ScheduleAction.Commit
-            : Ascii.Equals(text, ScheduleHeaders.Rollback) ? ScheduleAction.Rollback
-            : ScheduleAction.None;
+        Action = text switch
+        {
+            _ when Ascii.Equals(text, ScheduleHeaders.Cancel) => ScheduleAction.Cancel,
+            _ when Ascii.Equals(text, ScheduleHeaders.Replace) => ScheduleAction.Replace,
+            _ when Ascii.Equals(text, ScheduleHeaders.Hold) => ScheduleAction.Hold,
+            _ when Ascii.Equals(text, ScheduleHeaders.Commit) => ScheduleAction.Commit,
+            _ when Ascii.Equals(text, ScheduleHeaders.Rollback) => ScheduleAction.Rollback,
+            _ => ScheduleAction.None,
+        };
         return Action == ScheduleAction.None
             ? $"{ScheduleHeaders.Action} must be cancel, replace, hold, commit or rollback, but is {Quote(text)}"
             : null;

@@ -67,6 +67,25 @@ public sealed class TextTests
             && node.GetFirstToken().Text.TrimStart('$').StartsWith("\"\"\"", StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void No_statement_chains_three_conditional_operators()
+    {
+        var findings =
+            from file in Sources.CSharp("src")
+            from conditional in file.Tree.DescendantNodes().OfType<ConditionalExpressionSyntax>()
+            where Count(conditional) >= 3
+            select file.GetLocation(conditional);
+        Sources.AssertNone("Use guard clauses or a switch expression:", findings);
+
+        static int Count(ExpressionSyntax expression) =>
+            expression switch
+            {
+                ParenthesizedExpressionSyntax inner => Count(inner.Expression),
+                ConditionalExpressionSyntax conditional => 1 + Count(conditional.WhenTrue) + Count(conditional.WhenFalse),
+                _ => 0,
+            };
+    }
+
     private static IEnumerable<string> Lines(Regex pattern, Func<SourceFile, bool> isIncluded) =>
         from file in Sources.All
         where isIncluded(file) && pattern.IsMatch(file.Text)

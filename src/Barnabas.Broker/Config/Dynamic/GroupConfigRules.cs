@@ -63,10 +63,17 @@ internal static class GroupConfigRules
         };
         var min = FindBound($"group.{kind}.min.{bounded}");
         var max = FindBound($"group.{kind}.max.{bounded}");
-        return !(number < min || number > max) ? null
-            : min is null ? $"{name} is {number}. Use {max} or less."
-            : max is null ? $"{name} is {number}. Use {min} or more."
-            : $"{name} is {number}. Use {min} to {max}.";
+        if (!(number < min || number > max))
+        {
+            return null;
+        }
+
+        if (min is null)
+        {
+            return $"{name} is {number}. Use {max} or less.";
+        }
+
+        return max is null ? $"{name} is {number}. Use {min} or more." : $"{name} is {number}. Use {min} to {max}.";
 
         long? FindBound(string key) => ConfigTable.Broker.Find(key) is null ? null : broker.Long(key);
     }

@@ -44,11 +44,7 @@ public sealed class AuthorizationConfig
                 : null;
         }
 
-        var unused =
-            SuperUsers(config).Any() ? SuperUsersKey
-            : config.Find(AllowIfNoAclKey) is not null && !config.Boolean(AllowIfNoAclKey) ? AllowIfNoAclKey
-            : config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow"
-            : null;
+        var unused = FindKeyThatNeedsAuthorizer(config);
         return unused is null
             ? null
             : (
@@ -70,5 +66,20 @@ public sealed class AuthorizationConfig
             || user.Contains($", {user[..(type + 1)]}", StringComparison.Ordinal)
                 ? $"{SuperUsersKey} contains the single principal {user}; separate principals with semicolons, not commas"
             : null;
+    }
+
+    private static string? FindKeyThatNeedsAuthorizer(BrokerConfig config)
+    {
+        if (SuperUsers(config).Any())
+        {
+            return SuperUsersKey;
+        }
+
+        if (config.Find(AllowIfNoAclKey) is not null && !config.Boolean(AllowIfNoAclKey))
+        {
+            return AllowIfNoAclKey;
+        }
+
+        return config.Boolean("barnabas.authorizer.shadow") ? "barnabas.authorizer.shadow" : null;
     }
 }

@@ -60,12 +60,22 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
             return $"{unused} has no effect with {ProtocolKey}={protocol}; remove it, or change the protocol";
         }
 
-        return !usesSasl ? null
-            : mechanism == SaslConfigReader.Bearer ? (mirror.Text(EndpointKey) is null ? $"{mechanism} needs {EndpointKey}" : null)
-            : mechanism != SaslConfigReader.Plain && ScramHash.Find(mechanism ?? "") is null
-                ? $"{MechanismKey} must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER"
-            : mirror.Text(JaasKey) is { } jaas && Placeholders.HasAny(jaas) ? null
-            : ReadPassword(mirror.Text(JaasKey), out _, out _);
+        if (!usesSasl)
+        {
+            return null;
+        }
+
+        if (mechanism == SaslConfigReader.Bearer)
+        {
+            return mirror.Text(EndpointKey) is null ? $"{mechanism} needs {EndpointKey}" : null;
+        }
+
+        if (mechanism != SaslConfigReader.Plain && ScramHash.Find(mechanism ?? "") is null)
+        {
+            return $"{MechanismKey} must be PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER";
+        }
+
+        return mirror.Text(JaasKey) is { } jaas && Placeholders.HasAny(jaas) ? null : ReadPassword(mirror.Text(JaasKey), out _, out _);
     }
 
     /// <summary>Reads a mirror's settings, and resolves their placeholders with this broker's providers. Blocks.</summary>
@@ -87,10 +97,23 @@ internal sealed record SourceSecurity(TlsSettings? Tls, string? Mechanism)
             Text(ProtocolKey)!.EndsWith("SSL", StringComparison.OrdinalIgnoreCase) ? TlsSettings.Read(Text) : null,
             Text(MechanismKey)?.ToUpperInvariant()
         );
-        return security.Mechanism is null ? security
-            : security.Mechanism == SaslConfigReader.Bearer ? security with { Token = ReadToken(Text, broker) }
-            : ReadPassword(Text(JaasKey), out var user, out var password) is { } problem ? throw new StartupException(problem)
-            : security with { User = user, Password = password };
+        if (security.Mechanism is null)
+        {
+            return security;
+        }
+
+        if (security.Mechanism == SaslConfigReader.Bearer)
+        {
+            return security with { Token = ReadToken(Text, broker) };
+        }
+
+        return ReadPassword(Text(JaasKey), out var user, out var password) is { } problem
+            ? throw new StartupException(problem)
+            : security with
+            {
+                User = user,
+                Password = password,
+            };
     }
 
     /// <summary>Returns a description that contains no secrets.</summary>

@@ -100,12 +100,7 @@ internal sealed class ClusterBootstrap(
         peer.HasSeenAllEmpty = peer.IsEmpty && response!.Brokers.Count == _peers.Count + 1;
         var cluster = response is { ErrorCode: ErrorCode.None } ? response.ClusterId : null;
         peer.Cluster = cluster is not null && expected.Allows(cluster) ? cluster : null;
-        peer.Problem =
-            peer.IsEmpty || peer.Cluster is not null ? null
-            : cluster is not null ? $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}"
-            : EmptyNodeHandler.IsEmptyResponse(response)
-                ? $"node {responderId} responded{(IsStaticQuorum ? "" : ", and another node has the same ID")}"
-            : response?.ErrorCode.ProtocolName() ?? $"{error}";
+        peer.Problem = DescribeProblem(peer, cluster, response, error);
         if (peer.IsEmpty)
         {
             MarkEmpty(peer);
@@ -125,6 +120,23 @@ internal sealed class ClusterBootstrap(
         }
 
         new LoopTimer(connections.Loop, () => Poll(peer)).Set(PollIntervalMs);
+    }
+
+    private string? DescribeProblem(Peer peer, string? cluster, DescribeClusterResponse? response, PeerFailure error)
+    {
+        if (peer.IsEmpty || peer.Cluster is not null)
+        {
+            return null;
+        }
+
+        if (cluster is not null)
+        {
+            return $"it belongs to cluster {cluster}, but this node to cluster {expected.Id}";
+        }
+
+        return EmptyNodeHandler.IsEmptyResponse(response)
+            ? $"node {response!.ControllerId} responded{(IsStaticQuorum ? "" : ", and another node has the same ID")}"
+            : response?.ErrorCode.ProtocolName() ?? $"{error}";
     }
 
     private void MarkEmpty(Peer peer)
@@ -238,27 +250,37 @@ internal sealed class ClusterBootstrap(
 
         var clusters = _peers.Where(peer => peer.Cluster is not null).ToList();
         var unreachable = string.Join(", ", _peers.Where(peer => peer.Problem is not null).Select(peer => $"{peer} ({peer.Problem})"));
-        var message =
-            clusters.DistinctBy(peer => peer.Cluster).Count() > 1
-                ? "this node has no data yet, and the other controllers belong to different clusters: "
-                    + string.Join(", ", clusters.Select(peer => $"{peer} to {peer.Cluster}"))
-            : clusters.Count > 0
-                ? $"this node has no data, and will join cluster {clusters[0].Cluster}"
-                    + (IsStaticQuorum ? " again once a majority of the controllers has the complete metadata log without it" : "")
-                    + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
-            : expected.HasPartitions
-                ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
-                    + "other controllers, or mount or restore the metadata directory"
-                    + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
-            : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are "
-                + "empty; waiting for "
-                + (unreachable.Length > 0 ? unreachable : "the controllers to reach each other");
+        var message = DescribeWait(clusters, unreachable);
         if (message != _reported)
         {
             report(_reported = message);
         }
 
         new LoopTimer(connections.Loop, Report).Set(ReportIntervalMs);
+    }
+
+    private string DescribeWait(List<Peer> clusters, string unreachable)
+    {
+        if (clusters.DistinctBy(peer => peer.Cluster).Count() > 1)
+        {
+            return "this node has no data yet, and the other controllers belong to different clusters: "
+                + string.Join(", ", clusters.Select(peer => $"{peer} to {peer.Cluster}"));
+        }
+
+        if (clusters.Count > 0)
+        {
+            return $"this node has no data, and will join cluster {clusters[0].Cluster}"
+                + (IsStaticQuorum ? " again once a majority of the controllers has the complete metadata log without it" : "")
+                + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "");
+        }
+
+        return expected.HasPartitions
+            ? $"this node has partitions of cluster {expected.Id} but no metadata, and waits for a controller that has it; start the "
+                + "other controllers, or mount or restore the metadata directory"
+                + (unreachable.Length > 0 ? $"; no response from {unreachable}" : "")
+            : "this node has no data yet, and a new cluster is bootstrapped once all controllers confirm that they are "
+                + "empty; waiting for "
+                + (unreachable.Length > 0 ? unreachable : "the controllers to reach each other");
     }
 
     /// <summary>Another controller and its latest response.</summary>

@@ -55,9 +55,18 @@ internal sealed class History(long zeroFromMs, long zeroToMs)
     }
 
     /// <summary>Returns the value of the step that ends at a time, or NaN.</summary>
-    public double Read(int series, long endMs, int stepMs) =>
-        endMs > _zeroFromMs && endMs <= _zeroToMs ? 0
-        : endMs > _zeroToMs && Series?[series].Read(endMs, stepMs) is { } value and not double.NaN ? value
-        : endMs > _zeroToMs && Math.Max(endMs - stepMs, _zeroFromMs) < _zeroToMs ? 0
-        : double.NaN;
+    public double Read(int series, long endMs, int stepMs)
+    {
+        if (endMs > _zeroFromMs && endMs <= _zeroToMs)
+        {
+            return 0;
+        }
+
+        if (endMs > _zeroToMs && Series?[series].Read(endMs, stepMs) is { } value and not double.NaN)
+        {
+            return value;
+        }
+
+        return endMs > _zeroToMs && Math.Max(endMs - stepMs, _zeroFromMs) < _zeroToMs ? 0 : double.NaN;
+    }
 }

@@ -19,14 +19,7 @@ internal static class TransactionRules
     /// </summary>
     public static RequestAuthorization InitProducerId(Permissions permissions, InitProducerIdRequest request)
     {
-        var error = request.TransactionalId is { } id
-            ? permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, id)
-                ? ErrorCode.None
-                : ForbiddenId
-            : permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic)
-            || permissions.Authorize(AclOperationCode.IdempotentWrite)
-                ? ErrorCode.None
-                : ErrorCode.ClusterAuthorizationFailed;
+        var error = AuthorizeProducer(permissions, request);
         return error == ErrorCode.None
             ? RequestAuthorization.Allowed
             : RequestAuthorization.Denied(
@@ -193,4 +186,18 @@ internal static class TransactionRules
                 ErrorCode = error,
             }),
         };
+
+    private static ErrorCode AuthorizeProducer(Permissions permissions, InitProducerIdRequest request)
+    {
+        if (request.TransactionalId is { } id)
+        {
+            return permissions.Authorize(AclOperationCode.Write, ResourceKind.TransactionalId, id) ? ErrorCode.None : ForbiddenId;
+        }
+
+        return
+            permissions.IsAllowedOnAny(AclOperationCode.Write, ResourceKind.Topic)
+            || permissions.Authorize(AclOperationCode.IdempotentWrite)
+            ? ErrorCode.None
+            : ErrorCode.ClusterAuthorizationFailed;
+    }
 }

@@ -84,15 +84,38 @@ internal sealed class BearerServer(BearerRules rules, SigningKeys? keys) : ISasl
     {
         var endMs = token.GetTimeMs("exp");
         var issuedMs = token.GetTimeMs("iat");
-        return token.Jwt.TryGetHeaderValue<object>("crit", out _) ? "the token has an unsupported crit header"
-            : ClaimedUser.Length == 0 ? $"the token has no principal in its claim {rules.UserClaim}"
-            : endMs is null ? "the token has no exp claim"
-            : endMs + rules.SkewMs <= nowMs ? "the token has expired"
-            : issuedMs is null && keys is not null ? "the token has no iat claim"
-            : Math.Max(issuedMs ?? 0, token.GetTimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs
-                ? "the token is not valid yet; check the clocks"
-            : rules.Scope.Except(token.GetStrings(rules.ScopeClaim)).FirstOrDefault() is { } missing
-                ? $"the token lacks the scope {missing}"
+        if (token.Jwt.TryGetHeaderValue<object>("crit", out _))
+        {
+            return "the token has an unsupported crit header";
+        }
+
+        if (ClaimedUser.Length == 0)
+        {
+            return $"the token has no principal in its claim {rules.UserClaim}";
+        }
+
+        if (endMs is null)
+        {
+            return "the token has no exp claim";
+        }
+
+        if (endMs + rules.SkewMs <= nowMs)
+        {
+            return "the token has expired";
+        }
+
+        if (issuedMs is null && keys is not null)
+        {
+            return "the token has no iat claim";
+        }
+
+        if (Math.Max(issuedMs ?? 0, token.GetTimeMs("nbf") ?? 0) - BearerToken.RoundingMs - rules.SkewMs > nowMs)
+        {
+            return "the token is not valid yet; check the clocks";
+        }
+
+        return rules.Scope.Except(token.GetStrings(rules.ScopeClaim)).FirstOrDefault() is { } missing
+            ? $"the token lacks the scope {missing}"
             : null;
     }
 

@@ -57,13 +57,12 @@ internal sealed class SaslAuthenticator : TimerEntry
             return null;
         }
 
-        return !_hasSucceeded
-            ? api == ApiKey.ApiVersions
-                ? null
-                : $"the client sent {api} before authenticating"
-            : _connection.Loop.NowUs < _sessionEndUs
-                ? null
-                : "the client's session expired without reauthentication";
+        if (!_hasSucceeded)
+        {
+            return api == ApiKey.ApiVersions ? null : $"the client sent {api} before authenticating";
+        }
+
+        return _connection.Loop.NowUs < _sessionEndUs ? null : "the client's session expired without reauthentication";
     }
 
     /// <summary>

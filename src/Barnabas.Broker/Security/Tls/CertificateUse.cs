@@ -17,14 +17,17 @@ public static class CertificateUse
     {
         var uses = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault()?.EnhancedKeyUsages;
         var usages = uses?.OfType<Oid>().Select(use => use.Value).ToList();
-        return usages is not null && !usages.Contains(AnyUsageOid) && !usages.Contains(host is null ? ClientAuthOid : ServerAuthOid)
-            ? host is null
+        if (usages is not null && !usages.Contains(AnyUsageOid) && !usages.Contains(host is null ? ClientAuthOid : ServerAuthOid))
+        {
+            return host is null
                 ? "the certificate is not valid for client authentication, so other nodes will reject it; "
                     + "set barnabas.ssl.client.keystore.location to a keystore with a client certificate"
-                : "the certificate is not valid for server authentication, so clients will reject it"
-            : host is not null && !certificate.MatchesHostname(host)
-                ? $"the certificate does not include the advertised host {host}, so clients will reject it"
-                : null;
+                : "the certificate is not valid for server authentication, so clients will reject it";
+        }
+
+        return host is not null && !certificate.MatchesHostname(host)
+            ? $"the certificate does not include the advertised host {host}, so clients will reject it"
+            : null;
     }
 
     /// <summary>Returns the DNS names and IP addresses among a certificate's subject alternative names.</summary>

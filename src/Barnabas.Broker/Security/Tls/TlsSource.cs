@@ -162,12 +162,22 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         );
     }
 
-    private string? FindMissingStore(TlsSettings settings) =>
-        !_isServer ? null
-        : settings.Keystore is null ? "no certificate is configured; set ssl.keystore.location"
-        : settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null
+    private string? FindMissingStore(TlsSettings settings)
+    {
+        if (!_isServer)
+        {
+            return null;
+        }
+
+        if (settings.Keystore is null)
+        {
+            return "no certificate is configured; set ssl.keystore.location";
+        }
+
+        return settings.ClientCertificate != ClientAuthMode.None && settings.Truststore is null
             ? "client certificates are enabled, but no truststore is configured; set ssl.truststore.location"
-        : null;
+            : null;
+    }
 
     private void Check(TlsSettings settings, CertificateStore? keystore)
     {

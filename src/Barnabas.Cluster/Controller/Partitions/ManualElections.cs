@@ -94,11 +94,20 @@ public static class ManualElections
         var hasLeader = type == Preferred ? partition.Leader == partition.Replicas[0] : partition.Leader != PartitionImage.NoLeader;
 
         // kafka-leader-election prints the last two messages to standard output, so they are Kafka's.
-        return hasLeader ? new ApiError(ErrorCode.ElectionNotNeeded, "The partition already has a suitable leader.")
-            : type == Preferred
-                ? election.ElectPreferred(topic, index, decision) ? ApiError.None
-                    : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.")
-            : election.ElectUnclean(topic, index, decision) ? ApiError.None
+        if (hasLeader)
+        {
+            return new ApiError(ErrorCode.ElectionNotNeeded, "The partition already has a suitable leader.");
+        }
+
+        if (type == Preferred)
+        {
+            return election.ElectPreferred(topic, index, decision)
+                ? ApiError.None
+                : new ApiError(ErrorCode.PreferredLeaderNotAvailable, "The preferred leader was not available.");
+        }
+
+        return election.ElectUnclean(topic, index, decision)
+            ? ApiError.None
             : new ApiError(ErrorCode.EligibleLeadersNotAvailable, "Eligible topic partition leaders are not available.");
     }
 }

@@ -137,20 +137,7 @@ public static class AclChanges
 
     private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
     {
-        var kind = (ResourceKind)requested.ResourceType;
-        var pattern = (NamePattern)requested.ResourcePatternType;
-        var operation = (AclOperationCode)requested.Operation;
-        var problem =
-            kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName
-                ? $"The cluster ACL names '{requested.ResourceName}'. Use '{ResourceKinds.ClusterName}' instead."
-            : requested.ResourceName.Length == 0 ? "Invalid empty resource name"
-            : kind is < ResourceKind.Topic or > ResourceKind.User ? $"Invalid resourceType {GetName(kind == ResourceKind.Any)}"
-            : pattern is not (NamePattern.Literal or NamePattern.Prefixed) ? $"Invalid patternType {GetName(pattern)}"
-            : operation is < AclOperationCode.All or > AclOperationCode.TwoPhaseCommit
-                ? $"Invalid operation {GetName(operation == AclOperationCode.Any)}"
-            : requested.PermissionType is not (AclEntry.Deny or AclEntry.Allow)
-                ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
-            : null;
+        var problem = FindInvalidField(requested);
         if (problem is not null)
         {
             return new ApiError(ErrorCode.InvalidRequest, problem);
@@ -170,6 +157,41 @@ public static class AclChanges
             : !AclHost.TryReadNetwork(requested.Host, out _, out _)
                 ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
             : ApiError.None;
+    }
+
+    private static string? FindInvalidField(CreateAclsRequest.AclCreation requested)
+    {
+        var kind = (ResourceKind)requested.ResourceType;
+        var pattern = (NamePattern)requested.ResourcePatternType;
+        var operation = (AclOperationCode)requested.Operation;
+        if (kind == ResourceKind.Cluster && requested.ResourceName != ResourceKinds.ClusterName)
+        {
+            return $"The cluster ACL names '{requested.ResourceName}'. Use '{ResourceKinds.ClusterName}' instead.";
+        }
+
+        if (requested.ResourceName.Length == 0)
+        {
+            return "Invalid empty resource name";
+        }
+
+        if (kind is < ResourceKind.Topic or > ResourceKind.User)
+        {
+            return $"Invalid resourceType {GetName(kind == ResourceKind.Any)}";
+        }
+
+        if (pattern is not (NamePattern.Literal or NamePattern.Prefixed))
+        {
+            return $"Invalid patternType {GetName(pattern)}";
+        }
+
+        if (operation is < AclOperationCode.All or > AclOperationCode.TwoPhaseCommit)
+        {
+            return $"Invalid operation {GetName(operation == AclOperationCode.Any)}";
+        }
+
+        return requested.PermissionType is not (AclEntry.Deny or AclEntry.Allow)
+            ? $"Invalid permissionType {GetName(requested.PermissionType == 1)}"
+            : null;
     }
 
     private static string GetName(bool isAny) => isAny ? "ANY" : "UNKNOWN";

@@ -136,10 +136,20 @@ public static class ScramChanges
         : ScramHash.Find(mechanism) is null ? new ApiError(ErrorCode.UnsupportedSaslMechanism, "Unknown SCRAM mechanism")
         : ApiError.None;
 
-    private static ApiError Validate(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion) =>
-        upsertion.Iterations < ScramHash.MinIterations ? new ApiError(ErrorCode.UnacceptableCredential, "Too few iterations")
-        : upsertion.Iterations > ScramHash.MaxIterations ? new ApiError(ErrorCode.UnacceptableCredential, "Too many iterations")
-        : CryptoLibrary.GetError("the controller cannot store SCRAM credentials: it needs") is { } problem
+    private static ApiError Validate(AlterUserScramCredentialsRequest.ScramCredentialUpsertion upsertion)
+    {
+        if (upsertion.Iterations < ScramHash.MinIterations)
+        {
+            return new ApiError(ErrorCode.UnacceptableCredential, "Too few iterations");
+        }
+
+        if (upsertion.Iterations > ScramHash.MaxIterations)
+        {
+            return new ApiError(ErrorCode.UnacceptableCredential, "Too many iterations");
+        }
+
+        return CryptoLibrary.GetError("the controller cannot store SCRAM credentials: it needs") is { } problem
             ? new ApiError(ErrorCode.SecurityDisabled, problem)
-        : ApiError.None;
+            : ApiError.None;
+    }
 }

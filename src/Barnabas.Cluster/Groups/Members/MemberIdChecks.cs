@@ -10,9 +10,20 @@ internal static class MemberIdChecks
         Validate("MemberId", memberId) ?? Validate("GroupId", groupId) ?? Validate("InstanceId", instanceId) ?? Validate("RackId", rackId);
 
     /// <summary>Validates one identifier, which may be null. A record key stores the length of an ID in two bytes.</summary>
-    public static GroupError? Validate(string field, string? value) =>
-        value is null ? null
-        : value.AsSpan().Trim().IsEmpty ? GroupError.Invalid($"{field} can't be empty.")
-        : Encoding.UTF8.GetByteCount(value) > short.MaxValue ? GroupError.Invalid($"{field} is longer than {short.MaxValue} bytes.")
-        : null;
+    public static GroupError? Validate(string field, string? value)
+    {
+        if (value is null)
+        {
+            return null;
+        }
+
+        if (value.AsSpan().Trim().IsEmpty)
+        {
+            return GroupError.Invalid($"{field} can't be empty.");
+        }
+
+        return Encoding.UTF8.GetByteCount(value) > short.MaxValue
+            ? GroupError.Invalid($"{field} is longer than {short.MaxValue} bytes.")
+            : null;
+    }
 }

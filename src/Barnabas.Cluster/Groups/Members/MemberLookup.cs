@@ -42,13 +42,17 @@ internal readonly record struct MemberIdentity(string MemberId, string? Instance
         where TMember : GroupMember
     {
         var member = InstanceId is null ? group.Find(MemberId) : group.FindStatic(InstanceId);
-        var error = member is null
-            ? InstanceId is null
-                ? GroupError.UnknownMember(group.Id, MemberId)
-                : GroupError.UnknownInstance(InstanceId)
-            : member.Id == MemberId
-                ? null
-                : GroupError.FencedInstance(MemberId, InstanceId!, member.Id);
-        return new(error is null ? member : null, null, error);
+        if (member is null)
+        {
+            return new(
+                null,
+                null,
+                InstanceId is null ? GroupError.UnknownMember(group.Id, MemberId) : GroupError.UnknownInstance(InstanceId)
+            );
+        }
+
+        return member.Id == MemberId
+            ? new(member, null, null)
+            : new(null, null, GroupError.FencedInstance(MemberId, InstanceId!, member.Id));
     }
 }

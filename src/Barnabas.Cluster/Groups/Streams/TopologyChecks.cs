@@ -42,20 +42,28 @@ public static class TopologyChecks
         string? previousId = null;
         foreach (var each in topology.Subtopologies)
         {
-            var problem =
-                each.SubtopologyId == previousId ? $"Subtopology {each.SubtopologyId} occurs more than once."
-                : !StreamsTopology.GetInputs(each).Any() ? $"Subtopology {each.SubtopologyId} reads no topic."
-                : each.RepartitionSourceTopics.Find(topic => topic.Partitions < 0) is { } negative
-                    ? $"Repartition topic {negative.Name} has the negative partition count {negative.Partitions}."
-                : each.CopartitionGroups.Exists(group =>
-                    HasInvalidIndex(group.SourceTopics, each.SourceTopics.Count)
-                    || HasInvalidIndex(group.RepartitionSourceTopics, each.RepartitionSourceTopics.Count)
-                )
-                    ? $"A copartition group of subtopology {each.SubtopologyId} refers to a topic that the subtopology does not read."
-                : null;
-            if (problem is not null)
+            if (each.SubtopologyId == previousId)
             {
-                return problem;
+                return $"Subtopology {each.SubtopologyId} occurs more than once.";
+            }
+
+            if (!StreamsTopology.GetInputs(each).Any())
+            {
+                return $"Subtopology {each.SubtopologyId} reads no topic.";
+            }
+
+            if (each.RepartitionSourceTopics.Find(topic => topic.Partitions < 0) is { } negative)
+            {
+                return $"Repartition topic {negative.Name} has the negative partition count {negative.Partitions}.";
+            }
+
+            var hasInvalidGroup = each.CopartitionGroups.Exists(group =>
+                HasInvalidIndex(group.SourceTopics, each.SourceTopics.Count)
+                || HasInvalidIndex(group.RepartitionSourceTopics, each.RepartitionSourceTopics.Count)
+            );
+            if (hasInvalidGroup)
+            {
+                return $"A copartition group of subtopology {each.SubtopologyId} refers to a topic that the subtopology does not read.";
             }
 
             previousId = each.SubtopologyId;

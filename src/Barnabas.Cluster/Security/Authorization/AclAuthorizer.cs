@@ -133,15 +133,22 @@ public sealed class AclAuthorizer
             .OrderByDescending(acl => acl.IsDenial)
             .ThenBy(acl => acl.ToString(), StringComparer.Ordinal)
             .FirstOrDefault();
-        return deciding is not null ? new AuthorizationReason(!deciding.IsDenial, $"matched ACL: {deciding}", deciding)
-            : matching.Count > 0
-                ? new AuthorizationReason(
-                    false,
-                    $"the resource has ACLs, but none allows {caller.Name} to {operation} from {caller.Host}",
-                    null
-                )
-            : _settings.AllowsIfNoAclFound
-                ? new AuthorizationReason(true, "the resource has no ACLs, and allow.everyone.if.no.acl.found is true", null)
+        if (deciding is not null)
+        {
+            return new AuthorizationReason(!deciding.IsDenial, $"matched ACL: {deciding}", deciding);
+        }
+
+        if (matching.Count > 0)
+        {
+            return new AuthorizationReason(
+                false,
+                $"the resource has ACLs, but none allows {caller.Name} to {operation} from {caller.Host}",
+                null
+            );
+        }
+
+        return _settings.AllowsIfNoAclFound
+            ? new AuthorizationReason(true, "the resource has no ACLs, and allow.everyone.if.no.acl.found is true", null)
             : new AuthorizationReason(false, "the resource has no ACLs", null);
     }
 

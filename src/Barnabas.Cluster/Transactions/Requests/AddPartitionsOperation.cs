@@ -106,10 +106,17 @@ public sealed class AddPartitionsOperation(AddPartitions request, Action<AddedPa
             return ErrorCode.ConcurrentTransactions;
         }
 
-        return value.ProducerId != request.ProducerId ? ErrorCode.InvalidProducerIdMapping
-            : value.Epoch != request.Epoch ? ErrorCode.ProducerFenced
-            : value.State.IsPreparing() ? ErrorCode.ConcurrentTransactions
-            : ErrorCode.None;
+        if (value.ProducerId != request.ProducerId)
+        {
+            return ErrorCode.InvalidProducerIdMapping;
+        }
+
+        if (value.Epoch != request.Epoch)
+        {
+            return ErrorCode.ProducerFenced;
+        }
+
+        return value.State.IsPreparing() ? ErrorCode.ConcurrentTransactions : ErrorCode.None;
     }
 
     private void Wait(TransactionCoordinator stateMachine, Transaction transaction, Decision<TransactionRecord> decision)
