@@ -13,6 +13,16 @@ public sealed class MarkdownLinkTests
     private static readonly Regex HtmlAnchor = new(@"<a (?:id|name)=""([^""]+)""");
 
     [Fact]
+    public void Code_map_names_existing_paths() =>
+        Sources.AssertNone(
+            "Update these paths in docs/internals/architecture.md:",
+            from match in Regex.Matches(File.ReadAllText(Checkout.At("docs/internals/architecture.md")), @"`([A-Z][\w.]*/[\w/]+)`")
+            let path = Checkout.At($"src/Barnabas.{match.Groups[1]}")
+            where !Directory.Exists(path) && !File.Exists(path + ".cs")
+            select match.Value
+        );
+
+    [Fact]
     public void Every_relative_link_and_anchor_resolves()
     {
         var pages = Sources

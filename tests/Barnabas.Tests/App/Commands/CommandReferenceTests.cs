@@ -116,7 +116,8 @@ public sealed class CommandReferenceTests
                 ? ""
                 : " "
                     + (
-                        option.HelpName ?? string.Join("\\|", option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty))
+                        option.HelpName?.Replace("|", "\\|", StringComparison.Ordinal)
+                        ?? string.Join("\\|", option.GetCompletions(System.CommandLine.Completions.CompletionContext.Empty))
                     );
         return string.Join(", ", option.Aliases.Select(alias => $"`{alias}`").Prepend($"`{option.Name}{value}`"));
     }
