@@ -1,9 +1,9 @@
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Members;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Groups.Streams;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Config;
 

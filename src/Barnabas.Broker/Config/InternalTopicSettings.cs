@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Config;

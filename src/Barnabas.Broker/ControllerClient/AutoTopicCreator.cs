@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Raft;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.ControllerClient;

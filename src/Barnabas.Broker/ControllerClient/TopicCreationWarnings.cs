@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
-using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.ControllerClient;
 

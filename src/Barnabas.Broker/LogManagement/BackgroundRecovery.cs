@@ -1,7 +1,7 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.LogManagement;

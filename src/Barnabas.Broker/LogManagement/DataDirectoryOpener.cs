@@ -4,9 +4,9 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Logging;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;

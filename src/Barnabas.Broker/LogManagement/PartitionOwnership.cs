@@ -1,6 +1,6 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.LogManagement;

@@ -1,10 +1,10 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Log.Recovery;

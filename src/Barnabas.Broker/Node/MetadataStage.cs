@@ -12,6 +12,7 @@ using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Node;
 

@@ -4,6 +4,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Raft;
 

@@ -3,9 +3,9 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Peers;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 

@@ -1,6 +1,6 @@
 using Barnabas.Base;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Raft;

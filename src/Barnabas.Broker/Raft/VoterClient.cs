@@ -1,10 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Peers;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Raft;

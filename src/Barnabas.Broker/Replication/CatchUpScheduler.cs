@@ -1,5 +1,5 @@
 using Barnabas.Broker.Config;
-using Barnabas.Cluster;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Replication;
 

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Schedules;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Schedules;
 

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Controller.Security;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Quotas;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Cluster.Controller;
 

@@ -1,8 +1,10 @@
+using Barnabas.Cluster.Topics;
+
 namespace Barnabas.Cluster.Groups;
 
 /// <summary>Identifies the offsets topic.</summary>
 public static class GroupPartition
 {
     /// <summary>The topic that stores all groups and committed offsets.</summary>
-    public const string Topic = "__consumer_offsets";
+    public const string Topic = TopicNames.ConsumerOffsets;
 }

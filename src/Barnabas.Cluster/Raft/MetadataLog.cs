@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log;
 using Barnabas.Log.Flushing;
 using Barnabas.Log.Recovery;

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Barnabas.Base;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Cluster.ShareState;
 
@@ -7,7 +8,7 @@ namespace Barnabas.Cluster.ShareState;
 public readonly record struct SharePartitionKey(string GroupId, Uuid TopicId, int Partition)
 {
     /// <summary>The topic that stores the state of all share partitions.</summary>
-    public const string StateTopic = "__share_group_state";
+    public const string StateTopic = TopicNames.ShareGroupState;
 
     /// <summary>
     /// Returns whether a FindCoordinator key has the form <c>group:topicId:partition</c>. The group ID may contain colons.

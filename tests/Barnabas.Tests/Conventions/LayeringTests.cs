@@ -1,6 +1,8 @@
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using Barnabas.Shared;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Barnabas.Tests.Conventions;
@@ -57,6 +59,7 @@ public sealed class LayeringTests
         ["Barnabas.Cluster"] =
         [
             "Metadata Quotas",
+            "Topics",
             "Partitions Raft Security",
             "Reading",
             "Journal LogManagement Replication StateMachines",
@@ -109,8 +112,10 @@ public sealed class LayeringTests
             from project in FolderOrder.Keys
             from file in Sources.CSharp($"src/{project}")
             let path = file.Path.Split('/')
-            where path.Length > 3
-            let level = GetLevel(project, path[2])
+            // Every folder sees the types in a project's root without an import, so only the embedded broker may be there and use the
+            // folders.
+            where !path[2].StartsWith("Embedded", StringComparison.Ordinal)
+            let level = path.Length > 3 ? GetLevel(project, path[2]) : 0
             from import in FindImports(file, project)
             where import != path[2] && GetLevel(project, import) >= level
             select (Pair: ($"{project}.{path[2]}", import), Finding: $"{file.Path} imports {import}")
@@ -142,9 +147,11 @@ public sealed class LayeringTests
         ];
         var findings =
             from file in Sources.CSharp([.. core.Select(folder => $"src/Barnabas.{folder}")])
-            from name in file.Tree.DescendantNodes().OfType<IdentifierNameSyntax>()
-            where Regex.IsMatch(name.Identifier.Text, "Mirror|^Schedules$|^Shares$|Scheduler|ScheduleTarget")
-            select $"{file.GetLocation(name)}: {name}";
+            from name in file.Tree.DescendantTokens()
+            where
+                name.IsKind(SyntaxKind.IdentifierToken)
+                && Regex.IsMatch(name.Text, "[mM]irror|^Schedules$|^Shares$|Scheduler|ScheduleTarget")
+            select $"{file.GetLocation(name.Parent!)}: {name}";
         Sources.AssertNone("Use one of the extension points in docs/internals/architecture.md:", findings);
     }
 
@@ -237,11 +244,16 @@ public sealed class LayeringTests
     // Returns the top-level folders that a file names, in a using directive or as the qualifier of one of their types.
     private static IEnumerable<string> FindImports(SourceFile file, string project) =>
         from name in file.Tree.DescendantNodes()
-        where name is QualifiedNameSyntax or MemberAccessExpressionSyntax { Expression: IdentifierNameSyntax }
-        let parts = name.ToString().Split('.')
-        let folder = parts.Length > 2 && $"{parts[0]}.{parts[1]}" == project ? parts[2] : null
-        where folder is not null || (char.IsUpper(parts[0][0]) && File.Exists(Checkout.At($"src/{project}/{string.Join('/', parts)}.cs")))
-        select folder ?? parts[0];
+        where name is QualifiedNameSyntax or MemberAccessExpressionSyntax
+        let text = string.Concat(name.DescendantTokens())
+        let match = Regex.Match(text, $@"^(global::)?(?<full>Barnabas\.)?(?<project>{project.Split('.')[1]}\.)?(?<path>[A-Z][\w.]*)")
+        let parts = match.Groups["path"].Value.Split('.')
+        let path = Checkout.At($"src/{project}/{string.Join('/', parts)}")
+        where
+            match.Groups["full"].Success
+                ? match.Groups["project"].Success && Directory.Exists(path)
+                : parts.Length > 1 && File.Exists(path + ".cs")
+        select parts[0];
 
     private static string GetExpectedNamespace(string path)
     {

@@ -2,6 +2,7 @@ using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Config.Dynamic;
 

@@ -1,9 +1,9 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Groups;

@@ -2,9 +2,9 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Security.Authorization;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Metadata;

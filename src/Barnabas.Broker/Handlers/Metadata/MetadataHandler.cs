@@ -4,8 +4,8 @@ using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Metadata;

@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Topics;
 using Barnabas.Log.Producers;
 using Barnabas.Messages;
 

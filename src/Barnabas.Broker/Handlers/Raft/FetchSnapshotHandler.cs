@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Raft;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster;
+using Barnabas.Cluster.Topics;
 using Barnabas.Cluster.Transactions.Requests;
 using Barnabas.Log;
 using Barnabas.Messages;

@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Peers;
-using Barnabas.Cluster;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Membership.Bootstrap;

@@ -2,8 +2,8 @@ using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Broker.Mirroring.Synchronizing.Groups;
-using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;

@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Cluster.Controller.Policies;
 

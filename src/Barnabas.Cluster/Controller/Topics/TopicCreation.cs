@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.StateMachines;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Controller.Topics;

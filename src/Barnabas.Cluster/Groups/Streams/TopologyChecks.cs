@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Groups.Members;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Cluster.Groups.Streams;

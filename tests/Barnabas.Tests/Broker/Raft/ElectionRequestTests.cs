@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Cluster;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;

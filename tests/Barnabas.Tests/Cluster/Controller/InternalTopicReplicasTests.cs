@@ -1,4 +1,5 @@
 using Barnabas.Cluster.Controller;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 
 namespace Barnabas.Tests.Cluster.Controller;

@@ -3,6 +3,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Security.Authorization;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 

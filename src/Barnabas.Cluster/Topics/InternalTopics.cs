@@ -1,9 +1,6 @@
 using System.Collections.Immutable;
-using Barnabas.Cluster.Groups;
-using Barnabas.Cluster.ShareState;
-using Barnabas.Cluster.Transactions;
 
-namespace Barnabas.Cluster.Controller;
+namespace Barnabas.Cluster.Topics;
 
 /// <summary>An internal topic and the broker configuration keys that determine how it is created. Immutable.</summary>
 public sealed record InternalTopicDefinition
@@ -40,7 +37,7 @@ public static class InternalTopics
     public static InternalTopicDefinition ConsumerOffsets { get; } =
         new()
         {
-            Name = GroupPartition.Topic,
+            Name = TopicNames.ConsumerOffsets,
             Feature = "consumer groups",
             CoordinatorKeyType = 0,
             PartitionsKey = "offsets.topic.num.partitions",
@@ -53,7 +50,7 @@ public static class InternalTopics
     public static InternalTopicDefinition TransactionState { get; } =
         new()
         {
-            Name = TransactionPartition.Topic,
+            Name = TopicNames.TransactionState,
             Feature = "transactions",
             CoordinatorKeyType = 1,
             PartitionsKey = "transaction.state.log.num.partitions",
@@ -72,7 +69,7 @@ public static class InternalTopics
     public static InternalTopicDefinition ShareGroupState { get; } =
         new()
         {
-            Name = SharePartitionKey.StateTopic,
+            Name = TopicNames.ShareGroupState,
             Feature = "share groups",
             CoordinatorKeyType = 2,
             PartitionsKey = "share.coordinator.state.topic.num.partitions",

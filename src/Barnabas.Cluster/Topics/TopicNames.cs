@@ -1,14 +1,18 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 
-namespace Barnabas.Cluster;
+namespace Barnabas.Cluster.Topics;
 
 /// <summary>Validates topic names. Stateless.</summary>
 public static class TopicNames
 {
     /// <summary>The maximum length of a topic name, in characters.</summary>
     public const int MaxLength = 249;
+
+    /// <summary>The names of the internal topics.</summary>
+    public const string ConsumerOffsets = "__consumer_offsets",
+        TransactionState = "__transaction_state",
+        ShareGroupState = "__share_group_state";
 
     /// <summary>The KRaft metadata log. Clients cannot create a topic with this name.</summary>
     public const string ClusterMetadata = "__cluster_metadata";
