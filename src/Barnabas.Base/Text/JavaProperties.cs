@@ -16,10 +16,11 @@ public static class JavaProperties
     /// <param name="path">The file's name, for error messages.</param>
     /// <param name="bytes">The file's contents.</param>
     /// <param name="example">A valid line, for error messages.</param>
+    /// <param name="allowsUtf16">Whether UTF-16 is decoded. Otherwise, it is rejected.</param>
     /// <exception cref="FormatException">The file is not a properties file. The message names the file and the fix.</exception>
-    public static List<PropertyEntry> Decode(string path, ReadOnlySpan<byte> bytes, string example)
+    public static List<PropertyEntry> Decode(string path, ReadOnlySpan<byte> bytes, string example, bool allowsUtf16 = true)
     {
-        var isUtf16 = bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..];
+        var isUtf16 = allowsUtf16 && bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..];
         if (!isUtf16 && DescribeUnsupportedEncoding(bytes, example) is { } kind)
         {
             throw new FormatException($"{path} is {kind}");

@@ -36,7 +36,6 @@ internal static class ConfigurationPage
         ```
 
         Without a file, Barnabas runs as a single node on `127.0.0.1:9092` and stores its data in `./data`.
-        A file may be UTF-8, ISO 8859-1, or UTF-16 with a byte order mark.
 
         """;
 

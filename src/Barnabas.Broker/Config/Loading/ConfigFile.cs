@@ -16,7 +16,8 @@ internal static class ConfigFile
 
         try
         {
-            return JavaProperties.Decode(path, File.ReadAllBytes(path), "log.dirs=/data");
+            // ASCII lines that a script appends to a UTF-16 file decode as one unknown key, so a security setting would be ignored.
+            return JavaProperties.Decode(path, File.ReadAllBytes(path), "log.dirs=/data", allowsUtf16: false);
         }
         catch (FormatException exception)
         {

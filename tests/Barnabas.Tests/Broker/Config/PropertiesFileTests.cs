@@ -103,7 +103,7 @@ public sealed class PropertiesFileTests : IDisposable
     [InlineData("utf-16BE", "is in UTF-16; save it as UTF-8 and start again")]
     [InlineData("utf-8", null)]
     [InlineData("iso-8859-1", null)]
-    public void Only_utf16_without_a_byte_order_mark_is_rejected(string encoding, string? expected)
+    public void Unsupported_encoding_is_reported(string encoding, string? expected)
     {
         foreach (var hasBom in new[] { true, false })
         {
@@ -113,7 +113,7 @@ public sealed class PropertiesFileTests : IDisposable
                 .. Encoding.GetEncoding(encoding).GetBytes(Single),
             ];
             File.WriteAllBytes(_file, bytes);
-            Assert.Equal(expected is null || hasBom ? null : $"{_file} {expected}", LoadError());
+            Assert.Equal(expected is null ? null : $"{_file} {expected}", LoadError());
         }
     }
 
