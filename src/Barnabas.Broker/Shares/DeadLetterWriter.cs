@@ -116,7 +116,7 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
     {
         if (job.Batches.Build(config, job.OmitsTimestamps ? -1 : _loop.NowWallMs, out var read) is not { } batch)
         {
-            RetryLater(job, $"the records cannot be read: {read.Cause?.Message ?? "they are not on the local disk"}");
+            RetryLater(job, $"the records cannot be read: {read.Cause?.Message ?? "the local log does not have them open"}");
             return;
         }
 

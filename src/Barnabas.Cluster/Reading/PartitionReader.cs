@@ -86,14 +86,15 @@ public static class PartitionReader
         }
     }
 
-    /// <summary>Copies batches into a new array, which is empty unless all of their bytes were read. Blocks.</summary>
+    /// <summary>Copies batches into a new array, which is empty unless the read has completed. Blocks.</summary>
     public static ReadResult Copy(Replica replica, in ReadRange range, out byte[] bytes)
     {
         byte[] copied = [];
         var result = Read(replica, range, slice =>
         {
             var buffer = new byte[slice.Length];
-            copied = slice.Data.Read(buffer, slice.Position) == buffer.Length ? buffer : [];
+            slice.ReadExactly(buffer);
+            copied = buffer;
         });
         bytes = copied;
         return result;
@@ -129,7 +130,10 @@ public static class PartitionReader
             }
         } while (found is null && !replica.View.ContainsAllSegments(view));
 
-        return ReadResult.Completed;
+        // The search skips closed segments, so it proves nothing about a log that was closed meanwhile.
+        return found is null && replica.View.IsClosed
+            ? new ReadResult(ReadStatus.Failed, ErrorCode.KafkaStorageError)
+            : ReadResult.Completed;
     }
 
     /// <summary>Returns the first data record from an offset on, or null if the local log cannot determine it. Blocks.</summary>

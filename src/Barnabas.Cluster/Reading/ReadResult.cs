@@ -31,7 +31,8 @@ public readonly record struct ReadResult(ReadStatus Status, ErrorCode Error = Er
     public bool IsPending => Status is ReadStatus.PendingDisk or ReadStatus.PendingRemote;
 
     /// <summary>
-    /// Whether the same replica may return the records after a backoff. That excludes deleted records, known corruption and closed logs.
+    /// Whether the records may be readable later, also from a replica that replaces a closed one. Deleted records and known corruption are
+    /// final.
     /// </summary>
-    public bool ShouldRetry => IsPending || Cause is not null;
+    public bool ShouldRetry => IsPending || Error == ErrorCode.KafkaStorageError;
 }

@@ -49,7 +49,7 @@ public sealed record ShareDependencies
     /// <summary>Runs a task on a loop that may wait for the disk.</summary>
     public required Action<LoopTask> RunInBackground { get; init; }
 
-    /// <summary>Loads records into the page cache, so that reading them is no longer pending. Blocks.</summary>
+    /// <summary>Loads records into the page cache, so that reading them does not wait for the disk. Blocks.</summary>
     public required Func<Replica, ReadRange, ReadResult> Preload { get; init; }
 
     /// <summary>Returns false once the broker's session with the controller may have expired, so that another broker may lead.</summary>

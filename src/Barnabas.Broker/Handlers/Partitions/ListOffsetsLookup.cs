@@ -82,7 +82,8 @@ internal sealed class ListOffsetsLookup(
         );
         if (read.Status == ReadStatus.Failed)
         {
-            Fail(read.Error);
+            // The replica of a closed log knows whether the client should look for another leader.
+            Fail(read.Cause is null && Replica.Failure is { } reason ? reason.Error : read.Error);
         }
         else if (found is { } record && record.Offset < view.GetOffset(limit))
         {
