@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Failures;
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;
@@ -90,6 +91,7 @@ public static class PartitionReader
     public static ReadResult Copy(Replica replica, in ReadRange range, out byte[] bytes)
     {
         byte[] copied = [];
+        var generation = replica.View.Generation;
         var result = Read(replica, range, slice =>
         {
             var buffer = new byte[slice.Length];
@@ -97,7 +99,9 @@ public static class PartitionReader
             copied = buffer;
         });
         bytes = copied;
-        return result;
+
+        // Unless a truncation has shortened the file during the read, a retry would find the same corruption.
+        return result.Cause is CorruptLogException && !generation.HasEnded ? result with { Error = ErrorCode.CorruptMessage } : result;
     }
 
     /// <summary>Finds the first record with a timestamp or a later one. Blocks.</summary>

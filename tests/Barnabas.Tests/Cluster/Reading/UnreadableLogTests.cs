@@ -1,3 +1,4 @@
+using Barnabas.Base;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
@@ -37,7 +38,7 @@ public sealed class UnreadableLogTests : IDisposable
     }
 
     [Fact]
-    public void Short_read_is_not_an_empty_result()
+    public void Short_read_is_corruption_and_is_not_retried()
     {
         var path = _logs.Files("t").Single(file => file.EndsWith("4.log", StringComparison.Ordinal));
         using (var file = new FileStream(path, FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
@@ -46,7 +47,7 @@ public sealed class UnreadableLogTests : IDisposable
         }
 
         var read = PartitionReader.Copy(_replica, new ReadRange(4, 1000, ReadLimit.LogEnd), out _);
-        Assert.Equal((ReadStatus.Failed, true), (read.Status, read.ShouldRetry));
+        Assert.Equal((ReadStatus.Failed, ErrorCode.CorruptMessage, false), (read.Status, read.Error, read.ShouldRetry));
     }
 
     public void Dispose() => _logs.Dispose();
