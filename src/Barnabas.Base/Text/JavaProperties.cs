@@ -31,6 +31,11 @@ public static class JavaProperties
             throw new FormatException($"{path} is in UTF-32; {SaveAsUtf8}");
         }
 
+        if (isUtf16 && HasAsciiKey(bytes))
+        {
+            throw new FormatException($"{path} starts as UTF-16 but also has ASCII lines; {SaveAsUtf8}");
+        }
+
         try
         {
             if (!isUtf16)
@@ -109,8 +114,26 @@ public static class JavaProperties
         }
 
         // In UTF-16, every second byte of Latin text is zero.
-        var isUtf16 = zeros >= bytes.Length / 3 && bytes.IndexOf("\0\0"u8) < 0;
+        var isUtf16 = (bytes is [0xff, 0xfe, ..] or [0xfe, 0xff, ..] || zeros >= bytes.Length / 3) && bytes.IndexOf("\0\0"u8) < 0;
         return isUtf16 ? $"in UTF-16; {SaveAsUtf8}" : $"a binary file; specify a text file with lines like {example}";
+    }
+
+    // A script that appends to a UTF-16 file writes such keys. They would decode as other characters, and their settings would be ignored.
+    private static bool HasAsciiKey(ReadOnlySpan<byte> bytes)
+    {
+        const int minKeyLength = 8;
+        var length = 0;
+        foreach (var value in bytes)
+        {
+            if (length >= minKeyLength && (char)value is '=' or ':' or ' ')
+            {
+                return true;
+            }
+
+            length = char.IsAsciiLetterLower((char)value) || value == '.' ? length + 1 : 0;
+        }
+
+        return false;
     }
 
     private static ReadOnlySpan<char> TakeLine(ref ReadOnlySpan<char> rest, ref int number)

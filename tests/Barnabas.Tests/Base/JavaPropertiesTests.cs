@@ -58,6 +58,15 @@ public sealed class JavaPropertiesTests
     public void Comment_has_no_line_continuation() => Assert.Equal("a", Assert.Single(JavaProperties.Read("# one \\\na=1")).Key);
 
     [Fact]
+    public void Utf16_file_is_rejected_only_with_appended_ascii_lines()
+    {
+        byte[] file = [0xff, 0xfe, .. Encoding.Unicode.GetBytes("# 本番環境の接続設定、请勿修改此文件\r\nclient.id=a\r\n")];
+        Assert.Equal("a", Assert.Single(JavaProperties.Decode("f", file, "k=v")).Value);
+        var error = Assert.Throws<FormatException>(() => JavaProperties.Decode("f", [.. file, .. "security.protocol=SSL\n"u8], "k=v"));
+        Assert.StartsWith("f starts as UTF-16 but also has ASCII lines", error.Message);
+    }
+
+    [Fact]
     public void Bytes_are_decoded_as_UTF_8_with_a_fallback_to_Latin_1()
     {
         Assert.Equal("é", JavaProperties.Read(Encoding.UTF8.GetBytes("a=é"))[0].Value);

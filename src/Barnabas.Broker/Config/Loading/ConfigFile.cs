@@ -16,7 +16,7 @@ internal static class ConfigFile
 
         try
         {
-            // ASCII lines that a script appends to a UTF-16 file decode as one unknown key, so a security setting would be ignored.
+            // Scripts append ASCII lines to these files. In UTF-16, not every such line can be detected, and its setting would be ignored.
             return JavaProperties.Decode(path, File.ReadAllBytes(path), "log.dirs=/data", allowsUtf16: false);
         }
         catch (FormatException exception)
