@@ -2,6 +2,7 @@ using System.Text;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
+using Barnabas.Protocol.Records.Validation;
 using BenchmarkDotNet.Attributes;
 
 namespace Barnabas.Bench;

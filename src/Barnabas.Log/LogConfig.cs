@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Log;
 

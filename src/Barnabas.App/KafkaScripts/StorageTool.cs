@@ -4,7 +4,7 @@ using Barnabas.App.Start;
 using Barnabas.Base;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 
 namespace Barnabas.App.KafkaScripts;
 

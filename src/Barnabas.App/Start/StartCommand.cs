@@ -7,7 +7,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Config.Security;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Platform;
 using Barnabas.Client;
 

@@ -1,4 +1,4 @@
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log;
 using Barnabas.Log.Copying;

@@ -1,5 +1,5 @@
 using Barnabas.Cluster.Journal;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Log.Compaction;
 
 namespace Barnabas.Broker.Config;

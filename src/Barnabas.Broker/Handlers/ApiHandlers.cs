@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
@@ -21,8 +22,8 @@ using Barnabas.Broker.Metrics.Statistics;
 using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.ShareState;
 using Barnabas.Broker.Traffic;

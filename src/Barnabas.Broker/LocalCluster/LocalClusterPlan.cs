@@ -2,7 +2,7 @@ using System.Net;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Platform.Disk;
 
 namespace Barnabas.Broker.LocalCluster;

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.LogManagement.FileCaching;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;

@@ -1,6 +1,7 @@
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
@@ -15,7 +16,6 @@ using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Quotas;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Schedules;
 using Barnabas.Broker.Shares;

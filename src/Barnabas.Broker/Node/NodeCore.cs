@@ -3,6 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Raft;
 using Barnabas.Broker.Security.Audit;

@@ -1,6 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Metadata;

@@ -3,6 +3,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
+using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 

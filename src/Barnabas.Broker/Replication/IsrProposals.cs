@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Replication;

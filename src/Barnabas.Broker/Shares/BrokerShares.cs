@@ -1,7 +1,7 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.ShareState;

@@ -1,8 +1,8 @@
 using Barnabas.Base.Failures;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Features;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Writing;
 
 namespace Barnabas.Broker.Shares;

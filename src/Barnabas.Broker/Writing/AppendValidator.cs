@@ -4,6 +4,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Broker.Writing;
 

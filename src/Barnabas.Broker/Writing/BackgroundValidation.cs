@@ -3,7 +3,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Broker.Writing;
 

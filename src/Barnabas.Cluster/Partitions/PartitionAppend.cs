@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Cluster.Partitions;
 

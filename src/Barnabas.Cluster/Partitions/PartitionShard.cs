@@ -5,7 +5,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Maintenance;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Log;
 
 namespace Barnabas.Cluster.Partitions;

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Barnabas.Base;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Protocol.Records;
 

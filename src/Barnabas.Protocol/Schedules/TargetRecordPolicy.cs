@@ -1,4 +1,5 @@
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Protocol.Schedules;
 

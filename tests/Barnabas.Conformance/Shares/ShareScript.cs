@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Barnabas.Base;
-using Barnabas.Conformance.Support;
 using Barnabas.Conformance.Transactions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

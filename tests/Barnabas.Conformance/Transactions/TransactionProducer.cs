@@ -1,7 +1,6 @@
 using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

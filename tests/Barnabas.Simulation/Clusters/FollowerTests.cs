@@ -1,5 +1,6 @@
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Messages;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Nodes;

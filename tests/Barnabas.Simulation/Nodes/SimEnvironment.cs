@@ -1,7 +1,7 @@
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Raft;
 using Barnabas.Log.Compaction;
 using Barnabas.Simulation.Seams;

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
@@ -7,7 +8,6 @@ using Barnabas.Broker.LogManagement.FileCaching;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
-using Barnabas.Broker.Reading;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;

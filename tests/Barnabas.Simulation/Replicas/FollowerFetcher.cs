@@ -1,7 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.FollowerAppends;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
 
 namespace Barnabas.Simulation.Replicas;

@@ -70,7 +70,7 @@ public sealed class LayeringTests
         ],
         ["Barnabas.Broker"] =
         [
-            "Config Framing Logging Reading Traffic",
+            "ColdReading Config Framing Logging Traffic",
             "Features Platform Quotas",
             "LogManagement OAuth",
             "LocalCluster Peers",
@@ -142,7 +142,7 @@ public sealed class LayeringTests
             "Cluster/Replication",
             "Cluster/Journal",
             "Cluster/LogManagement",
-            "Broker/Reading",
+            "Broker/ColdReading",
             "Broker/Writing",
         ];
         var findings =

@@ -6,7 +6,6 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Log.Compaction;
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 

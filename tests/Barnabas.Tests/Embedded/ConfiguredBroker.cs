@@ -9,7 +9,6 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Embedded;
 

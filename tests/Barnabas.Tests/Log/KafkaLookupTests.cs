@@ -8,7 +8,6 @@ using Barnabas.Log.Directories;
 using Barnabas.Log.Lookups;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 

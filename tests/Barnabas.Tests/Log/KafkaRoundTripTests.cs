@@ -4,7 +4,6 @@ using Barnabas.Log;
 using Barnabas.Log.Directories;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
-using Barnabas.Tests.Broker.Platform;
 
 namespace Barnabas.Tests.Log;
 

@@ -1,4 +1,4 @@
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Log;

@@ -1,8 +1,8 @@
 using System.Text;
 using Barnabas.Base;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;

@@ -1,13 +1,15 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.FollowerAppends;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
 using Barnabas.Messages.Views;
 

@@ -3,7 +3,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Cluster.Security.Authorization;
 
 namespace Barnabas.Broker.Handlers.Fetching;

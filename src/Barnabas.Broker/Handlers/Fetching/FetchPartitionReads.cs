@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Reading;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;

@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Replication;
+using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;

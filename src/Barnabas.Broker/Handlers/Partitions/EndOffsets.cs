@@ -1,8 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Messages;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Network;
-using Barnabas.Broker.Reading;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log;
 using Barnabas.Messages;
 

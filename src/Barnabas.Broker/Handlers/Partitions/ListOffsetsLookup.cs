@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Broker.Reading;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
 using Barnabas.Log;

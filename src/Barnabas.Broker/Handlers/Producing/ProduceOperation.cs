@@ -13,6 +13,7 @@ using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Broker.Handlers.Producing;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;

@@ -4,7 +4,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Logging;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Security.Sasl;

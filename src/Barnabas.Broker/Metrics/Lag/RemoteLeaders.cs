@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Reading;
+using Barnabas.Cluster.Reading;
 using Barnabas.Log.Lookups;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

@@ -1,6 +1,6 @@
 using Barnabas.Broker.Mirroring.Source;
 using Barnabas.Broker.Peers;
-using Barnabas.Broker.Reading;
+using Barnabas.Cluster.Reading;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Mirroring.Fetching;

@@ -1,6 +1,5 @@
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
-using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

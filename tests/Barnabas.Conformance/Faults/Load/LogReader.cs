@@ -1,6 +1,5 @@
 using System.Text;
 using Barnabas.Base;
-using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

@@ -2,7 +2,6 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
-using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

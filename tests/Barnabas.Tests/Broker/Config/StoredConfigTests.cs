@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Config;
-using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
 using Barnabas.Cluster.Metadata;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Platform;
-using Barnabas.Broker.Reading;
 using Barnabas.Log;
 using Barnabas.Log.Segments;
 using Barnabas.Messages;

@@ -1,6 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Reading;
+using Barnabas.Broker.ColdReading;
 using Barnabas.Log.Segments;
 using Barnabas.Tests.Cluster.Controller;
 

@@ -8,7 +8,6 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;
-using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;

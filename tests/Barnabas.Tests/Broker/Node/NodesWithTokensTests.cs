@@ -4,7 +4,6 @@ using Barnabas.Protocol.Records;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Security.Sasl;
-using Barnabas.Tests.Cluster.Controller;
 using Barnabas.Tests.Log;
 
 namespace Barnabas.Tests.Broker.Node;

@@ -1,5 +1,5 @@
 using Barnabas.Broker.Config;
-using Barnabas.Broker.Replication;
+using Barnabas.Broker.Replication.Fetchers;
 using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Partitions;
 

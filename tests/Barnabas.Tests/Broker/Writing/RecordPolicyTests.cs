@@ -4,6 +4,7 @@ using Barnabas.Broker.Platform;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Network;

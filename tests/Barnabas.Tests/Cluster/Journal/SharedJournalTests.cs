@@ -3,7 +3,7 @@ using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Log;
 using Barnabas.Log.Compaction;
 using Barnabas.Log.Epochs;

@@ -3,7 +3,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Platform.Disk;
-using Barnabas.Cluster.LogManagement;
+using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Cluster.Partitions.Maintenance;

@@ -1,7 +1,8 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.FollowerAppends;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Protocol.Mirroring;

@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Reading;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;

@@ -230,7 +230,7 @@ internal sealed class ShareFixture : IDisposable
             },
             WriteDeadLetters = (letters, done) => Letters.Enqueue((letters, done)),
             RunInBackground = new Loop("background", Host, Host).Post,
-            Preload = Barnabas.Broker.Reading.BackgroundReader.Preload,
+            Preload = Barnabas.Broker.ColdReading.BackgroundReader.Preload,
             HasValidSession = () => HasValidSession,
             Report = Reports.Add,
         };

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 using Barnabas.Tests.Protocol.Records.Compression;
 
 namespace Barnabas.Tests.Protocol.Records;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Tests.Protocol.Records;
 

@@ -3,6 +3,7 @@ using System.IO.Compression;
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.Protocol.Records;

@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Records.Compression;
+using Barnabas.Protocol.Records.Validation;
 using Barnabas.Shared;
 using Record = Barnabas.Protocol.Records.Record;
 

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Tests.Protocol.Records;
 

@@ -3,7 +3,6 @@ using System.Text;
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Conformance.Histories.Mixed.Nodes;
-using Barnabas.Conformance.Support;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Tests.Cluster.Metadata;

@@ -1,0 +1,82 @@
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Seams;
+using Barnabas.Log.Segments;
+
+namespace Barnabas.Broker.ColdReading;
+
+/// <summary>
+/// A range of a segment in a <see cref="ColdBlockCache"/>. Its bytes are immutable once loaded, and valid while a reference is held.
+/// Thread-safe; the cache's lock guards the mutable properties.
+/// </summary>
+internal sealed class ColdBlock(ColdBlockCache cache, SliceOrigin origin, int start, int end) : IByteSource, IFileLease
+{
+    private readonly Lock _loading = new();
+    private BufferLease? _memory;
+
+    /// <summary>The segment.</summary>
+    public SliceOrigin Origin => origin;
+
+    /// <summary>The position of the first byte in the segment.</summary>
+    public int Start => start;
+
+    /// <summary>The position after the last byte in the segment.</summary>
+    public int End => end;
+
+    /// <summary>The number of responses and reads that use the block.</summary>
+    public int References { get; set; }
+
+    /// <summary>Whether the block contains read-ahead that no fetch has received yet.</summary>
+    public bool IsUnread { get; set; }
+
+    /// <summary>The monotonic time of the last use, in microseconds.</summary>
+    public long UsedUs { get; set; }
+
+    /// <inheritdoc/>
+    public ReadOnlySpan<byte> InMemory => _memory!.Span[..(end - start)];
+
+    /// <summary>Reads the bytes unless they are loaded. Blocks on the disk, also while another thread is loading them.</summary>
+    /// <exception cref="IOException">The disk failed. A later call tries again.</exception>
+    public void Load(IDiskFile file)
+    {
+        lock (_loading)
+        {
+            if (_memory is not null)
+            {
+                return;
+            }
+
+            var memory = cache.Memory.Rent();
+            try
+            {
+                CorruptLogException.ThrowIfShort(file, start + file.ReadUncached(memory.Span[..(end - start)], start), end);
+                _memory = memory;
+            }
+            catch
+            {
+                memory.Release();
+                throw;
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public int Read(Span<byte> buffer, long position)
+    {
+        var count = (int)Math.Min(buffer.Length, end - start - position);
+        InMemory.Slice((int)position, count).CopyTo(buffer);
+        return count;
+    }
+
+    /// <inheritdoc/>
+    public void Retain() => cache.AddReferences(this, 1);
+
+    /// <inheritdoc/>
+    public void Release() => cache.AddReferences(this, -1);
+
+    /// <summary>Returns the memory. Only the cache calls it, when no reference remains.</summary>
+    public void Free()
+    {
+        _memory?.Release();
+        _memory = null;
+    }
+}

@@ -1,0 +1,156 @@
+using System.Buffers;
+using Barnabas.Base.Loops;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Quotas;
+using Barnabas.Log.Segments;
+using Barnabas.Protocol.Records;
+
+namespace Barnabas.Broker.ColdReading;
+
+/// <summary>
+/// Reads fetched records that are not in the page cache, on the background pool. A first read bypasses the page cache, so that a consumer
+/// of an old log does not evict what other consumers read, and reads ahead while the response is sent. Records that are read again enter
+/// the page cache, at a limited rate. Safe for any thread.
+/// </summary>
+/// <param name="loops">Loops on the background pool. Their number limits how many reads wait for the disk concurrently.</param>
+/// <param name="clock">The broker's clock.</param>
+/// <param name="memoryBytes">The memory of the host or container.</param>
+internal sealed class ColdReads(Loop[] loops, IClock clock, long memoryBytes)
+{
+    /// <summary>
+    /// The maximum size of a response that waits for the disk. A small response arrives sooner, and the client fetches the rest.
+    /// </summary>
+    public const int MaxResponseBytes = 4 << 20;
+
+    /// <summary>
+    /// Cold reads fill at most one sixteenth of the memory per minute, so they do not evict data that was used in the last 15 minutes.
+    /// </summary>
+    private const int MemoryDivisor = 16,
+        WindowSeconds = 60;
+
+    /// <summary>Caching a read is pointless if the previous one was so long ago that its data would have been evicted.</summary>
+    private const long RepeatWindowUs = MemoryDivisor * WindowSeconds * 1_000_000L;
+
+    private const int MinBlocks = 16,
+        MaxBlocks = 128,
+        ChunkBytes = 128 << 10;
+
+    private readonly RateLimiter _cacheRateLimiter = new(
+        (double)memoryBytes / MemoryDivisor / WindowSeconds,
+        WindowSeconds * 1_000_000L,
+        MaxDebtUs: 1
+    );
+    private long _cachedUntilUs = RateLimiter.InitialState;
+    private uint _next;
+
+    /// <summary>The memory for responses and read-ahead: one sixteenth of the host's memory, but from 16 to 128 MiB.</summary>
+    public ColdBlockCache Blocks { get; } =
+        new((int)Math.Clamp(memoryBytes / MemoryDivisor / ColdBlockCache.BlockBytes, MinBlocks, MaxBlocks), loops[0], clock);
+
+    /// <summary>Runs a task on one of the loops.</summary>
+    public void Post(LoopTask work) => loops[Interlocked.Increment(ref _next) % (uint)loops.Length].Post(work);
+
+    /// <summary>
+    /// Reads a slice into memory, bypassing the page cache, and returns the blocks that cover it with a reference to each. Returns null if
+    /// it has loaded the slice into the page cache instead, because the slice was read before or all blocks are in use. Blocks on the disk.
+    /// The caller keeps ownership of the slice.
+    /// </summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public List<ColdBlock>? Read(FileSlice slice, in SliceOrigin origin)
+    {
+        var isRepeated = slice.Lease.RecordColdRead(slice, clock.MonotonicUs, RepeatWindowUs);
+        if ((isRepeated && TryAcquireCacheBudget(slice.Length)) || Blocks.TryAcquire(origin, slice.Position, slice.End) is not { } blocks)
+        {
+            LoadIntoPageCache(slice);
+            return null;
+        }
+
+        try
+        {
+            // A block extends beyond the slice, possibly to bytes that only the shared journal's cache has.
+            blocks.ForEach(block => block.Load(slice.Lease.Data));
+        }
+        catch
+        {
+            blocks.ForEach(block => block.Release());
+            throw;
+        }
+
+        // The next fetch of this partition probably has the same size.
+        var window = Math.Min(origin.SegmentEnd - slice.End, Math.Clamp(slice.Length, ColdBlockCache.BlockBytes, MaxResponseBytes));
+        if (Blocks.AddReadAhead(origin, slice.End, slice.End + window) is { Count: > 0 } ahead)
+        {
+            Post(new ActionTask(() => ReadAhead(slice.Lease, slice.End, ahead)));
+        }
+
+        return blocks;
+    }
+
+    private static void ReadAhead(SegmentLease lease, int nextBatchPosition, List<ColdBlock> blocks)
+    {
+        // A queued task holds no lease, so that it does not keep a deleted or closed segment open.
+        var isOpen = lease.TryRetain();
+        try
+        {
+            if (isOpen)
+            {
+                blocks.ForEach(block => block.Load(lease.Data));
+
+                // The next fetch finds its position by reading this header from the file, which then does not wait for the disk.
+                lease.Data.Read(stackalloc byte[RecordBatchHeader.HeaderBytes], nextBatchPosition);
+            }
+        }
+        catch (IOException)
+        {
+            // The segment may have been truncated. If the disk failed, the fetch that needs these bytes reads them again and reports it.
+        }
+        finally
+        {
+            blocks.ForEach(block => block.Release());
+            if (isOpen)
+            {
+                lease.Release();
+            }
+        }
+    }
+
+    private bool TryAcquireCacheBudget(int length)
+    {
+        var nowUs = clock.MonotonicUs;
+        long before,
+            after;
+        do
+        {
+            before = Volatile.Read(ref _cachedUntilUs);
+            after = _cacheRateLimiter.Charge(before, length, nowUs);
+        } while (after <= nowUs && Interlocked.CompareExchange(ref _cachedUntilUs, after, before) != before);
+        return after <= nowUs;
+    }
+
+    /// <summary>Reads a slice, so that sending it does not wait for the disk. Blocks.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    internal static void LoadIntoPageCache(FileSlice slice)
+    {
+        // Without the prefetch, the kernel would read ahead of the slice. The next slice would then be cached too, sending it would
+        // continue the read-ahead, and the rest of the segment would escape the rate limit.
+        slice.Data.Prefetch(slice.Position, slice.Length);
+        var chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
+        try
+        {
+            var position = slice.Position;
+            while (
+                position < slice.End
+                && slice.Data.Read(chunk.AsSpan(0, Math.Min(ChunkBytes, slice.End - position)), position) is > 0 and var read
+            )
+            {
+                position += read;
+            }
+
+            CorruptLogException.ThrowIfShort(slice.Data, position, slice.End);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(chunk);
+        }
+    }
+}

@@ -1,0 +1,66 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication.FollowerAppends;
+
+namespace Barnabas.Broker.Replication.Fetchers;
+
+/// <summary>A partition that this node replicates from its leader. Owned by its fetcher.</summary>
+internal sealed class FollowedPartition
+{
+    /// <summary>
+    /// Creates the fetch state for one leader epoch. <paramref name="applied"/> is called on the shard after a response is applied.
+    /// </summary>
+    public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> applied)
+    {
+        Replica = replica;
+        LeaderEpoch = leaderEpoch;
+        Task = new FollowTask(replica, _ => applied(this));
+    }
+
+    public Replica Replica { get; }
+
+    /// <summary>The partition's key in fetch requests.</summary>
+    public (Uuid TopicId, int Partition) Key => (Replica.TopicId, Replica.Partition.Partition);
+
+    public int LeaderEpoch { get; }
+
+    /// <summary>Applies fetch responses to the log, one at a time.</summary>
+    public FollowTask Task { get; }
+
+    /// <summary>Whether the task is reading from the response buffer, which must not be released yet.</summary>
+    public bool HoldsResponse { get; set; }
+
+    /// <summary>The position that was last sent to the leader.</summary>
+    public FollowerPosition Requested { get; set; }
+
+    /// <summary>Whether the partition is in the leader's fetch session.</summary>
+    public bool IsInSession { get; set; }
+
+    /// <summary>Whether a response is being applied, or the partition is backing off.</summary>
+    public bool IsBusy { get; set; }
+
+    /// <summary>
+    /// The leader's offsets in the latest response that arrived while the task was waiting for a flush, or null. The leader does not repeat
+    /// them in its fetch session.
+    /// </summary>
+    public (long HighWatermark, long LogStartOffset)? SkippedOffsets { get; set; }
+
+    /// <summary>The log end offset at the last fetch.</summary>
+    public long EndBefore { get; set; }
+
+    /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
+    public long Lag { get; set; } = -1;
+
+    /// <summary>The number of consecutive responses with an error.</summary>
+    public int ErrorCount { get; set; }
+
+    /// <summary>True once the operator was warned that the next records are only in the leader's tiered storage.</summary>
+    public bool HasWarnedOfTieredStorage { get; set; }
+
+    /// <summary>The timer that ends the partition's backoff.</summary>
+    public LoopTimer? BackoffTimer { get; set; }
+
+    /// <summary>The loop's time at which the latest backoff ends.</summary>
+    public long BackoffEndUs { get; set; }
+}

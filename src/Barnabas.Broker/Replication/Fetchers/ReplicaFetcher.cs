@@ -1,0 +1,561 @@
+using Barnabas.Base;
+using Barnabas.Base.Bytes;
+using Barnabas.Base.Failures;
+using Barnabas.Base.Loops;
+using Barnabas.Broker.Config;
+using Barnabas.Broker.Framing;
+using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Replication.FollowerAppends;
+using Barnabas.Log.Epochs;
+using Barnabas.Messages;
+using Barnabas.Messages.Views;
+using Barnabas.Protocol.Fetching;
+
+namespace Barnabas.Broker.Replication.Fetchers;
+
+/// <summary>The dependencies of a node's replica fetchers. Immutable.</summary>
+/// <param name="NodeId">This broker's ID.</param>
+/// <param name="BrokerEpoch">Returns this broker's epoch.</param>
+/// <param name="Config">The replication settings.</param>
+/// <param name="Throttle">The follower replication throttle.</param>
+/// <param name="GetAddress">Returns a broker's inter-broker address, or null if it is unknown.</param>
+/// <param name="Lost">Records leaders whose connection was lost.</param>
+/// <param name="Warn">Notifies the operator of a leader or a partition that cannot be replicated.</param>
+internal sealed record ReplicaFetcherDependencies(
+    int NodeId,
+    Func<long> BrokerEpoch,
+    ReplicationConfig Config,
+    ReplicationThrottle Throttle,
+    Func<int, HostAndPort?> GetAddress,
+    UnreachableLeaders Lost,
+    Action<string> Warn
+);
+
+/// <summary>
+/// Replicates all partitions that one leader leads: fetches from each log end offset, has the shards append the response, and fetches
+/// again. One request is in flight at a time, in a fetch session, so idle partitions cost nothing. Owned by its connection's loop; any
+/// thread may add and remove partitions.
+/// </summary>
+internal sealed class ReplicaFetcher
+{
+    private const long ShortRetryMs = 2,
+        InitialBackoffMs = 20,
+        WarningIntervalMs = 600_000;
+    private readonly int _leaderId;
+    private readonly ReplicaFetcherDependencies _dependencies;
+    private readonly PeerConnectionPool _shared;
+    private readonly OutgoingFetchSession _session = new();
+    private readonly Dictionary<(Uuid TopicId, int Partition), FollowedPartition> _partitions = [];
+
+    // The pending fetch session changes: partitions that are new or have advanced, and partitions to forget.
+    private readonly List<FollowedPartition> _updated = [];
+    private readonly HashSet<(Uuid TopicId, int Partition)> _forgotten = [];
+
+    // The partitions by the end of their backoff. An entry is outdated once its timer has fired, was canceled or was set again.
+    private readonly PriorityQueue<FollowedPartition, long> _backoffs = new();
+    private readonly LoopTimer _retryTimer;
+    private readonly CatchUpScheduler _catchUp;
+    private PeerConnection? _connection;
+    private BufferLease? _responseBuffer;
+    private int _pendingAppends;
+    private long _sentUs;
+
+    // When to warn next. Null while the leader responds or no partition is fetched.
+    private long? _nextWarningUs;
+    private bool _isInFlight,
+        _isLost;
+
+    public ReplicaFetcher(int leaderId, ReplicaFetcherDependencies dependencies, PeerConnectionPool shared)
+    {
+        _leaderId = leaderId;
+        _dependencies = dependencies;
+        _shared = shared;
+        _catchUp = new CatchUpScheduler(dependencies.Config, followed =>
+        {
+            Continue(followed);
+            FetchNext();
+        });
+        _retryTimer = new LoopTimer(shared.Loop, () =>
+        {
+            _isInFlight = false;
+            FetchNext();
+        });
+    }
+
+    /// <summary>Starts replicating a partition, or continues in a new epoch of the same leader.</summary>
+    public void Add(Replica replica, int leaderEpoch) => _shared.Loop.Post(new ActionTask(() => Follow(replica, leaderEpoch)));
+
+    /// <summary>Stops replicating a partition.</summary>
+    public void Remove(Replica replica) => _shared.Loop.Post(new ActionTask(() => Unfollow(replica)));
+
+    /// <summary>Closes the connection and stops all fetching.</summary>
+    public void Close() =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                _partitions.Clear();
+                _retryTimer.Cancel();
+                _connection?.Close();
+                SetLost(isLost: false);
+            })
+        );
+
+    private void Follow(Replica replica, int leaderEpoch)
+    {
+        if (_partitions.TryGetValue((replica.TopicId, replica.Partition.Partition), out var before))
+        {
+            if (before.Replica == replica && before.LeaderEpoch == leaderEpoch)
+            {
+                return;
+            }
+
+            Unfollow(before.Replica);
+        }
+
+        var followed = new FollowedPartition(replica, leaderEpoch, OnApplied);
+        _partitions.Add(followed.Key, followed);
+        _updated.Add(followed);
+        FetchNext();
+    }
+
+    private void Unfollow(Replica replica)
+    {
+        // After a move between log directories, the old replica's shard can report its end after the new replica was added.
+        if (_partitions.TryGetValue((replica.TopicId, replica.Partition.Partition), out var followed) && followed.Replica == replica)
+        {
+            _partitions.Remove(followed.Key);
+            followed.BackoffTimer?.Cancel();
+            _catchUp.Release(followed);
+            Forget(followed);
+            if (_partitions.Count == 0)
+            {
+                _updated.Clear();
+                _backoffs.Clear();
+                _nextWarningUs = null;
+                SetLost(isLost: false);
+            }
+        }
+    }
+
+    private void FetchNext()
+    {
+        if (_isInFlight || _partitions.Count == 0)
+        {
+            return;
+        }
+
+        _isInFlight = true;
+        if (_dependencies.GetAddress(_leaderId) is not { } address)
+        {
+            WarnIfPersistent(
+                $"it does not advertise the listener {_dependencies.Config.Listener}; "
+                    + $"use the same inter.broker.listener.name on all brokers"
+            );
+            _retryTimer.Set(_dependencies.Config.BackoffMs);
+            return;
+        }
+
+        if (_connection?.Peer != address)
+        {
+            if (address == _dependencies.GetAddress(_dependencies.NodeId))
+            {
+                WarnIfPersistent(
+                    $"it advertises {address}, which is also this broker's address; "
+                        + $"give each broker a unique address in advertised.listeners"
+                );
+                _retryTimer.Set(_dependencies.Config.BackoffMs);
+                return;
+            }
+
+            _connection?.Close();
+            _connection = new PeerConnection(_shared, address);
+            EndSession();
+        }
+
+        _sentUs = _shared.Loop.NowUs;
+        _connection.Send(new FetchCall(this, BuildRequest()), _dependencies.Config.SocketTimeoutMs);
+    }
+
+    private FetchRequest BuildRequest()
+    {
+        if (!_session.IsIncremental)
+        {
+            // Without a fetch session, every request lists all partitions.
+            _forgotten.Clear();
+            _updated.Clear();
+            _updated.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
+        }
+
+        // Removed partitions are dropped here, because searching the list for each would be quadratic when a leader goes away.
+        // A busy partition would ignore the response, and is added again when it continues.
+        _updated.RemoveAll(followed => followed.IsBusy || !IsCurrent(followed));
+
+        // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
+        var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));
+        var maxWaitMs = GetMaxWaitMs();
+        var request = new FetchRequest
+        {
+            ReplicaState = { ReplicaId = _dependencies.NodeId, ReplicaEpoch = _dependencies.BrokerEpoch() },
+            MaxWaitMs = later.Count > 0 ? 0 : maxWaitMs,
+            MinBytes = _dependencies.Config.MinFetchBytes,
+            MaxBytes = _dependencies.Config.MaxResponseBytes,
+        };
+        foreach (var followed in _updated.Except(later))
+        {
+            _session.Add(request, followed.Replica.TopicId, BuildPartitionRequest(followed));
+        }
+
+        foreach (var (topicId, partition) in _forgotten)
+        {
+            _session.Forget(request, topicId, partition);
+        }
+
+        _session.Complete(request);
+        _updated.Clear();
+        _updated.AddRange(later);
+        _forgotten.Clear();
+        return request;
+    }
+
+    // The leader delays an empty response. Shorten the wait, so that a partition whose backoff ends is not held up.
+    private int GetMaxWaitMs()
+    {
+        while (_backoffs.TryPeek(out var followed, out var endUs))
+        {
+            if (followed.BackoffTimer!.IsSet && followed.BackoffEndUs == endUs)
+            {
+                return (int)Math.Min((Math.Max(0, endUs - _shared.Loop.NowUs) / 1000) + 1, _dependencies.Config.MaxFetchWaitMs);
+            }
+
+            _backoffs.Dequeue();
+        }
+
+        return _dependencies.Config.MaxFetchWaitMs;
+    }
+
+    private FetchRequest.FetchPartition BuildPartitionRequest(FollowedPartition followed)
+    {
+        followed.Requested = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
+        followed.EndBefore = followed.Requested.EndOffset;
+        followed.IsInSession = true;
+        return new FetchRequest.FetchPartition
+        {
+            Partition = followed.Replica.Partition.Partition,
+            CurrentLeaderEpoch = followed.Requested.LeaderEpoch,
+            FetchOffset = followed.Requested.EndOffset,
+            LastFetchedEpoch = followed.Requested.LastEpoch,
+            LogStartOffset = followed.Requested.StartOffset,
+            PartitionMaxBytes = _dependencies.Config.MaxPartitionBytes,
+        };
+    }
+
+    private void OnResponse(in Frame frame, short version)
+    {
+        _nextWarningUs = null;
+        SetLost(isLost: false);
+        var bytes = frame.Lease.Span.Slice(frame.Offset, frame.Length);
+        var reader = new ByteReader(bytes);
+        FrameCodec.ReadResponseHeader(ref reader, ApiKey.Fetch, version);
+        var response = FetchResponseView.Parse(bytes, reader.Position, version);
+        if (response.Error != ErrorCode.None)
+        {
+            EndSession();
+            _retryTimer.Set(InitialBackoffMs);
+            return;
+        }
+
+        _session.OnResponse(response.SessionId);
+        _responseBuffer = frame.Lease;
+        _responseBuffer.Retain();
+        _pendingAppends = 1;
+        var cursor = response.Cursor();
+        while (cursor.NextTopic())
+        {
+            while (cursor.NextPartition())
+            {
+                if (!_partitions.TryGetValue((cursor.TopicId, cursor.Partition), out var followed) || !followed.IsInSession)
+                {
+                    continue;
+                }
+
+                if (!followed.IsBusy)
+                {
+                    OnResponse(followed, cursor, frame);
+                }
+                else if (cursor.Error == ErrorCode.None && cursor.DivergingEpoch < 0)
+                {
+                    followed.SkippedOffsets = (cursor.HighWatermark, cursor.LogStartOffset);
+                }
+            }
+        }
+
+        OnAppendDone();
+    }
+
+    private void OnResponse(FollowedPartition followed, in FetchResponseCursor response, in Frame frame)
+    {
+        if (response.Error == ErrorCode.OffsetOutOfRange)
+        {
+            RequestLogStart(followed);
+            return;
+        }
+
+        if (response.Error == ErrorCode.OffsetMovedToTieredStorage && !followed.HasWarnedOfTieredStorage)
+        {
+            followed.HasWarnedOfTieredStorage = true;
+            _dependencies.Warn(
+                $"Cannot replicate {followed.Replica.Partition} from broker {_leaderId}: {response.Error.ProtocolName()}. "
+                    + "Barnabas does not support tiered storage, so this replica stays out of the ISR. "
+                    + "Cancel the reassignment, or move the replica to a Kafka broker"
+            );
+        }
+
+        if (response.Error != ErrorCode.None)
+        {
+            BackOff(followed);
+            return;
+        }
+
+        _dependencies.Throttle.RecordBytes(followed.Replica, _dependencies.NodeId, response.RecordsLength, _shared.Loop.NowUs);
+        followed.IsBusy = followed.HoldsResponse = true;
+        followed.SkippedOffsets = null;
+        _pendingAppends++;
+        var task = followed.Task;
+        task.Requested = followed.Requested;
+        task.Records = frame.Lease.Piece(frame.Offset + response.RecordsAt, response.RecordsLength);
+        task.HighWatermark = response.HighWatermark;
+        task.LogStartOffset = response.LogStartOffset;
+        task.Diverging = response.DivergingEpoch >= 0 ? new EpochEntry(response.DivergingEpoch, response.DivergingEndOffset) : null;
+        task.ResetsLog = false;
+        if (task.Diverging is not null)
+        {
+            // The truncation ignores the response's offsets, and the leader repeats them only for a partition that is new in the session.
+            Forget(followed);
+        }
+
+        followed.Replica.Shard.Loop.Post(task);
+    }
+
+    // Called on the shard.
+    private void OnApplied(FollowedPartition followed) =>
+        _shared.Loop.Post(
+            new ActionTask(() =>
+            {
+                var isCurrent = IsCurrent(followed);
+                if (isCurrent && followed.Task.Error == ErrorCode.ReplicaNotAvailable)
+                {
+                    new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(ShortRetryMs);
+                }
+                else if (isCurrent && followed.Task.Error != ErrorCode.None)
+                {
+                    BackOff(followed);
+                }
+                else if (
+                    isCurrent
+                    && followed.SkippedOffsets is var (highWatermark, logStartOffset)
+                    && (highWatermark > followed.Task.HighWatermark || logStartOffset > followed.Task.LogStartOffset)
+                )
+                {
+                    followed.SkippedOffsets = null;
+                    followed.Task.PrepareOffsetUpdate(highWatermark, logStartOffset);
+                    followed.Replica.Shard.Loop.Post(followed.Task);
+                }
+                else if (isCurrent)
+                {
+                    followed.ErrorCount = 0;
+                    ScheduleNextFetch(followed);
+                }
+
+                if (followed.HoldsResponse)
+                {
+                    followed.HoldsResponse = false;
+                    OnAppendDone();
+                }
+                else
+                {
+                    FetchNext();
+                }
+            })
+        );
+
+    // False once the partition was removed, or replaced for another leader epoch.
+    private bool IsCurrent(FollowedPartition followed) => _partitions.GetValueOrDefault(followed.Key) == followed;
+
+    private void OnAppendDone()
+    {
+        if (--_pendingAppends == 0)
+        {
+            _responseBuffer!.Release();
+            _responseBuffer = null;
+            _isInFlight = false;
+            FetchNext();
+        }
+    }
+
+    /// <summary>Handles OFFSET_OUT_OF_RANGE by requesting the leader's log start offset.</summary>
+    private void RequestLogStart(FollowedPartition followed)
+    {
+        const long Earliest = -2;
+        followed.IsBusy = true;
+        followed.SkippedOffsets = null;
+        Forget(followed);
+        var request = new ListOffsetsRequest
+        {
+            ReplicaId = _dependencies.NodeId,
+            Topics =
+            [
+                new()
+                {
+                    Name = followed.Replica.Partition.Topic,
+                    Partitions =
+                    [
+                        new()
+                        {
+                            PartitionIndex = followed.Replica.Partition.Partition,
+                            CurrentLeaderEpoch = followed.LeaderEpoch,
+                            Timestamp = Earliest,
+                        },
+                    ],
+                },
+            ],
+        };
+        _connection!.Send(new PeerCall<ListOffsetsResponse>(request, (response, _) =>
+            {
+                if (response?.Topics is not [{ Partitions: [{ ErrorCode: ErrorCode.None } found] }])
+                {
+                    BackOff(followed);
+                    return;
+                }
+
+                followed.Task.Requested = followed.Requested;
+                followed.Task.LogStartOffset = found.Offset;
+                followed.Task.ResetsLog = true;
+                followed.Replica.Shard.Loop.Post(followed.Task);
+            }), _dependencies.Config.SocketTimeoutMs);
+    }
+
+    private void ScheduleNextFetch(FollowedPartition followed)
+    {
+        var nowUs = _shared.Loop.NowUs;
+        var backoffMs = _catchUp.OnFetchResponse(
+            followed,
+            followed.EndBefore,
+            followed.Replica.View.LogEndOffset,
+            followed.Task.HighWatermark,
+            nowUs,
+            nowUs - _sentUs
+        );
+        if (backoffMs == 0)
+        {
+            Continue(followed);
+        }
+        else if (backoffMs > 0)
+        {
+            BackOff(followed, backoffMs);
+        }
+        else
+        {
+            Forget(followed);
+        }
+    }
+
+    // Makes the partition fetchable again, unless the replication throttle is exceeded.
+    private void Continue(FollowedPartition followed)
+    {
+        var pauseUs = _dependencies.Throttle.GetPauseUs(followed.Replica, _dependencies.NodeId, _shared.Loop.NowUs);
+        if (pauseUs > 0)
+        {
+            BackOff(followed, Math.Min(_dependencies.Config.MaxFetchWaitMs, (pauseUs / 1000) + 1));
+            return;
+        }
+
+        followed.IsBusy = false;
+        _updated.Add(followed);
+    }
+
+    private void BackOff(FollowedPartition followed)
+    {
+        if (IsCurrent(followed))
+        {
+            _catchUp.Release(followed);
+            var backoff = new RetryBackoff(InitialBackoffMs, _dependencies.Config.BackoffMs, MaxExponent: 16);
+            BackOff(followed, backoff.GetDelayMs(followed.ErrorCount++));
+        }
+    }
+
+    private void BackOff(FollowedPartition followed, long ms)
+    {
+        followed.IsBusy = true;
+        Forget(followed);
+        followed.BackoffTimer ??= new LoopTimer(_shared.Loop, () =>
+        {
+            Continue(followed);
+            FetchNext();
+        });
+        followed.BackoffTimer.Set(ms);
+        followed.BackoffEndUs = _shared.Loop.DueIn(ms);
+        _backoffs.Enqueue(followed, followed.BackoffEndUs);
+    }
+
+    // Removes a partition from the fetch session. If a partition with an error stayed in the session, the leader would respond to every
+    // request immediately.
+    private void Forget(FollowedPartition followed)
+    {
+        if (followed.IsInSession)
+        {
+            followed.IsInSession = false;
+            _forgotten.Add(followed.Key);
+        }
+    }
+
+    private void EndSession()
+    {
+        _session.Reset();
+        _forgotten.Clear();
+    }
+
+    private void Fail(PeerFailure failure)
+    {
+        EndSession();
+        if (failure != PeerFailure.Closed)
+        {
+            SetLost(isLost: _partitions.Count > 0 && failure is PeerFailure.Disconnected or PeerFailure.Refused);
+            _retryTimer.Set(InitialBackoffMs);
+        }
+
+        // The connection reports authentication failures itself.
+        if (_partitions.Count > 0 && failure is not (PeerFailure.Closed or PeerFailure.NotLoggedIn))
+        {
+            WarnIfPersistent(
+                $"no response from {_connection!.Peer}; if that broker is running, check the firewall and its advertised.listeners"
+            );
+        }
+    }
+
+    // Delay the warning: a dead leader is replaced long before replica.lag.time.max.ms elapses.
+    private void WarnIfPersistent(string reason)
+    {
+        _nextWarningUs ??= _shared.Loop.DueIn(_dependencies.Config.MaxLagTimeMs);
+        if (_shared.Loop.NowUs >= _nextWarningUs)
+        {
+            _nextWarningUs = _shared.Loop.DueIn(WarningIntervalMs);
+            _dependencies.Warn($"Cannot replicate from broker {_leaderId}: {reason}");
+        }
+    }
+
+    private void SetLost(bool isLost)
+    {
+        if (isLost != _isLost)
+        {
+            _dependencies.Lost.SetLost(_leaderId, _isLost = isLost, _shared.Loop.NowUs);
+        }
+    }
+
+    private sealed class FetchCall(ReplicaFetcher fetcher, FetchRequest request) : PeerCall(request)
+    {
+        internal override void OnResponse(in Frame frame) => fetcher.OnResponse(frame, Version);
+
+        internal override void Fail(PeerFailure failure) => fetcher.Fail(failure);
+    }
+}

@@ -1,0 +1,206 @@
+using Barnabas.Base;
+using Barnabas.Base.Seams;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Log;
+using Barnabas.Log.Epochs;
+
+namespace Barnabas.Cluster.Replication.FollowerAppends;
+
+/// <summary>
+/// The follower's side of replication for one partition: appends the leader's batches and truncates records that the leader lacks. Owned by
+/// the partition's shard.
+/// </summary>
+internal sealed class FollowerAppender(Replica replica)
+{
+    // The leader epoch in which the unverifiable records were discarded. Their replacements come from that leader, and discarding them too
+    // would never end if its high watermark waits for this follower.
+    private int _verifiedEpoch = -1;
+
+    /// <summary>The latest high watermark from this epoch's leader.</summary>
+    public long HighWatermark { get; private set; }
+
+    /// <summary>The latest log start offset from this epoch's leader.</summary>
+    public long LogStartOffset { get; private set; }
+
+    /// <summary>The epoch of the last record, or -1 for an empty log. Valid once staged batches are published.</summary>
+    public int LastEpoch => replica.View.Epochs.GetEpochAt(replica.View.LogEndOffset - 1);
+
+    /// <summary>Resets the state at the start of a leader epoch.</summary>
+    public void StartEpoch()
+    {
+        HighWatermark = 0;
+        LogStartOffset = 0;
+    }
+
+    /// <summary>
+    /// Appends the leader's batches, which must stay valid until the end of the turn. If the leader's log starts inside a batch, this log
+    /// restarts at that batch. Returns the errors of <see cref="Validate"/>, <see cref="PartitionLog.AppendVerbatim"/> and
+    /// <see cref="Truncate"/>. Call on the shard.
+    /// </summary>
+    public ErrorCode Append(in LeaderResponse response)
+    {
+        replica.Shard.Loop.CheckOwned();
+        replica.PublishStaged();
+        var error = Validate(response);
+        if (error == ErrorCode.None && FindUnverifiableOffset(response) is { } offset)
+        {
+            error = Truncate(response, new EpochEntry(response.LastEpoch, offset));
+            _verifiedEpoch = error == ErrorCode.None ? response.LeaderEpoch : _verifiedEpoch;
+            return error == ErrorCode.None ? ErrorCode.OffsetOutOfRange : error;
+        }
+
+        if (
+            error == ErrorCode.None
+            && response.Batches.Length > 0
+            && replica.Log.FindOverlappingBatchStart(response.Batches) is >= 0 and var start
+        )
+        {
+            error = Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
+        }
+
+        if (error == ErrorCode.None && response.Batches.Length > 0)
+        {
+            error = replica.Log.AppendVerbatim(response.Batches, replica.Shard.Loop.NowWallMs).ErrorCode;
+        }
+
+        if (error == ErrorCode.None)
+        {
+            HighWatermark = Math.Max(HighWatermark, response.HighWatermark);
+            LogStartOffset = Math.Max(LogStartOffset, response.LogStartOffset);
+            replica.Touch();
+        }
+
+        return error;
+    }
+
+    /// <summary>
+    /// Truncates the records that the leader lacks. If this log does not have the leader's epoch, the next fetch may truncate further.
+    /// Returns the errors of <see cref="Validate"/>, REPLICA_NOT_AVAILABLE while a job or the shared journal uses the log's files, or
+    /// KAFKA_STORAGE_ERROR. Blocks; call on the shard.
+    /// </summary>
+    public ErrorCode Truncate(in LeaderResponse response, EpochEntry diverging)
+    {
+        var view = replica.View;
+        var localEnd = view.Epochs.GetEndOffset(diverging.Epoch, view.LogEndOffset).StartOffset;
+        var end = localEnd < 0 ? diverging.StartOffset : Math.Min(localEnd, diverging.StartOffset);
+
+        // If the leader's log starts after the common prefix, the local records cannot be verified and are not needed, so discard the whole
+        // log.
+        var leaderStartOffset = response.LogStartOffset;
+        var mustDiscard = replica.Extensions.MustDiscardLog(end);
+        return Change(response, log =>
+        {
+            if (end <= leaderStartOffset || mustDiscard)
+            {
+                log.TruncateFully(leaderStartOffset, replica.Shard.Loop.NowWallMs);
+                return;
+            }
+
+            // A truncation removes whole batches, and DeleteRecords can have moved the log start offset into the first of them.
+            log.TruncateTo(end);
+            if (log.LogEndOffset < view.LogStartOffset && view.LogStartOffset <= end)
+            {
+                log.TruncateFully(view.LogStartOffset, replica.Shard.Loop.NowWallMs);
+            }
+        });
+    }
+
+    /// <summary>
+    /// Discards the log and restarts it at the leader's log start offset. Returns OFFSET_OUT_OF_RANGE if the two logs overlap, or the
+    /// errors of <see cref="Validate"/> and <see cref="Truncate"/>. Blocks; call on the shard.
+    /// </summary>
+    public ErrorCode ResetToLeaderStart(in LeaderResponse response)
+    {
+        var start = response.LogStartOffset;
+        return start <= replica.Log.LogEndOffset
+            ? ErrorCode.OffsetOutOfRange
+            : Change(response, log => log.TruncateFully(start, replica.Shard.Loop.NowWallMs));
+    }
+
+    /// <summary>
+    /// Returns None if the response is current: this replica is a follower in the response's leader epoch, and its log still ends at the
+    /// fetch offset with the same last epoch. Otherwise, returns FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH, NOT_LEADER_OR_FOLLOWER on a
+    /// leader, OFFSET_OUT_OF_RANGE for a stale response, or the replica's failure. Call once staged batches are published.
+    /// </summary>
+    public ErrorCode Validate(in LeaderResponse response)
+    {
+        var error = replica.CheckLeader(response.LeaderEpoch);
+        if (error == ErrorCode.None)
+        {
+            return ErrorCode.NotLeaderOrFollower;
+        }
+
+        if (error != ErrorCode.NotLeaderOrFollower || replica.Failure is not null)
+        {
+            return error;
+        }
+
+        return response.FetchOffset != replica.Log.LogEndOffset || response.LastEpoch != LastEpoch
+            ? ErrorCode.OffsetOutOfRange
+            : ErrorCode.None;
+    }
+
+    // A leader that has copied a compacted log knows each epoch only from its first remaining batch, so it can miss a divergence before
+    // that batch. A follower that lacks committed records cannot be elected, so it may fetch its uncommitted records again.
+    private long? FindUnverifiableOffset(in LeaderResponse response)
+    {
+        var view = replica.View;
+        var config = replica.State.Config;
+        var committed = Math.Max(view.HighWatermark, view.FirstDirtyOffset);
+        if (response.LastEpoch >= response.LeaderEpoch || committed >= response.FetchOffset || response.LeaderEpoch == _verifiedEpoch)
+        {
+            return null;
+        }
+
+        var hasGap = replica.Log.HasGapBeforeNewEpoch(response.Batches, response.LastEpoch);
+        var mayBeCompacted = hasGap || view.FirstDirtyOffset > 0 || config.Cleanup.HasFlag(CleanupPolicy.Compact);
+
+        // The high watermark of a restarted leader can be stale. A gap is evidence too, because the cleaner removes only committed records.
+        var lacksCommitted =
+            response.FetchOffset < response.HighWatermark || (hasGap && !replica.Extensions.AllowsUncommittedGap(response.FetchOffset));
+        return mayBeCompacted && lacksCommitted ? committed : null;
+    }
+
+    private ErrorCode Change(in LeaderResponse response, Action<PartitionLog> change)
+    {
+        replica.Shard.Loop.CheckOwned();
+        replica.PublishStaged();
+        var error = Validate(response);
+        error = error == ErrorCode.None && !replica.PrepareTruncation() ? ErrorCode.ReplicaNotAvailable : error;
+        if (error != ErrorCode.None)
+        {
+            return error;
+        }
+
+        // A leader that truncated its log would lose records that it has acknowledged.
+        Base.Check.That(!replica.State.IsLeader);
+        try
+        {
+            change(replica.Log);
+        }
+        catch (IOException e)
+        {
+            replica.Shard.OnFailure(replica, e);
+            return ErrorCode.KafkaStorageError;
+        }
+
+        replica.OnLogTruncated();
+        return ErrorCode.None;
+    }
+}
+
+/// <summary>One partition's fetch response, and the position that it responds to.</summary>
+/// <param name="LeaderEpoch">The leader epoch in the request.</param>
+/// <param name="FetchOffset">The fetch offset in the request.</param>
+/// <param name="LastEpoch">The epoch of the follower's last record at the time of the request.</param>
+/// <param name="Batches">The complete batches from the fetch offset. May be empty.</param>
+/// <param name="HighWatermark">The leader's high watermark.</param>
+/// <param name="LogStartOffset">The leader's log start offset, which the follower adopts.</param>
+internal readonly record struct LeaderResponse(
+    int LeaderEpoch,
+    long FetchOffset,
+    int LastEpoch,
+    BytePiece Batches,
+    long HighWatermark,
+    long LogStartOffset
+);

@@ -1,0 +1,342 @@
+using Barnabas.Base;
+using Barnabas.Base.Loops;
+using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Reading;
+using Barnabas.Log.Epochs;
+
+namespace Barnabas.Cluster.Replication.IsrTracking;
+
+/// <summary>
+/// The leader's side of replication for one partition: each follower's progress in this leader epoch, and the followers that are about to
+/// join the ISR. Owned by the partition's shard.
+/// </summary>
+internal sealed class FollowerProgress(Replica replica)
+{
+    // The time after which a follower that has not fetched counts as gone. A live follower gets a response within half a second and fetches
+    // again.
+    private const long MaxSilenceUs = 1_000_000;
+
+    // Copy-on-write, so that any thread may read them.
+    private Follower[] _followers = [];
+    private JoiningFollower[] _joining = [];
+    private ActionTimer? _waiting;
+
+    /// <summary>
+    /// Takes over the proposed followers of the offline replica that this one replaces, because the controller may have added them to the
+    /// ISR and could elect them.
+    /// </summary>
+    public void Inherit(FollowerProgress replaced) =>
+        _joining = [.. Volatile.Read(ref replaced._joining).Where(follower => follower.PartitionEpoch == replica.State.PartitionEpoch)];
+
+    /// <summary>Clears all progress at the start of a leader epoch.</summary>
+    public void StartEpoch()
+    {
+        Volatile.Write(ref _followers, []);
+        EndJoining();
+    }
+
+    /// <summary>Called when the proposed ISR has been accepted or rejected.</summary>
+    public void EndJoining() => Volatile.Write(ref _joining, []);
+
+    /// <summary>
+    /// Records a fetch, which confirms that the follower has everything below <paramref name="fetchOffset"/>, unless its log diverges or is
+    /// out of range. Call on the shard.
+    /// </summary>
+    /// <param name="followerId">The follower's node ID.</param>
+    /// <param name="leaderEpoch">The current leader epoch that the follower knows.</param>
+    /// <param name="fetchOffset">The follower's log end offset.</param>
+    /// <param name="lastEpoch">The epoch of the follower's last record, or -1 for an empty log.</param>
+    /// <param name="followerStartOffset">The follower's log start offset.</param>
+    /// <param name="followerEpoch">The follower's broker epoch, or -1 if unknown.</param>
+    public FollowerFetchResult OnFetch(
+        int followerId,
+        int leaderEpoch,
+        long fetchOffset,
+        int lastEpoch,
+        long followerStartOffset,
+        long followerEpoch = -1
+    )
+    {
+        replica.Shard.Loop.CheckOwned();
+        var error = replica.CheckLeader(leaderEpoch);
+        if (error != ErrorCode.None)
+        {
+            return new FollowerFetchResult(error, null);
+        }
+
+        if (replica.Extensions.MustTruncate)
+        {
+            // A position in the part that is about to be truncated would later count as progress.
+            return new FollowerFetchResult(ErrorCode.NotLeaderOrFollower, null);
+        }
+
+        // A leader that was elected in this turn has not published its epoch yet.
+        replica.PublishStaged();
+        var view = replica.View;
+        if (lastEpoch >= 0)
+        {
+            var end = view.Epochs.GetEndOffset(lastEpoch, view.LogEndOffset);
+            if (end.Epoch < 0)
+            {
+                return new FollowerFetchResult(ErrorCode.OffsetOutOfRange, null);
+            }
+
+            if (end.Epoch < lastEpoch || end.StartOffset < fetchOffset)
+            {
+                return new FollowerFetchResult(ErrorCode.None, end);
+            }
+        }
+
+        if (PartitionReader.CheckRange(view, fetchOffset) is not ErrorCode.None and var rangeError)
+        {
+            return new FollowerFetchResult(rangeError, null);
+        }
+
+        var isAllDeletedHere = fetchOffset == view.LogStartOffset && followerStartOffset < fetchOffset;
+        if (isAllDeletedHere && lastEpoch >= 0 && lastEpoch < view.Epochs.Entries[0].Epoch)
+        {
+            // The leader has deleted all records of the follower's last epoch, so the logs cannot be compared. Make the follower discard
+            // its log, because its producer state may come from uncommitted records.
+            return new FollowerFetchResult(ErrorCode.None, new EpochEntry(lastEpoch, followerStartOffset));
+        }
+
+        GetOrAdd(followerId).OnFetch(followerEpoch, fetchOffset, followerStartOffset, view.LogEndOffset, replica.Shard.Loop.NowUs);
+        replica.Touch();
+        return new FollowerFetchResult(ErrorCode.None, null);
+    }
+
+    /// <summary>
+    /// Returns true if the follower has reached both the high watermark and the start of this leader epoch, and may join the ISR. The high
+    /// watermark then waits for the follower until the proposal is rejected or the partition epoch changes. Call on the shard.
+    /// </summary>
+    public bool TryPropose(int followerId)
+    {
+        replica.Shard.Loop.CheckOwned();
+        replica.PublishStaged();
+        var end = GetEndOffset(followerId);
+        var view = replica.View;
+        var epochs = view.Epochs;
+        var epochStart = epochs.Latest == replica.State.LeaderEpoch ? epochs.Entries[^1].StartOffset : view.LogEndOffset;
+        if (replica.CheckLeader(-1) != ErrorCode.None || end < view.HighWatermark || end < epochStart)
+        {
+            return false;
+        }
+
+        // As the next leader, a follower that has missed a deletion would act on the deleted records.
+        if (replica.State.Config.NeedsDurableLogStart && GetStartOffset(followerId) < view.LogStartOffset)
+        {
+            return false;
+        }
+
+        var joining = new JoiningFollower(followerId, GetBrokerEpoch(followerId), replica.State.PartitionEpoch);
+        Volatile.Write(ref _joining, [.. _joining.Where(other => other.Id != followerId), joining]);
+        return true;
+    }
+
+    /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
+    public long GetStartOffset(int followerId) => Find(followerId)?.Start ?? -1;
+
+    /// <summary>
+    /// Returns a follower's log end offset if <paramref name="offset"/> is within its log or at its end; otherwise -1. Thread-safe.
+    /// </summary>
+    public long GetEndOffsetIfContains(int followerId, long offset) =>
+        Find(followerId) is { } follower && follower.End is var end && offset >= follower.Start && offset <= end ? end : -1;
+
+    /// <summary>
+    /// Returns the lowest log end offset among the leader, the ISR, and the followers that are joining it or nearly caught up.
+    /// </summary>
+    public long GetCommittedEnd(int leaderId, long leaderEnd, int[] isr)
+    {
+        var end = leaderEnd;
+        foreach (var id in isr)
+        {
+            end = id == leaderId ? end : Math.Min(end, GetEndOffset(id));
+        }
+
+        foreach (var follower in _joining)
+        {
+            end = Math.Min(end, GetEndOffset(follower.Id));
+        }
+
+        return Math.Min(end, GetNearlyInSyncEnd(end, isr));
+    }
+
+    /// <summary>
+    /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. From then on, the high
+    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. Call on the shard.
+    /// </summary>
+    public IsrProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
+    {
+        var state = replica.State;
+        if (!state.IsLeader || replica.Failure is not null)
+        {
+            return null;
+        }
+
+        var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
+        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0 && mayJoin(each.Id, each.Epoch)))
+        {
+            TryPropose(follower.Id);
+        }
+
+        // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
+        var staying = state.Isr.Except(lagging).Select(id => (id, GetBrokerEpoch(id)));
+        return lagging.Count + _joining.Length == 0
+            ? null
+            : new IsrProposal(
+                state.LeaderEpoch,
+                state.PartitionEpoch,
+                [.. staying, .. _joining.Select(follower => (follower.Id, GetEpochToPropose(follower)))]
+            );
+    }
+
+    /// <summary>
+    /// Returns the ISR members that have not caught up for longer than <paramref name="maxLagMs"/>. Call on the shard at least twice per
+    /// that interval: a follower is recorded only when its position changes, so its lag is measured from the first call that finds it
+    /// behind.
+    /// </summary>
+    public IReadOnlyList<int> GetLagging(int leaderId, long maxLagMs)
+    {
+        List<int>? lagging = null;
+        var nowUs = replica.Shard.Loop.NowUs;
+        var end = replica.View.LogEndOffset;
+        foreach (var id in replica.State.Isr)
+        {
+            if (id != leaderId && GetOrAdd(id).IsLagging(end, nowUs, maxLagMs * 1000))
+            {
+                (lagging ??= []).Add(id);
+            }
+        }
+
+        return lagging ?? [];
+    }
+
+    // Holds the high watermark back for nearly caught-up followers, which would never join the ISR if it advanced before each of their
+    // fetches.
+    private long GetNearlyInSyncEnd(long end, int[] isr)
+    {
+        var least = end;
+        var nowUs = replica.Shard.Loop.NowUs;
+        foreach (var follower in _followers)
+        {
+            if (
+                follower.End < least
+                && Array.IndexOf(isr, follower.Id) < 0
+                && nowUs - follower.LastFetchUs < MaxSilenceUs
+                && nowUs - follower.CaughtUpUs < replica.Shard.MaxLagMs * 1000
+            )
+            {
+                least = follower.End;
+            }
+        }
+
+        if (least < end)
+        {
+            // Recheck later, in case the follower has died and nothing else touches the partition.
+            _waiting ??= new ActionTimer(replica.Touch);
+            replica.Shard.Loop.Timers.Set(_waiting, nowUs + MaxSilenceUs);
+        }
+
+        return least;
+    }
+
+    private Follower GetOrAdd(int followerId)
+    {
+        if (Find(followerId) is not { } follower)
+        {
+            follower = new Follower(followerId);
+            Volatile.Write(ref _followers, [.. _followers, follower]);
+        }
+
+        return follower;
+    }
+
+    private Follower? Find(int followerId)
+    {
+        foreach (var follower in Volatile.Read(ref _followers))
+        {
+            if (follower.Id == followerId)
+            {
+                return follower;
+            }
+        }
+
+        return null;
+    }
+
+    // Without a broker epoch, the controller cannot detect that a follower has restarted and lost records since the first attempt. An epoch
+    // that no broker has makes it reject the proposal, which releases the high watermark.
+    private long GetEpochToPropose(JoiningFollower follower) =>
+        follower.BrokerEpoch < 0 && GetEndOffset(follower.Id) < replica.View.HighWatermark ? long.MaxValue : follower.BrokerEpoch;
+
+    private long GetBrokerEpoch(int followerId) => Find(followerId)?.Epoch ?? -1;
+
+    // Returns a follower's log end offset, or -1 if unknown.
+    private long GetEndOffset(int followerId) => Find(followerId)?.End ?? -1;
+
+    /// <summary>A follower that the leader has proposed for the ISR, with the epochs of that proposal.</summary>
+    private readonly record struct JoiningFollower(int Id, long BrokerEpoch, int PartitionEpoch);
+
+    /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
+    private sealed class Follower(int id)
+    {
+        private long _end = -1,
+            _start = -1;
+        private long _leaderEndOffset = long.MaxValue;
+        private long _behindUs;
+
+        public int Id => id;
+
+        public long End => Volatile.Read(ref _end);
+
+        public long Start => Volatile.Read(ref _start);
+
+        /// <summary>The time of the last fetch with a new position.</summary>
+        public long LastFetchUs { get; private set; }
+
+        /// <summary>
+        /// When the follower was last caught up. If a fetch reaches the end offset that the leader had at the previous fetch, this is the
+        /// time of the previous fetch.
+        /// </summary>
+        public long CaughtUpUs { get; private set; } = long.MinValue / 2;
+
+        /// <summary>The follower's broker epoch, or -1.</summary>
+        public long Epoch { get; private set; } = -1;
+
+        public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
+        {
+            Epoch = epoch;
+            CaughtUpUs =
+                fetchOffset >= leaderEndOffset ? nowUs
+                : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs)
+                : CaughtUpUs;
+            LastFetchUs = nowUs;
+            _leaderEndOffset = leaderEndOffset;
+            Volatile.Write(ref _end, fetchOffset);
+            Volatile.Write(ref _start, start);
+        }
+
+        public bool IsLagging(long leaderEndOffset, long nowUs, long maxLagUs)
+        {
+            if (End >= leaderEndOffset)
+            {
+                _behindUs = 0;
+                return false;
+            }
+
+            _behindUs = _behindUs == 0 ? nowUs : _behindUs;
+            return nowUs - Math.Max(_behindUs, CaughtUpUs) > maxLagUs;
+        }
+    }
+}
+
+/// <summary>An ISR change that a leader proposes. Immutable.</summary>
+/// <param name="LeaderEpoch">The leader epoch.</param>
+/// <param name="PartitionEpoch">The partition epoch that the proposal is based on.</param>
+/// <param name="Isr">The new ISR with broker epochs; -1 for a broker that has not fetched yet.</param>
+public sealed record IsrProposal(int LeaderEpoch, int PartitionEpoch, IReadOnlyList<(int Id, long Epoch)> Isr);
+
+/// <summary>The leader's validation of a follower's fetch position.</summary>
+/// <param name="Error">None, OFFSET_OUT_OF_RANGE, or an error from <see cref="Replica.CheckLeader"/>.</param>
+/// <param name="Diverging">The leader's end offset for the follower's last epoch, if the follower must truncate first.</param>
+internal readonly record struct FollowerFetchResult(ErrorCode Error, EpochEntry? Diverging);

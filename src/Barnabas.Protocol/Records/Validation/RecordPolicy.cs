@@ -1,0 +1,28 @@
+using Barnabas.Base;
+
+namespace Barnabas.Protocol.Records.Validation;
+
+/// <summary>Why a <see cref="RecordPolicy"/> rejects a record. Immutable.</summary>
+/// <param name="Message">The error message for the producer.</param>
+/// <param name="IsProvisional">Whether the record may be valid after <see cref="RecordPolicy.CatchUp"/>.</param>
+public sealed record RecordViolation(string Message, bool IsProvisional = false);
+
+/// <summary>
+/// A feature's rule for the records that are produced to a topic. A violation rejects the batch with INVALID_RECORD. The leader always
+/// decompresses the batches of such a topic. Any thread may call a policy, including the I/O loops, so it must not block.
+/// </summary>
+public abstract class RecordPolicy
+{
+    /// <summary>Whether the policy reads only headers, so that a record without headers is valid and need not be parsed.</summary>
+    public virtual bool ReadsOnlyHeaders => false;
+
+    /// <summary>Returns null for a valid record, for which it must not allocate.</summary>
+    public abstract RecordViolation? Validate(string topic, in Record record);
+
+    /// <summary>
+    /// Refreshes what the policy knows after a provisional violation. The request, and the later ones of its connection, wait for it, so
+    /// it must have a timeout. The batch is then validated once more, and that result is final.
+    /// </summary>
+    /// <param name="done">Receives None, or the retriable error with which the batch is rejected. Call it once, on any thread.</param>
+    public virtual void CatchUp(Action<ErrorCode> done) => done(ErrorCode.None);
+}
