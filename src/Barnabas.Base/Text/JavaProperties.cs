@@ -31,7 +31,7 @@ public static class JavaProperties
             throw new FormatException($"{path} is in UTF-32; {SaveAsUtf8}");
         }
 
-        if (isUtf16 && HasAsciiKey(bytes))
+        if (isUtf16 && EndsWithAsciiSetting(bytes))
         {
             throw new FormatException($"{path} starts as UTF-16 but also has ASCII lines; {SaveAsUtf8}");
         }
@@ -118,22 +118,12 @@ public static class JavaProperties
         return isUtf16 ? $"in UTF-16; {SaveAsUtf8}" : $"a binary file; specify a text file with lines like {example}";
     }
 
-    // A script that appends to a UTF-16 file writes such keys. They would decode as other characters, and their settings would be ignored.
-    private static bool HasAsciiKey(ReadOnlySpan<byte> bytes)
+    // A line that a script appends to a UTF-16 file would decode as other characters, and its setting would be ignored. In UTF-16, both
+    // the equals sign and the line feed have a zero byte.
+    private static bool EndsWithAsciiSetting(ReadOnlySpan<byte> bytes)
     {
-        const int minKeyLength = 8;
-        var length = 0;
-        foreach (var value in bytes)
-        {
-            if (length >= minKeyLength && (char)value is '=' or ':' or ' ')
-            {
-                return true;
-            }
-
-            length = char.IsAsciiLetterLower((char)value) || value == '.' ? length + 1 : 0;
-        }
-
-        return false;
+        var tail = bytes[(bytes.LastIndexOf((byte)0) + 1)..];
+        return tail.EndsWith("\n"u8) && tail.IndexOf((byte)'=') > 1 && Ascii.IsValid(tail);
     }
 
     private static ReadOnlySpan<char> TakeLine(ref ReadOnlySpan<char> rest, ref int number)

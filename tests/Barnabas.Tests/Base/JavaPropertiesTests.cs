@@ -57,12 +57,13 @@ public sealed class JavaPropertiesTests
     [Fact]
     public void Comment_has_no_line_continuation() => Assert.Equal("a", Assert.Single(JavaProperties.Read("# one \\\na=1")).Key);
 
-    [Fact]
-    public void Utf16_file_is_rejected_only_with_appended_ascii_lines()
+    [Theory]
+    [InlineData("security.protocol=SSL\n"), InlineData("acks=all\r\n"), InlineData("security.protocol\t=SSL\r\n")]
+    public void Utf16_file_is_rejected_only_with_appended_ascii_lines(string line)
     {
-        byte[] file = [0xff, 0xfe, .. Encoding.Unicode.GetBytes("# 本番環境の接続設定、请勿修改此文件\r\nclient.id=a\r\n")];
+        byte[] file = [0xff, 0xfe, .. Encoding.Unicode.GetBytes("# 整数数据:\r\nclient.id=a\r\n")];
         Assert.Equal("a", Assert.Single(JavaProperties.Decode("f", file, "k=v")).Value);
-        var error = Assert.Throws<FormatException>(() => JavaProperties.Decode("f", [.. file, .. "security.protocol=SSL\n"u8], "k=v"));
+        var error = Assert.Throws<FormatException>(() => JavaProperties.Decode("f", [.. file, .. Encoding.ASCII.GetBytes(line)], "k=v"));
         Assert.StartsWith("f starts as UTF-16 but also has ASCII lines", error.Message);
     }
 
