@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Peers;
 using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Security;
 using Barnabas.Messages;
 

@@ -1,5 +1,6 @@
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 
 namespace Barnabas.Broker.Features;
 

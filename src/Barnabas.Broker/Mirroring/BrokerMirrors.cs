@@ -3,6 +3,7 @@ using Barnabas.Broker.Features;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Mirroring;
 

@@ -8,6 +8,7 @@ using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Schedules;
+using Barnabas.Cluster.Schedules.Releasing;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

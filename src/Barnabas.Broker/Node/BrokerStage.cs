@@ -22,7 +22,7 @@ using Barnabas.Broker.Shares;
 using Barnabas.Broker.Traffic;
 using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Node;

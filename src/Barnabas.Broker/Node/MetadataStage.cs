@@ -9,6 +9,8 @@ using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.ControllerRuntime;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Controller;

@@ -6,9 +6,11 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
+using Barnabas.Broker.Raft.ControllerRuntime;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;
+using Barnabas.Cluster.Raft.Elections;
 using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Raft;

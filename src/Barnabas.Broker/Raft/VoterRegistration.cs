@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;
 

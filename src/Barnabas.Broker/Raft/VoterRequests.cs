@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster;
 using Barnabas.Cluster.Raft;
 using Barnabas.Messages;

@@ -4,6 +4,7 @@ using Barnabas.Broker.Mirroring;
 using Barnabas.Broker.Peers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Schedules;
 
 namespace Barnabas.Broker.Schedules;

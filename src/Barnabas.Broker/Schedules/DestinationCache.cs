@@ -4,6 +4,7 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Schedules;
+using Barnabas.Cluster.Schedules.Releasing;
 using Barnabas.Cluster.Topics;
 
 namespace Barnabas.Broker.Schedules;

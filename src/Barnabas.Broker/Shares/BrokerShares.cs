@@ -2,8 +2,10 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Features;
+using Barnabas.Broker.Shares.DeadLettering;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Transactions.Markers;
 using Barnabas.Log;
 using Barnabas.Log.Lookups;

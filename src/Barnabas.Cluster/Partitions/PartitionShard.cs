@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Partitions.Maintenance;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Log;

@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.Partitions.Maintenance;
 
 namespace Barnabas.Cluster.Partitions;

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Raft.Elections;
 
 namespace Barnabas.Cluster.Raft;
 

@@ -1,3 +1,5 @@
+using Barnabas.Cluster.Raft.Elections;
+
 namespace Barnabas.Cluster.Raft;
 
 /// <summary>The identity and settings of a quorum node. Immutable.</summary>

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Raft.Elections;
 
 namespace Barnabas.Cluster.Raft;
 

@@ -1,5 +1,8 @@
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Schedules.Loading;
+using Barnabas.Cluster.Schedules.Releasing;
+using Barnabas.Cluster.Schedules.Trimming;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;

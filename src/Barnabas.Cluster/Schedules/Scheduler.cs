@@ -1,9 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
+using Barnabas.Protocol.Schedules.Validation;
 
 namespace Barnabas.Cluster.Schedules;
 

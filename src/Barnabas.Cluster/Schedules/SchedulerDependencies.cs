@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Cluster.Schedules.Releasing;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules;

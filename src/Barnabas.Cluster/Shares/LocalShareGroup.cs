@@ -4,6 +4,8 @@ using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.Sessions;
 
 namespace Barnabas.Cluster.Shares;
 

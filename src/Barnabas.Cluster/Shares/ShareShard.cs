@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
+using Barnabas.Cluster.Shares.Delivery;
 
 namespace Barnabas.Cluster.Shares;
 

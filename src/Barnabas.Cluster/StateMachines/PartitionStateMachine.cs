@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
+using Barnabas.Cluster.Partitions.Extensions;
 
 namespace Barnabas.Cluster.StateMachines;
 

@@ -4,7 +4,7 @@ using Barnabas.Cluster.Groups;
 using Barnabas.Cluster.Groups.Classic;
 using Barnabas.Cluster.Groups.Consumer;
 using Barnabas.Cluster.Groups.Records;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Cluster.Transactions;
 using Barnabas.Cluster.Transactions.Markers;

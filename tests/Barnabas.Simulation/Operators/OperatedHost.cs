@@ -2,7 +2,6 @@ using System.Net;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Cluster.Raft;
-using Barnabas.Log.Directories;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;

@@ -9,6 +9,8 @@ using Barnabas.Broker.Handlers;
 using Barnabas.Broker.Handlers.Admin;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.ControllerRuntime;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;

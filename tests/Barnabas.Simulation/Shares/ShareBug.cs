@@ -1,5 +1,5 @@
 using Barnabas.Broker.Network;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 using Barnabas.Simulation.Faults;

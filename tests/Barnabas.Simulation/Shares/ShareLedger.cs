@@ -1,5 +1,5 @@
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Features;

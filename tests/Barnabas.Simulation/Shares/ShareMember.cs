@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Messages;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;

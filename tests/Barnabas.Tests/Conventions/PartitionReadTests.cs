@@ -16,10 +16,10 @@ public sealed class PartitionReadTests
         "src/Barnabas.Log/Copying/LogCopy.cs",
         // The metadata log has no replica, and is always local.
         "src/Barnabas.Cluster/Raft/MetadataLog.cs",
-        "src/Barnabas.Broker/Raft/MetadataFetchServer.cs",
+        "src/Barnabas.Broker/Raft/MetadataFetching/MetadataFetchServer.cs",
         // Coordinators and schedulers need their whole log locally. An unreadable offset fails their state machine instead of a request.
         "src/Barnabas.Cluster/StateMachines/PartitionReplay.cs",
-        "src/Barnabas.Cluster/Schedules/ScheduleReplay.cs",
+        "src/Barnabas.Cluster/Schedules/Loading/ScheduleReplay.cs",
         "src/Barnabas.Cluster/Schedules/ScheduledRecordReader.cs",
         // Mirrors inspect the header of the batch at which they continue or truncate the local log.
         "src/Barnabas.Log/Lookups/BatchLookup.cs",

@@ -7,7 +7,7 @@ using Barnabas.App.Parsing;
 using Barnabas.App.Start;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
-using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.ControllerRuntime;
 
 namespace Barnabas.App.Commands.Cluster;
 

@@ -2,7 +2,7 @@ using Barnabas.Cluster.LogManagement.CleanerScheduling;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Log;
-using Barnabas.Protocol.Schedules;
+using Barnabas.Protocol.Schedules.Validation;
 
 namespace Barnabas.Broker.Config.Dynamic;
 

@@ -6,7 +6,7 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.ReplicaSelection;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;

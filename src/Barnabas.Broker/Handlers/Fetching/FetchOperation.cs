@@ -7,9 +7,9 @@ using Barnabas.Broker.Replication;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
+using Barnabas.Cluster.Replication.ReplicaSelection;
 using Barnabas.Log;
 using Barnabas.Messages.Views;
 

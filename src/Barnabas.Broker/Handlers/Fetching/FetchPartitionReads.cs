@@ -8,7 +8,7 @@ using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.ReplicaSelection;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;

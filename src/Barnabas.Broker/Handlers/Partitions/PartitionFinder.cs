@@ -2,7 +2,7 @@ using Barnabas.Base;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
-using Barnabas.Cluster.Replication;
+using Barnabas.Cluster.Replication.ReplicaSelection;
 
 namespace Barnabas.Broker.Handlers.Partitions;
 

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Raft;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;

@@ -3,6 +3,7 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Sessions;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

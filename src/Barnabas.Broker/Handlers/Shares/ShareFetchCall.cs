@@ -5,6 +5,8 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.Sessions;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

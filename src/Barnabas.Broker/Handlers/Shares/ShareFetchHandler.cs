@@ -3,7 +3,8 @@ using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
 using Barnabas.Broker.Traffic;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.Sessions;
 using Barnabas.Messages;
 
 namespace Barnabas.Broker.Handlers.Shares;

@@ -5,6 +5,8 @@ using Barnabas.Broker.Network;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.Sessions;
 
 namespace Barnabas.Broker.Handlers.Shares;
 

@@ -2,7 +2,7 @@ using System.Globalization;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.Metrics.Lag;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 

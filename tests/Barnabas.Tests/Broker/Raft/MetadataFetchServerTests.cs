@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Raft;
 using Barnabas.Tests.Broker.Platform;
 using Barnabas.Tests.Cluster.Controller;

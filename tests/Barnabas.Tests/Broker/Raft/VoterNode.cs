@@ -12,6 +12,8 @@ using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.ControllerRuntime;
+using Barnabas.Broker.Raft.MetadataFetching;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Raft;

@@ -1,6 +1,6 @@
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
-using Barnabas.Broker.Raft;
+using Barnabas.Broker.Raft.ControllerRuntime;
 using Barnabas.Messages;
 using Barnabas.Shared;
 

@@ -9,6 +9,7 @@ using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using Barnabas.Protocol.Schedules;
+using Barnabas.Protocol.Schedules.Validation;
 using Barnabas.Shared;
 using Barnabas.Tests.Cluster.Metadata;
 

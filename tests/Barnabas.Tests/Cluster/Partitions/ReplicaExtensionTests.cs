@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Extensions;
 
 namespace Barnabas.Tests.Cluster.Partitions;
 

@@ -1,7 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Broker.Handlers.Partitions;
-using Barnabas.Broker.Shares;
+using Barnabas.Broker.Shares.DeadLettering;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;

@@ -1,5 +1,5 @@
 using Barnabas.Base;
-using Barnabas.Broker.Shares;
+using Barnabas.Broker.Shares.DeadLettering;
 using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;

@@ -6,6 +6,8 @@ using Barnabas.Cluster.Groups.Share;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
+using Barnabas.Cluster.Shares.Sessions;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Cluster.StateMachines;
 using Barnabas.Messages;

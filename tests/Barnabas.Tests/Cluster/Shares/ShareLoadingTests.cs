@@ -1,6 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Cluster.Shares;
+using Barnabas.Cluster.Shares.Delivery;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;

@@ -3,7 +3,7 @@ using Barnabas.Cluster.Shares;
 using Barnabas.Cluster.ShareState;
 using Barnabas.Shared;
 using Barnabas.Tests.Log;
-using static Barnabas.Cluster.Shares.AcknowledgeType;
+using static Barnabas.Cluster.Shares.Delivery.AcknowledgeType;
 using static Barnabas.Tests.Cluster.Shares.ShareFixture;
 
 namespace Barnabas.Tests.Cluster.Shares;
