@@ -29,7 +29,7 @@ internal static class LogDirsTool
         var brokers =
             requested.Except(live).ToList() is [_, ..] unknown
                 ? throw new ArgumentException(
-                    $"--broker-list names unavailable brokers: {string.Join(',', unknown)}. " + $"Choose from {string.Join(',', live)}"
+                    $"--broker-list names unavailable brokers: {string.Join(',', unknown)}. Choose from {string.Join(',', live)}"
                 )
             : requested.Count > 0 ? requested
             : live;

@@ -149,7 +149,7 @@ internal static class SecurityChanges
             new Change("Set quota", new("Quotas", "quotas"), "AlterConfigs on the cluster", () => Task.FromResult(PlanQuota(visit)))
             {
                 Introduction =
-                    $"Name a user, a client ID, both, or an IP address. " + $"{DefaultEntity} selects all that have no quota of their own.",
+                    $"Name a user, a client ID, both, or an IP address. {DefaultEntity} selects all that have no quota of their own.",
                 Fields =
                 [
                     new("user", "User") { IsShort = true },

@@ -101,7 +101,7 @@ internal sealed class ClusterCheck
                 Add(
                     Severity.Unchecked,
                     id,
-                    $"{node.File}: cluster {cluster.Id} has no broker {id}; start the broker, or select its " + "cluster with --brokers"
+                    $"{node.File}: cluster {cluster.Id} has no broker {id}; start the broker, or select its cluster with --brokers"
                 );
             }
         }

@@ -78,7 +78,7 @@ internal sealed class ConsumeCommand
     private readonly Option<string?> _where = new("--where")
     {
         Description =
-            "Print only the records that contain this text, " + "or that match an expression such as 'key == \"42\" && value.amount > 10'",
+            "Print only the records that contain this text, or that match an expression such as 'key == \"42\" && value.amount > 10'",
         HelpName = "FILTER",
     };
 

@@ -175,7 +175,7 @@ public static class ConfigLoader
         )
         {
             throw new StartupException(
-                $"{file} is not a broker properties file: it contains no known key; specify a text file with lines like " + "log.dirs=/data"
+                $"{file} is not a broker properties file: it contains no known key; specify a text file with lines like log.dirs=/data"
             );
         }
     }

@@ -72,7 +72,7 @@ public sealed class ConfigProviders(
         return type switch
         {
             null => throw new FormatException(
-                $"there is no provider named '{name}'; add config.providers={name} and " + $"{prefix}class={SuggestProviderClass(name)}"
+                $"there is no provider named '{name}'; add config.providers={name} and {prefix}class={SuggestProviderClass(name)}"
             ),
             EnvironmentClass or "io.strimzi.kafka.EnvVarConfigProvider" => FromEnvironment(placeholder, prefix),
             FileClass => new SecretLocation.Entry(GetAllowedPath(placeholder, prefix), placeholder.Key),

@@ -270,7 +270,7 @@ internal sealed class StartupLogLoader(
         {
             dependencies.Log.Error(
                 "recovery",
-                $"{partition}: deleted the invalid compaction output {name}; the segments " + "that it would have replaced are kept"
+                $"{partition}: deleted the invalid compaction output {name}; the segments that it would have replaced are kept"
             );
         }
 

@@ -84,7 +84,7 @@ public sealed class RecordErrors
         {
             Add(
                 index,
-                $"Record {offset} has timestamp {timestampMs}. " + $"Use a timestamp from {rules.MinTimestampMs} to {rules.MaxTimestampMs}."
+                $"Record {offset} has timestamp {timestampMs}. Use a timestamp from {rules.MinTimestampMs} to {rules.MaxTimestampMs}."
             );
         }
     }
