@@ -89,9 +89,11 @@ internal sealed class VirtualHosts : IDisposable
 
     public void Dispose()
     {
-        // Deleting a namespace also deletes its veth pair.
+        // A deleted namespace keeps its veth pair while it has closing sockets. Without the bridge, the pair's link-local address would
+        // make the host look IPv6-only, and getaddrinfo would reject 127.0.0.1 in other tests.
         for (var host = 1; host <= Count; host++)
         {
+            Command.Run("ip", ["link", "delete", GetNamespace(host)]);
             Command.Run("ip", ["netns", "delete", GetNamespace(host)]);
         }
 

@@ -102,6 +102,9 @@ public sealed class HttpKeyTests
     public async Task Metrics_report_partitions_connections_and_the_quorum()
     {
         await using var broker = await ConfiguredBroker.Start("barnabas.http.listen=0");
+
+        // The response proves that the broker has accepted the first connection.
+        broker.Client.Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
         var before = await Scrape(broker);
         broker.Create("t", "min.insync.replicas=1", partitions: 3);
         broker.Produce("t", partition: 2);
