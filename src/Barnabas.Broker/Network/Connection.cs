@@ -237,7 +237,7 @@ public sealed class Connection : ITransportEvents
         }
 
         request.IsQueued = true;
-        _network.Queue(owner, task);
+        _network.Batch.Add(owner, task);
     }
 
     internal void OnCompleted(Request request)
@@ -422,7 +422,7 @@ public sealed class Connection : ITransportEvents
         }
         finally
         {
-            _network.RunQueued();
+            _network.Batch.Run();
             if (_unapplied > 0)
             {
                 RetainRequests(first!);

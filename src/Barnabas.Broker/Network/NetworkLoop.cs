@@ -22,7 +22,6 @@ internal sealed class NetworkLoop
     private readonly List<Connection> _dirty = [];
     private readonly List<Connection> _stalled = [];
     private readonly List<Connection> _deferred = [];
-    private readonly List<Loop> _loopsWithTasks = [];
     private readonly ActionTask _resumeTask;
     private readonly WakeTask _wake;
     private readonly ActionTimer _idleTimer;
@@ -45,6 +44,9 @@ internal sealed class NetworkLoop
 
     /// <summary>The read buffer of this loop's connections.</summary>
     public ReadBlock Block { get; } = new();
+
+    /// <summary>The tasks that the requests of one read have for other loops.</summary>
+    public TaskBatch Batch { get; } = new();
 
     /// <summary>Counts the requests that this loop has served.</summary>
     public RequestCounters Counters { get; } = new();
@@ -142,25 +144,6 @@ internal sealed class NetworkLoop
         {
             Loop.Post(_resumeTask);
         }
-    }
-
-    /// <summary>Queues a task for another loop. <see cref="RunQueued"/> must follow in the same turn.</summary>
-    public void Queue(Loop owner, LoopTask task)
-    {
-        Loop.CheckOwned();
-        owner.Queue(task);
-        _loopsWithTasks.Add(owner);
-    }
-
-    /// <summary>Runs a turn of each loop that has queued tasks.</summary>
-    public void RunQueued()
-    {
-        foreach (var owner in _loopsWithTasks)
-        {
-            owner.RunQueued();
-        }
-
-        _loopsWithTasks.Clear();
     }
 
     /// <summary>Suspends the connection until the shared limits have capacity.</summary>

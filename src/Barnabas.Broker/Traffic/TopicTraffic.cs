@@ -57,6 +57,9 @@ internal sealed class TopicTraffic(string topic)
         }
     }
 
+    /// <summary>Counts fetches of one partition that returned neither records nor an error.</summary>
+    public void RecordEmptyFetches(long count) => Interlocked.Add(ref _fetches, count);
+
     // As in Kafka, errors that clients resolve themselves are not failures: clients find the new leader, split the batch, or reset the
     // offset.
     private static bool IsRoutine(ErrorCode error) =>

@@ -379,7 +379,6 @@ public sealed class MirrorLeader : ReplicaExtension
 
         Log.StartEpoch(_replica.State.LeaderEpoch);
         _replica.OnLogTruncated();
-        _replica.Waiters.WakeAll();
     }
 
     private string? FindObstacle(long end)

@@ -4,6 +4,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Partitions.Extensions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;
@@ -25,7 +26,7 @@ public sealed class Replica
     // The ranges to prefetch: a replica's references, which precede its other fields; the replica with the objects that its constructor
     // creates; and its state.
     private const int ReferenceBytes = 128;
-    private const int BytesWithParts = 640;
+    private const int BytesWithParts = 704;
     private const int StateBytes = 64;
 
     private const string DiskIsFull = "Free disk space is below the reserve (barnabas.disk.reserve.bytes); try again later.";
@@ -114,7 +115,11 @@ public sealed class Replica
     /// <summary>The log. Use it only on the shard, or to create immutable inputs for background jobs.</summary>
     internal PartitionLog Log => _log;
 
+    /// <summary>The parked fetches that have no session.</summary>
     internal FetchWaiters Waiters { get; } = new();
+
+    /// <summary>The sessions that await this replica's next change.</summary>
+    internal ArmedWatches Watches { get; } = new();
 
     /// <summary>The followers' progress, while this node leads. Use only on the shard.</summary>
     internal FollowerProgress Followers { get; }
@@ -199,8 +204,12 @@ public sealed class Replica
                 _parked.Fail(ErrorCode.NotLeaderOrFollower);
                 _deletions.Fail(ErrorCode.NotLeaderOrFollower);
             }
+        }
 
-            Waiters.WakeAll();
+        // The replicas and the ISR decide who may fetch, and where a consumer is redirected.
+        if (state.LeaderEpoch != before.LeaderEpoch || state.PartitionEpoch != before.PartitionEpoch)
+        {
+            WakeReaders();
         }
 
         if (state.PartitionEpoch != before.PartitionEpoch)
@@ -449,7 +458,7 @@ public sealed class Replica
     }
 
     /// <summary>
-    /// Ends a turn that touched this replica: writes, advances the high watermark, publishes, acknowledges, and wakes fetches.
+    /// Ends a turn that touched this replica: writes, advances the high watermark, publishes, wakes fetches, and acknowledges.
     /// </summary>
     internal void EndTurn()
     {
@@ -476,7 +485,9 @@ public sealed class Replica
             return;
         }
 
+        // A fetch that follows an acknowledgement must find the partition among the changes of its session.
         var view = _publishedView;
+        NotifyReaders(before, view);
         if (view.HighWatermark != before.HighWatermark)
         {
             _parked.Commit(_highWatermark);
@@ -491,19 +502,6 @@ public sealed class Replica
         _parked.Flush(AckedEnd);
         CompleteHandOverIfReplicated();
         _deletions.CompleteReady();
-        if (
-            view.HighWatermark != before.HighWatermark
-            || view.LastStableOffset != before.LastStableOffset
-            || view.LogStartOffset != before.LogStartOffset
-        )
-        {
-            Waiters.WakeAll();
-        }
-        else if (view.LogEndOffset != before.LogEndOffset)
-        {
-            Waiters.WakeFollowers();
-        }
-
         Flushes.FlushIfNeeded();
     }
 
@@ -595,7 +593,7 @@ public sealed class Replica
         Flushes.Stop();
         CompleteHandOverIfReplicated();
         Extensions.OnFailed(failure.Error);
-        Waiters.WakeAll();
+        WakeReaders();
     }
 
     /// <summary>
@@ -614,6 +612,7 @@ public sealed class Replica
             Shard.Maintenance.WriteRecoveryPoints();
         }
 
+        WakeReaders();
         Touch();
     }
 
@@ -655,6 +654,31 @@ public sealed class Replica
         if (_touched)
         {
             EndTurn();
+        }
+    }
+
+    private void WakeReaders()
+    {
+        Watches.Notify(concernsConsumers: true, wakesFollowers: true);
+        Waiters.WakeAll();
+    }
+
+    private void NotifyReaders(LogView before, LogView view)
+    {
+        var hasNewEnd = view.LogEndOffset != before.LogEndOffset;
+        if (
+            view.HighWatermark != before.HighWatermark
+            || view.LastStableOffset != before.LastStableOffset
+            || view.LogStartOffset != before.LogStartOffset
+        )
+        {
+            Watches.Notify(concernsConsumers: true, wakesFollowers: hasNewEnd);
+            Waiters.WakeAll();
+        }
+        else if (hasNewEnd)
+        {
+            Watches.Notify(concernsConsumers: false, wakesFollowers: true);
+            Waiters.WakeFollowers();
         }
     }
 

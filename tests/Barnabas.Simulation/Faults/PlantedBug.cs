@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Barnabas.Base.Bytes;
 using Barnabas.Broker.Network;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Log;
 using Barnabas.Log.Producers;
 using Barnabas.Messages;

@@ -1,5 +1,6 @@
 using Barnabas.Base.Loops;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Log;
 
 namespace Barnabas.Simulation.Replicas;

@@ -42,7 +42,14 @@ internal sealed class FetchHandler(
 
     // The first version in which a consumer can be redirected to a follower (KIP-392).
     private const short FirstVersionWithRack = 11;
-    private readonly WorkPool<FetchOperation> _pool = new(pool => new FetchOperation(pool, partitions, sessions, background, traffic));
+    private readonly WorkPool<FetchOperation> _pool = new(pool => new FetchOperation(
+        pool,
+        partitions,
+        sessions,
+        background,
+        traffic,
+        onFollowerCaughtUp
+    ));
 
     /// <inheritdoc/>
     public ApiKey Key => ApiKey.Fetch;
@@ -58,23 +65,10 @@ internal sealed class FetchHandler(
         }
 
         var work = _pool.Rent();
-        var limit =
-            view.ReplicaId >= 0 ? ReadLimit.LogEnd
-            : view.IsolationLevel == ReadCommitted ? ReadLimit.LastStable
-            : ReadLimit.HighWatermark;
 
         // A response larger than the quota's burst size would be throttled forever.
         var maxBytes = Math.Min(Math.Min(view.MaxBytes, maxResponseBytes), request.Allowance?.Fetched?.MaxBurst ?? int.MaxValue);
-        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, limit);
-        if (view.ReplicaId < 0 && request.ApiVersion >= FirstVersionWithRack)
-        {
-            work.AllowFollowerReads(
-                selectsPreferredReplica && view.RackId.Length > 0
-                    ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name)
-                    : null
-            );
-        }
-
+        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, CreateContext(request, view));
         var error = ResolveSession(view, work);
         if (error != ErrorCode.None)
         {
@@ -82,7 +76,8 @@ internal sealed class FetchHandler(
             return;
         }
 
-        if (view.IsolationLevel is < 0 or > ReadCommitted && work.AnyPartitionExists())
+        work.CollectPartitions();
+        if (view.IsolationLevel is < 0 or > ReadCommitted && work.AnyPartitionExists)
         {
             work.Reject(view, ErrorCode.UnknownServerError);
             return;
@@ -90,15 +85,36 @@ internal sealed class FetchHandler(
 
         if (view.ReplicaId >= 0)
         {
-            work.Serve(
-                (view.ReplicaId, view.ReplicaEpoch),
-                leaderThrottle is { IsEnabled: true } ? leaderThrottle : null,
-                onFollowerCaughtUp
-            );
+            work.ServeFollower(leaderThrottle is { IsEnabled: true } ? leaderThrottle : null);
             return;
         }
 
         work.Serve();
+    }
+
+    private FetchContext CreateContext(Request request, in FetchRequestView view)
+    {
+        var brokers = partitions.Image.Brokers;
+        var permissions = request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
+        if (view.ReplicaId >= 0)
+        {
+            return new FetchContext(
+                ReadLimit.LogEnd,
+                (view.ReplicaId, view.ReplicaEpoch),
+                ReadsFollowers: false,
+                Location: null,
+                brokers,
+                permissions
+            );
+        }
+
+        var limit = view.IsolationLevel == ReadCommitted ? ReadLimit.LastStable : ReadLimit.HighWatermark;
+        var readsFollowers = request.ApiVersion >= FirstVersionWithRack;
+        ConsumerLocation? location =
+            readsFollowers && selectsPreferredReplica && view.RackId.Length > 0
+                ? new ConsumerLocation(Encoding.UTF8.GetString(view.RackId), request.Connection.Listener.Name)
+                : null;
+        return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions);
     }
 
     private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work)

@@ -4,13 +4,11 @@ using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
-using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
-using Barnabas.Cluster.Replication.ReplicaSelection;
-using Barnabas.Log;
 using Barnabas.Messages.Views;
 
 namespace Barnabas.Broker.Handlers.Fetching;
@@ -29,8 +27,8 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     private readonly FetchPartitionReads _reads = new();
     private readonly List<FetchPartition> _sessionlessPartitions = [];
     private readonly ColdReadTask _coldReadTask;
+    private readonly FollowerFetch _followerFetch;
     private Request _request = null!;
-    private Permissions? _permissions;
     private FetchSession? _session;
     private int _sessionlessCount;
     private int _maxWaitMs;
@@ -42,7 +40,8 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         PartitionFinder partitions,
         FetchSessionCache sessions,
         BackgroundReader background,
-        BrokerTraffic? traffic
+        BrokerTraffic? traffic,
+        Action<Replica> onFollowerCaughtUp
     )
     {
         _sessions = sessions;
@@ -51,28 +50,25 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         _partitions = partitions;
         _background = background;
         _coldReadTask = new ColdReadTask(this);
+        var serve = new ActionTask(Serve);
+        _followerFetch = new FollowerFetch(onFollowerCaughtUp, () => _request.Loop.Post(serve));
     }
 
+    /// <summary>Whether any partition of the fetch exists, on this broker or another. An idle partition does.</summary>
+    public bool AnyPartitionExists => _reads.AnyPartitionExists || _session?.Count > _reads.Count;
+
+    private bool MayWait => _maxWaitMs > 0 && !_request.IsShuttingDown && (_session?.Count ?? _sessionlessCount) > 0;
+
     /// <summary>Starts processing a request.</summary>
-    public void Begin(Request request, int maxWaitMs, int minBytes, int maxBytes, ReadLimit limit)
+    public void Begin(Request request, int maxWaitMs, int minBytes, int maxBytes, in FetchContext context)
     {
         _request = request;
-        _permissions = request.Connection.Listener.Handlers.Authorizer?.GetPermissions(request);
         _maxWaitMs = maxWaitMs;
         _session = null;
         _sessionlessCount = 0;
         _parked = false;
         _applied = false;
-        _reads.Begin(minBytes, maxBytes, limit);
-    }
-
-    /// <summary>
-    /// Allows followers to serve this consumer. If its location is given, the leader redirects it to a preferred read replica.
-    /// </summary>
-    public void AllowFollowerReads(ConsumerLocation? location)
-    {
-        _reads.ReadsFollowers = true;
-        _reads.ConsumerLocation = location;
+        _reads.Begin(minBytes, maxBytes, context);
     }
 
     /// <summary>
@@ -112,23 +108,34 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     /// </summary>
     public void Reject(in FetchRequestView view, ErrorCode error)
     {
+        // A follower's new positions have not been applied, so the next fetch must visit them even if they look idle.
+        _session?.SetContext(default);
         FetchResponseEncoder.WriteError(_request, view, error);
         Finish(hasResponse: true);
     }
 
-    /// <summary>Whether any requested partition exists, on this broker or another.</summary>
-    public bool AnyPartitionExists()
+    /// <summary>Resolves and authorizes the partitions to visit. Call it once, after the session has been updated.</summary>
+    public void CollectPartitions()
     {
-        CollectPartitions();
-        return _reads.AnyPartitionExists;
+        _session?.SetContext(_reads.Context);
+        _session?.TakeActive(_reads);
+        for (var i = 0; i < _sessionlessCount; i++)
+        {
+            _reads.Add(_sessionlessPartitions[i]);
+        }
+
+        _reads.ResolveReplicas(_partitions, _request.ApiVersion >= FetchResponseEncoder.FirstVersionById);
+        if (_reads.Context.Permissions is { } permissions)
+        {
+            _reads.Validate(permissions);
+        }
     }
 
     /// <summary>Responds immediately if enough data is available, and parks otherwise.</summary>
     public void Serve()
     {
         _request.Loop.CheckOwned();
-        CollectPartitions();
-        if (_maxWaitMs <= 0 || _request.IsShuttingDown || _reads.Count == 0 || _reads.CanComplete())
+        if (!MayWait || _reads.CanComplete())
         {
             Respond();
             return;
@@ -137,16 +144,11 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         Park();
     }
 
-    /// <summary>
-    /// Serves a follower's fetch after the shards have recorded the follower's progress. No shard is involved in the common case that the
-    /// follower's fetch positions are unchanged.
-    /// </summary>
-    public void Serve((int Id, long Epoch) follower, ReplicationThrottle? throttle, Action<Replica> onFollowerCaughtUp)
+    /// <summary>Serves a follower's fetch after the shards have recorded those of its positions that have changed.</summary>
+    public void ServeFollower(ReplicationThrottle? throttle)
     {
-        CollectPartitions();
-        _reads.SetThrottle(throttle, follower.Id, _request.Loop);
-        var pending = 1;
-        Dictionary<PartitionShard, FollowerFetchTask>? tasks = null;
+        _reads.SetThrottle(throttle, _request.Loop);
+        var follower = _followerFetch.Follower = _reads.Context.Follower;
         for (var i = 0; i < _reads.Count; i++)
         {
             var partition = _reads.GetPartition(i);
@@ -165,36 +167,17 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             }
             else if ((partition.FollowerState ??= new FollowerFetchState()).Update(replica, position))
             {
-                if (!(tasks ??= []).TryGetValue(replica.Shard, out var task))
-                {
-                    tasks.Add(replica.Shard, task = new FollowerFetchTask(replica.Shard, follower, onFollowerCaughtUp, End));
-                }
-
-                task.Add(partition.FollowerState);
+                _followerFetch.Add(partition.FollowerState);
             }
         }
 
-        if (tasks is null)
+        if (_followerFetch.IsEmpty)
         {
             Serve();
-            return;
         }
-
-        pending += tasks.Count;
-        foreach (var task in tasks.Values)
+        else
         {
-            task.Shard.Loop.PostOrRun(task);
-        }
-
-        End();
-
-        // Runs in the turn of the shard that finishes last.
-        void End()
-        {
-            if (Interlocked.Decrement(ref pending) == 0)
-            {
-                _request.Loop.Post(new ActionTask(Serve));
-            }
+            _followerFetch.Apply();
         }
     }
 
@@ -219,37 +202,17 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         }
     }
 
-    private void CollectPartitions()
-    {
-        _reads.Clear();
-        if (_session is null)
-        {
-            for (var i = 0; i < _sessionlessCount; i++)
-            {
-                _reads.Add(_sessionlessPartitions[i]);
-            }
-        }
-        else
-        {
-            for (var node = _session.Partitions.First; node is not null; node = node.Next)
-            {
-                _reads.Add(node.Value);
-            }
-        }
-
-        _reads.ResolveReplicas(_partitions, _request.ApiVersion >= FetchResponseEncoder.FirstVersionById);
-        if (_permissions is not null)
-        {
-            _reads.Validate(_permissions);
-        }
-    }
-
     private void Park()
     {
         _parked = true;
-        for (var i = 0; i < _reads.Count; i++)
+        if (_session is not null)
         {
-            Watch(_request.Loop, _reads.GetPartition(i).Replica!, _reads.IsFromReplica);
+            Watch(_request.Loop, _session.Changes);
+        }
+
+        for (var i = 0; i < _sessionlessCount; i++)
+        {
+            Watch(_request.Loop, _sessionlessPartitions[i].Replica!, _reads.IsFromReplica);
         }
 
         Park(_request.Loop, _maxWaitMs);
@@ -273,7 +236,13 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         }
     }
 
-    private bool ShouldComplete() => IsTimedOut || _request.IsCancelled || _request.IsShuttingDown || _reads.CanComplete();
+    private bool ShouldComplete()
+    {
+        // A partition that was idle has been resolved and authorized in an equivalent context.
+        _session?.TakeActive(_reads);
+        _session?.Watch(_reads);
+        return IsTimedOut || _request.IsCancelled || _request.IsShuttingDown || _reads.CanComplete();
+    }
 
     private void End()
     {
@@ -296,6 +265,12 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         {
             RespondThrottled();
             return;
+        }
+
+        if (_session is not null)
+        {
+            _session.TakeActive(_reads);
+            _reads.SortByRank();
         }
 
         if (_reads.TryRead())
@@ -325,7 +300,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
 
     private void WriteResponse()
     {
-        if (!_parked && _maxWaitMs > 0 && !_request.IsShuttingDown && _reads.Count > 0 && _reads.ShouldWaitAfterEmptyRead())
+        if (!_parked && MayWait && _reads.ShouldWaitAfterEmptyRead())
         {
             Park();
             return;
@@ -334,6 +309,10 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         if (_traffic is { IsEnabled: true } traffic)
         {
             _reads.RecordTraffic(traffic);
+            if (traffic.CountsEmptyFetches)
+            {
+                _session?.CountIdleFetch(traffic, _request.Loop.NowUs);
+            }
         }
 
         _reads.ChargeThrottle();
@@ -347,6 +326,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
 
         // Completing the request may start the session's next fetch, so release everything first.
         _reads.Release();
+        _session?.Return(_reads);
         _session?.Leave();
         Release();
         if (hasResponse)
@@ -363,7 +343,6 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     {
         _reads.Clear();
         _session = null;
-        _permissions = null;
         _request = null!;
         _pool.Return(this);
     }

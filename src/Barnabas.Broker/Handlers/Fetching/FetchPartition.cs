@@ -3,6 +3,7 @@ using Barnabas.Base;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Security.Authorization;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Cluster.Security.Authorization;
 
@@ -16,6 +17,7 @@ internal sealed class FetchPartition
     private long _fetchOffset;
     private long _gapEndOffset = -1;
     private Permissions? _authorizedBy;
+    private ReplicaWatch? _watch;
 
     /// <summary>The UTF-8 topic name from the request. Empty if the request uses topic IDs.</summary>
     public byte[] TopicName { get; set; } = [];
@@ -25,8 +27,14 @@ internal sealed class FetchPartition
 
     public int Partition { get; set; }
 
-    /// <summary>This partition's node in the session's linked list, or null if there is no session.</summary>
-    public LinkedListNode<FetchPartition>? SessionNode { get; set; }
+    /// <summary>The partition's place in the serving order of its session. Lower ranks are served first.</summary>
+    public long Rank { get; set; }
+
+    /// <summary>Whether the current or next fetch of the session visits the partition.</summary>
+    public bool IsActive { get; set; }
+
+    /// <summary>The number of the session's fetches that the topic's metrics have accounted for.</summary>
+    public long CountedFetches { get; set; }
 
     public long FetchOffset
     {
@@ -88,6 +96,24 @@ internal sealed class FetchPartition
             Replica = null;
             ResolvedTopicName = null;
         }
+    }
+
+    /// <summary>Has the next change of <see cref="Replica"/> reported to a session.</summary>
+    public void Watch(ReplicaChanges changes, bool isFollower)
+    {
+        if (_watch is null || _watch.Replica != Replica || _watch.IsFollower != isFollower)
+        {
+            CancelWatch();
+            _watch = Replica is null ? null : new ReplicaWatch(Replica, isFollower, changes, this);
+        }
+
+        _watch?.Arm();
+    }
+
+    public void CancelWatch()
+    {
+        _watch?.Cancel();
+        _watch = null;
     }
 
     /// <summary>Records that the log has no record between <see cref="FetchOffset"/> and the given offset.</summary>

@@ -8,7 +8,6 @@ using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Reading;
-using Barnabas.Cluster.Replication.ReplicaSelection;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Log.Epochs;
@@ -16,7 +15,7 @@ using Barnabas.Log.Epochs;
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// The partitions of one fetch, in response order, and the result of reading each. Owned by its <see cref="FetchOperation"/>.
+/// The partitions that one fetch visits, in response order, and the result of reading each. Owned by its <see cref="FetchOperation"/>.
 /// </summary>
 internal sealed class FetchPartitionReads
 {
@@ -24,12 +23,12 @@ internal sealed class FetchPartitionReads
 
     private FetchPartition[] _requested = new FetchPartition[8];
     private FetchPartitionResult[] _reads = new FetchPartitionResult[8];
+    private long[] _ranks = [];
     private int _minBytes;
     private int _maxBytes;
-    private ReadLimit _limit;
+    private FetchContext _context;
     private PartitionFinder _partitions = null!;
     private ReplicationThrottle? _throttle;
-    private int _followerId;
     private Loop _loop = null!;
 
     public int Count { get; private set; }
@@ -37,17 +36,13 @@ internal sealed class FetchPartitionReads
     /// <summary>Whether the response includes every partition, instead of only those that changed.</summary>
     public bool IncludesAllPartitions { get; set; } = true;
 
-    /// <summary>Whether a follower may serve the fetch.</summary>
-    public bool ReadsFollowers { get; set; }
-
-    /// <summary>The consumer's location if it should be redirected to a preferred read replica, otherwise null.</summary>
-    public ConsumerLocation? ConsumerLocation { get; set; }
+    public ref readonly FetchContext Context => ref _context;
 
     /// <summary>Whether the isolation level is read_committed, which requires the list of aborted transactions.</summary>
-    public bool ReadsCommitted => _limit == ReadLimit.LastStable;
+    public bool ReadsCommitted => _context.Limit == ReadLimit.LastStable;
 
     /// <summary>Whether the fetch comes from a follower.</summary>
-    public bool IsFromReplica => _limit == ReadLimit.LogEnd;
+    public bool IsFromReplica => _context.Limit == ReadLimit.LogEnd;
 
     /// <summary>Whether any requested partition exists, on this broker or another.</summary>
     public bool AnyPartitionExists =>
@@ -56,23 +51,20 @@ internal sealed class FetchPartitionReads
     /// <summary>Starts a new fetch.</summary>
     /// <param name="minBytes">The fetch waits until this many bytes are available.</param>
     /// <param name="maxBytes">The maximum size of the response.</param>
-    /// <param name="limit">The offset up to which the client may read. It also distinguishes followers from consumers.</param>
-    public void Begin(int minBytes, int maxBytes, ReadLimit limit)
+    /// <param name="context">The client, and how it may read.</param>
+    public void Begin(int minBytes, int maxBytes, in FetchContext context)
     {
         _minBytes = minBytes;
         _maxBytes = maxBytes;
-        _limit = limit;
+        _context = context;
         IncludesAllPartitions = true;
-        ReadsFollowers = false;
-        ConsumerLocation = null;
         _throttle = null;
     }
 
     /// <summary>Sets the replication throttle for a follower's fetch. Null means no limit.</summary>
-    public void SetThrottle(ReplicationThrottle? throttle, int followerId, Loop loop)
+    public void SetThrottle(ReplicationThrottle? throttle, Loop loop)
     {
         _throttle = throttle;
-        _followerId = followerId;
         _loop = loop;
     }
 
@@ -90,6 +82,36 @@ internal sealed class FetchPartitionReads
 
         _requested[Count++] = partition;
     }
+
+    /// <summary>Puts the partitions of a session into its serving order. No records may be held.</summary>
+    public void SortByRank()
+    {
+        if (_ranks.Length < Count)
+        {
+            _ranks = new long[_requested.Length];
+        }
+
+        var isSorted = true;
+        for (var i = 0; i < Count; i++)
+        {
+            _ranks[i] = _requested[i].Rank;
+            isSorted &= i == 0 || _ranks[i - 1] < _ranks[i];
+        }
+
+        if (!isSorted)
+        {
+            _ranks.AsSpan(0, Count).Sort(_requested.AsSpan(0, Count));
+        }
+    }
+
+    /// <summary>Returns whether an incremental response would omit a partition, even without size limits and throttles.</summary>
+    public bool IsIdle(FetchPartition partition) =>
+        partition.Replica?.View is { } view
+        && partition.WaitOffset >= view.GetOffset(_context.Limit)
+        && view.HighWatermark == partition.SentHighWatermark
+        && view.LogStartOffset == partition.SentLogStartOffset
+        && Validate(partition, view) is (ErrorCode.None, null)
+        && FindPreferredReadReplica(partition) is null;
 
     /// <summary>
     /// Resolves the replicas that are not cached. <paramref name="byId"/> specifies whether the client identifies topics by ID.
@@ -136,7 +158,7 @@ internal sealed class FetchPartitionReads
             }
 
             // Most partitions of a wide fetch are caught up, and looking at their segments would cost a cache miss each.
-            if (IsThrottled(partition) || partition.WaitOffset >= view.GetOffset(_limit))
+            if (IsThrottled(partition) || partition.WaitOffset >= view.GetOffset(_context.Limit))
             {
                 continue;
             }
@@ -149,12 +171,12 @@ internal sealed class FetchPartitionReads
 
             // As in Kafka, a client that is reading an older segment never waits, even if its minimum size exceeds what one response can
             // hold.
-            if (view.IsSegmentsBehind(partition.WaitOffset, _limit))
+            if (view.IsSegmentsBehind(partition.WaitOffset, _context.Limit))
             {
                 return true;
             }
 
-            bytes += Math.Min(view.GetAvailableBytes(partition.WaitOffset, _limit), partition.MaxBytes);
+            bytes += Math.Min(view.GetAvailableBytes(partition.WaitOffset, _context.Limit), partition.MaxBytes);
             if (bytes >= _minBytes && bytes > 0)
             {
                 return true;
@@ -190,7 +212,7 @@ internal sealed class FetchPartitionReads
         {
             if (_reads[i].Status == ReadStatus.Completed)
             {
-                _requested[i].OnGapFound(_reads[i].View!.GetOffset(_limit));
+                _requested[i].OnGapFound(_reads[i].View!.GetOffset(_context.Limit));
             }
         }
 
@@ -218,6 +240,7 @@ internal sealed class FetchPartitionReads
             if ((bytes > 0 || traffic.CountsEmptyFetches) && _requested[i].Replica is { } replica)
             {
                 traffic.GetTopic(replica).RecordFetch(bytes, _reads[i].Error);
+                _requested[i].CountedFetches++;
             }
         }
     }
@@ -229,7 +252,7 @@ internal sealed class FetchPartitionReads
         {
             if (_reads[i].RecordBytes > 0)
             {
-                throttle.RecordBytes(_requested[i].Replica!, _followerId, _reads[i].RecordBytes, _loop.NowUs);
+                throttle.RecordBytes(_requested[i].Replica!, _context.Follower.Id, _reads[i].RecordBytes, _loop.NowUs);
             }
         }
     }
@@ -280,6 +303,7 @@ internal sealed class FetchPartitionReads
         Array.Clear(_requested, 0, Count);
         Array.Clear(_reads, 0, Count);
         Count = 0;
+        _context = default;
     }
 
     private void ReadPartition(
@@ -312,12 +336,12 @@ internal sealed class FetchPartitionReads
             }
 
             // The response is full. The default slice means the same as one whose first batch is too large.
-            if (bytesLeft == 0 && !isFirst && partition.FetchOffset < view.GetOffset(_limit))
+            if (bytesLeft == 0 && !isFirst && partition.FetchOffset < view.GetOffset(_context.Limit))
             {
                 return;
             }
 
-            var range = new ReadRange(partition.FetchOffset, Math.Min(partition.MaxBytes, bytesLeft), _limit, MinOneBatch: isFirst);
+            var range = new ReadRange(partition.FetchOffset, Math.Min(partition.MaxBytes, bytesLeft), _context.Limit, MinOneBatch: isFirst);
             result = background is null
                 ? PartitionReader.Read(replica, view, range, mayBlock: false, out slice)
                 : background.Read(replica, view, range, out slice, out read.Blocks);
@@ -344,7 +368,10 @@ internal sealed class FetchPartitionReads
     private (ErrorCode Error, EpochEntry? Diverging) Validate(FetchPartition partition, LogView view)
     {
         var error = partition.Replica!.CheckLeader(partition.CurrentLeaderEpoch);
-        if (error != ErrorCode.None && !(ReadsFollowers && error == ErrorCode.NotLeaderOrFollower && partition.Replica.Failure is null))
+        if (
+            error != ErrorCode.None
+            && !(_context.ReadsFollowers && error == ErrorCode.NotLeaderOrFollower && partition.Replica.Failure is null)
+        )
         {
             return (error, null);
         }
@@ -373,12 +400,12 @@ internal sealed class FetchPartitionReads
 
     // Only the leader redirects. A consumer that fetches from a follower has already been redirected.
     private int? FindPreferredReadReplica(FetchPartition partition) =>
-        ConsumerLocation is { } position && partition.Replica!.State.IsLeader
+        _context.Location is { } position && partition.Replica!.State.IsLeader
             ? _partitions.FindPreferredReadReplica(position, partition.Replica, partition.FetchOffset)
             : null;
 
     private bool IsThrottled(FetchPartition partition) =>
-        _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _followerId, _loop.NowUs) > 0;
+        _throttle is { } throttle && throttle.GetPauseUs(partition.Replica!, _context.Follower.Id, _loop.NowUs) > 0;
 
     private static bool HasChanged(FetchPartition partition, in FetchPartitionResult read) =>
         read.Error != ErrorCode.None

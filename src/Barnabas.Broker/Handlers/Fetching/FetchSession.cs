@@ -1,16 +1,29 @@
 using Barnabas.Base;
+using Barnabas.Broker.Traffic;
+using Barnabas.Cluster.Partitions.Watching;
 
 namespace Barnabas.Broker.Handlers.Fetching;
 
 /// <summary>
-/// The partitions of an incremental fetch session (KIP-227), in serving order. Owned by one fetch from <see cref="TryEnter"/> until
+/// The partitions of an incremental fetch session (KIP-227). A partition is either active, so that the next fetch visits it, or idle: it
+/// has nothing to return, and its watch reports when that may change. Owned by one fetch from <see cref="TryEnter"/> until
 /// <see cref="Leave"/>. A concurrent fetch of the same session is rejected.
 /// </summary>
 internal sealed class FetchSession(int id, bool usesTopicIds)
 {
+    private const int Entered = 1;
+    private const int Closed = 2;
+    private const long IdleCountIntervalUs = 5_000_000;
+
     private readonly Dictionary<Key, FetchPartition> _index = [];
-    private readonly LinkedList<FetchPartition> _order = [];
-    private int _entered;
+
+    // The active partitions that no fetch has taken, and removed partitions.
+    private readonly List<FetchPartition> _active = [];
+    private FetchContext _context;
+    private long _lastRank;
+    private long _fetchCount;
+    private long _idleCountUs;
+    private int _state;
 
     public int Id { get; } = id;
 
@@ -23,20 +36,38 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// <summary>The monotonic time of the last use, in microseconds. Safe for any thread.</summary>
     public long LastUsedUs { get; set; }
 
-    public int Count => _order.Count;
+    public int Count => _index.Count;
 
-    /// <summary>The partitions in serving order.</summary>
-    public LinkedList<FetchPartition> Partitions => _order;
+    /// <summary>The number of partitions that the latest fetch has visited.</summary>
+    public int VisitedCount { get; private set; }
 
-    /// <summary>Acquires exclusive use of the session. Returns false if another fetch holds it.</summary>
-    public bool TryEnter() => Interlocked.CompareExchange(ref _entered, 1, 0) == 0;
+    /// <summary>The reports of the partitions' watches.</summary>
+    public ReplicaChanges Changes { get; } = new();
 
-    public void Leave() => Volatile.Write(ref _entered, 0);
+    /// <summary>Acquires exclusive use of the session. Returns false if another fetch holds it, or if it is closed.</summary>
+    public bool TryEnter() => Interlocked.CompareExchange(ref _state, Entered, 0) == 0;
+
+    public void Leave()
+    {
+        if (Interlocked.And(ref _state, ~Entered) == (Entered | Closed))
+        {
+            CancelWatches();
+        }
+    }
+
+    /// <summary>Ends the session, as soon as no fetch holds it. Safe for any thread.</summary>
+    public void Close()
+    {
+        if (Interlocked.Or(ref _state, Closed) == 0)
+        {
+            CancelWatches();
+        }
+    }
 
     /// <summary>Increments the epoch, wrapping around to 1.</summary>
     public void AdvanceEpoch() => Epoch = Epoch == int.MaxValue ? 1 : Epoch + 1;
 
-    /// <summary>Returns the entry of a partition, adding it if necessary.</summary>
+    /// <summary>Activates and returns the entry of a partition, adding it if necessary.</summary>
     public FetchPartition GetOrAdd(Uuid topicId, ReadOnlySpan<byte> name, int partition)
     {
         var key = Key.From(topicId, name, partition);
@@ -47,11 +78,13 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
                 TopicId = topicId,
                 TopicName = name.ToArray(),
                 Partition = partition,
+                CountedFetches = _fetchCount,
             };
-            entry.SessionNode = _order.AddLast(entry);
+            MoveToEnd(entry);
             _index.Add(key, entry);
         }
 
+        Activate(entry);
         return entry;
     }
 
@@ -60,17 +93,112 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     {
         if (_index.Remove(Key.From(topicId, name, partition), out var entry))
         {
-            _order.Remove(entry.SessionNode!);
+            entry.IsActive = false;
+            entry.CancelWatch();
         }
     }
 
     /// <summary>
     /// Moves a partition that returned records to the end of the order, so that a busy partition cannot starve the others.
     /// </summary>
-    public void MoveToEnd(FetchPartition partition)
+    public void MoveToEnd(FetchPartition partition) => partition.Rank = ++_lastRank;
+
+    /// <summary>Activates all partitions if the context differs from that of the previous fetch.</summary>
+    public void SetContext(in FetchContext context)
     {
-        _order.Remove(partition.SessionNode!);
-        _order.AddLast(partition.SessionNode!);
+        if (!_context.IsEquivalentTo(context))
+        {
+            _context = context;
+            foreach (var partition in _index.Values)
+            {
+                Activate(partition);
+            }
+        }
+    }
+
+    /// <summary>Adds the active and the changed partitions to a fetch, unless it has them already.</summary>
+    public void TakeActive(FetchPartitionReads reads)
+    {
+        while (Changes.Take() is FetchPartition changed)
+        {
+            Activate(changed);
+        }
+
+        foreach (var partition in _active)
+        {
+            if (partition.IsActive)
+            {
+                reads.Add(partition);
+            }
+        }
+
+        _active.Clear();
+    }
+
+    /// <summary>Ensures that each later change of a fetch's partitions is reported.</summary>
+    public void Watch(FetchPartitionReads reads)
+    {
+        for (var i = 0; i < reads.Count; i++)
+        {
+            reads.GetPartition(i).Watch(Changes, reads.IsFromReplica);
+        }
+    }
+
+    /// <summary>Takes back the partitions of a fetch that has ended. Those with nothing to return become idle.</summary>
+    public void Return(FetchPartitionReads reads)
+    {
+        VisitedCount = reads.Count;
+        Watch(reads);
+        for (var i = 0; i < reads.Count; i++)
+        {
+            var partition = reads.GetPartition(i);
+            partition.IsActive = !reads.IsIdle(partition);
+            if (partition.IsActive)
+            {
+                _active.Add(partition);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Counts a fetch for the partitions that it has not visited, because Kafka's metric includes them. The counts are published every few
+    /// seconds, so that their cost does not grow with the traffic.
+    /// </summary>
+    public void CountIdleFetch(BrokerTraffic traffic, long nowUs)
+    {
+        _fetchCount++;
+        if (nowUs - _idleCountUs < IdleCountIntervalUs)
+        {
+            return;
+        }
+
+        _idleCountUs = nowUs;
+        foreach (var partition in _index.Values)
+        {
+            if (partition.CountedFetches < _fetchCount && partition.Replica is { Failure: null } replica)
+            {
+                traffic.GetTopic(replica).RecordEmptyFetches(_fetchCount - partition.CountedFetches);
+            }
+
+            partition.CountedFetches = _fetchCount;
+        }
+    }
+
+    private void Activate(FetchPartition partition)
+    {
+        if (!partition.IsActive)
+        {
+            partition.IsActive = true;
+            _active.Add(partition);
+        }
+    }
+
+    private void CancelWatches()
+    {
+        foreach (var partition in _index.Values)
+        {
+            partition.CancelWatch();
+        }
     }
 
     /// <summary>

@@ -64,10 +64,13 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
 
     public void Remove(int id)
     {
+        FetchSession? session;
         lock (_lock)
         {
-            _sessions.Remove(id);
+            _sessions.Remove(id, out session);
         }
+
+        session?.Close();
     }
 
     private bool TryEvict()
@@ -81,6 +84,12 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
             }
         }
 
-        return oldest is not null && clock.MonotonicUs - oldest.LastUsedUs > EvictionAgeUs && _sessions.Remove(oldest.Id);
+        if (oldest is null || clock.MonotonicUs - oldest.LastUsedUs <= EvictionAgeUs)
+        {
+            return false;
+        }
+
+        oldest.Close();
+        return _sessions.Remove(oldest.Id);
     }
 }

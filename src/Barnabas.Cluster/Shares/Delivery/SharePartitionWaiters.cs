@@ -1,5 +1,5 @@
 using Barnabas.Base.Loops;
-using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Shares.Sessions;
 
 namespace Barnabas.Cluster.Shares.Delivery;

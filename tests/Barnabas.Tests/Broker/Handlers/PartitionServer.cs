@@ -87,13 +87,12 @@ internal sealed class PartitionServer : IAsyncDisposable
         _shards.SetMaintenance(_maintenance);
         SlowBatchLoop = new Loop("slow", _group.BackgroundLoops, SystemClock.Instance);
         ColdReads = new ColdReads([new Loop("aside", _group.BackgroundLoops, SystemClock.Instance)], SystemClock.Instance, memoryBytes: 0);
-        var sessions = new FetchSessionCache(1000, SystemClock.Instance, new Randomness(1));
         _server = new TestServer(
             kind,
             TestServer.Table(
                 new ApiVersionsHandler(() => FeatureView.Empty),
                 new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
-                new FetchHandler(finder, sessions, new BackgroundReader(ColdReads), maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ =>
+                new FetchHandler(finder, Sessions, new BackgroundReader(ColdReads), maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ =>
                 { })
             ),
             limits,
@@ -109,6 +108,8 @@ internal sealed class PartitionServer : IAsyncDisposable
 
     /// <summary>The partition that only node 2 has.</summary>
     public int RemotePartition { get; }
+
+    public FetchSessionCache Sessions { get; } = new(1000, SystemClock.Instance, new Randomness(1));
 
     public ColdReads ColdReads { get; }
 
@@ -234,6 +235,9 @@ internal sealed class PartitionServer : IAsyncDisposable
             replica.UpdateState(replica.State with { LeaderId = 2, IsLeader = false, LeaderEpoch = 1, PartitionEpoch = 1 })
         );
     }
+
+    /// <summary>Registers node 2 with a new broker epoch.</summary>
+    public void RestartFollower(long brokerEpoch) => _image = Apply([Records.Register(2, brokerEpoch)]);
 
     /// <summary>Runs an action on a partition's shard.</summary>
     public Task OnShard(int partition, Action<Replica> action)

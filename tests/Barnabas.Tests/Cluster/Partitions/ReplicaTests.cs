@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Mirroring;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Cluster.Partitions.Watching;
 using Barnabas.Cluster.Replication.FollowerAppends;
 using Barnabas.Cluster.Replication.IsrTracking;
 using Barnabas.Log;

@@ -1,11 +1,11 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
 
-namespace Barnabas.Cluster.Partitions;
+namespace Barnabas.Cluster.Partitions.Watching;
 
 /// <summary>
 /// A delayed fetch. It watches its partitions, parks, reads their views again, and is woken by new data or a timeout. Waiting costs no
-/// shard turn. Owned by the loop that it waits on, from the first <see cref="Watch"/> to <see cref="Unpark"/>.
+/// shard turn. Owned by the loop that it waits on, from the first call of <c>Watch</c> to <see cref="Unpark"/>.
 /// </summary>
 public abstract class FetchWait
 {
@@ -49,15 +49,10 @@ public abstract class FetchWait
     /// <param name="loop">The current loop.</param>
     /// <param name="replica">The partition.</param>
     /// <param name="isFollower">True to wait for the log end offset instead of the high watermark.</param>
-    protected void Watch(Loop loop, Replica replica, bool isFollower)
-    {
-        if (_watched == _interests.Count)
-        {
-            _interests.Add(new FetchInterest(this));
-        }
+    protected void Watch(Loop loop, Replica replica, bool isFollower) => Register(replica.Waiters.GetForLoop(loop, isFollower));
 
-        replica.Waiters.GetForLoop(loop, isFollower).Add(_interests[_watched++]);
-    }
+    /// <summary>Watches all partitions whose watches are armed, in constant time. Call <see cref="Park"/> in the same task.</summary>
+    protected void Watch(Loop loop, ReplicaChanges changes) => Register(changes.Waiters.GetForLoop(loop, areFollowers: false));
 
     /// <summary>Starts waiting. Data that arrived earlier may not have caused a wake-up, so the caller must read the views again.</summary>
     protected void Park(Loop loop, int timeoutMs)
@@ -84,4 +79,14 @@ public abstract class FetchWait
 
     /// <summary>Called when there may be new data, or after the timeout. The wait continues unless this method ends it.</summary>
     protected abstract void OnWoken();
+
+    private void Register(LoopWaiters waiters)
+    {
+        if (_watched == _interests.Count)
+        {
+            _interests.Add(new FetchInterest(this));
+        }
+
+        waiters.Add(_interests[_watched++]);
+    }
 }

@@ -1,8 +1,8 @@
 using Barnabas.Base.Loops;
 
-namespace Barnabas.Cluster.Partitions;
+namespace Barnabas.Cluster.Partitions.Watching;
 
-/// <summary>The delayed fetches of one partition, grouped by owning loop. Thread-safe.</summary>
+/// <summary>The delayed fetches of one partition or session, grouped by owning loop. Thread-safe.</summary>
 internal sealed class FetchWaiters
 {
     // Copy-on-write, with up to two entries per I/O loop.
