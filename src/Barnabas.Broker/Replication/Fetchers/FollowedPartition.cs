@@ -9,13 +9,14 @@ namespace Barnabas.Broker.Replication.Fetchers;
 internal sealed class FollowedPartition
 {
     /// <summary>
-    /// Creates the fetch state for one leader epoch. <paramref name="applied"/> is called on the shard after a response is applied.
+    /// Creates the fetch state for one leader epoch. <paramref name="applied"/> runs on the fetcher's loop after a response is applied.
     /// </summary>
-    public FollowedPartition(Replica replica, int leaderEpoch, Action<FollowedPartition> applied)
+    public FollowedPartition(Replica replica, int leaderEpoch, Loop loop, Action<FollowedPartition> applied)
     {
         Replica = replica;
         LeaderEpoch = leaderEpoch;
-        Task = new FollowTask(replica, _ => applied(this));
+        var appliedTask = new ActionTask(() => applied(this));
+        Task = new FollowTask(replica, _ => loop.Post(appliedTask));
     }
 
     public Replica Replica { get; }
@@ -37,6 +38,9 @@ internal sealed class FollowedPartition
     /// <summary>Whether the partition is in the leader's fetch session.</summary>
     public bool IsInSession { get; set; }
 
+    /// <summary>False once the partition was removed, or replaced for another leader epoch.</summary>
+    public bool IsCurrent { get; set; } = true;
+
     /// <summary>Whether a response is being applied, or the partition is backing off.</summary>
     public bool IsBusy { get; set; }
 
@@ -45,9 +49,6 @@ internal sealed class FollowedPartition
     /// them in its fetch session.
     /// </summary>
     public (long HighWatermark, long LogStartOffset)? SkippedOffsets { get; set; }
-
-    /// <summary>The log end offset at the last fetch.</summary>
-    public long EndBefore { get; set; }
 
     /// <summary>The lag in offsets after the last response, or -1 before the first.</summary>
     public long Lag { get; set; } = -1;

@@ -42,6 +42,10 @@ internal sealed class ReplicaFetcher
     private const long ShortRetryMs = 2,
         InitialBackoffMs = 20,
         WarningIntervalMs = 600_000;
+
+    // A larger response is worth waking the shards' threads, which then write its partitions in parallel.
+    private const int MaxInlineResponseBytes = 512 << 10;
+
     private readonly int _leaderId;
     private readonly ReplicaFetcherDependencies _dependencies;
     private readonly PeerConnectionPool _shared;
@@ -54,6 +58,7 @@ internal sealed class ReplicaFetcher
 
     // The partitions by the end of their backoff. An entry is outdated once its timer has fired, was canceled or was set again.
     private readonly PriorityQueue<FollowedPartition, long> _backoffs = new();
+    private readonly TaskBatch _appends = new();
     private readonly LoopTimer _retryTimer;
     private readonly CatchUpScheduler _catchUp;
     private PeerConnection? _connection;
@@ -94,6 +99,11 @@ internal sealed class ReplicaFetcher
         _shared.Loop.Post(
             new ActionTask(() =>
             {
+                foreach (var followed in _partitions.Values)
+                {
+                    followed.IsCurrent = false;
+                }
+
                 _partitions.Clear();
                 _retryTimer.Cancel();
                 _connection?.Close();
@@ -113,7 +123,7 @@ internal sealed class ReplicaFetcher
             Unfollow(before.Replica);
         }
 
-        var followed = new FollowedPartition(replica, leaderEpoch, OnApplied);
+        var followed = new FollowedPartition(replica, leaderEpoch, _shared.Loop, OnApplied);
         _partitions.Add(followed.Key, followed);
         _updated.Add(followed);
         FetchNext();
@@ -125,6 +135,7 @@ internal sealed class ReplicaFetcher
         if (_partitions.TryGetValue((replica.TopicId, replica.Partition.Partition), out var followed) && followed.Replica == replica)
         {
             _partitions.Remove(followed.Key);
+            followed.IsCurrent = false;
             followed.BackoffTimer?.Cancel();
             _catchUp.Release(followed);
             Forget(followed);
@@ -184,26 +195,38 @@ internal sealed class ReplicaFetcher
             // Without a fetch session, every request lists all partitions.
             _forgotten.Clear();
             _updated.Clear();
-            _updated.AddRange(_partitions.Values.Where(followed => !followed.IsBusy));
+            _updated.AddRange(_partitions.Values);
+            _updated.ForEach(followed => followed.IsInSession = false);
         }
 
-        // Removed partitions are dropped here, because searching the list for each would be quadratic when a leader goes away.
-        // A busy partition would ignore the response, and is added again when it continues.
-        _updated.RemoveAll(followed => followed.IsBusy || !IsCurrent(followed));
-
-        // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
-        var later = _updated.FindAll(followed => _forgotten.Contains(followed.Key));
-        var maxWaitMs = GetMaxWaitMs();
         var request = new FetchRequest
         {
             ReplicaState = { ReplicaId = _dependencies.NodeId, ReplicaEpoch = _dependencies.BrokerEpoch() },
-            MaxWaitMs = later.Count > 0 ? 0 : maxWaitMs,
+            MaxWaitMs = GetMaxWaitMs(),
             MinBytes = _dependencies.Config.MinFetchBytes,
             MaxBytes = _dependencies.Config.MaxResponseBytes,
         };
-        foreach (var followed in _updated.Except(later))
+        var postponed = 0;
+        for (var i = 0; i < _updated.Count; i++)
         {
-            _session.Add(request, followed.Replica.TopicId, BuildPartitionRequest(followed));
+            // Removed partitions are dropped here, because searching the list for each would be quadratic when a leader goes away.
+            // A busy partition would ignore the response, and is added again when it continues.
+            var followed = _updated[i];
+            if (followed.IsBusy || !followed.IsCurrent)
+            {
+                continue;
+            }
+
+            // The leader does not repeat what it already sent in this session, so a partition must be forgotten before it is added again.
+            if (_forgotten.Count > 0 && _forgotten.Contains(followed.Key))
+            {
+                _updated[postponed++] = followed;
+                request.MaxWaitMs = 0;
+            }
+            else
+            {
+                AddIfChanged(request, followed);
+            }
         }
 
         foreach (var (topicId, partition) in _forgotten)
@@ -212,8 +235,7 @@ internal sealed class ReplicaFetcher
         }
 
         _session.Complete(request);
-        _updated.Clear();
-        _updated.AddRange(later);
+        _updated.RemoveRange(postponed, _updated.Count - postponed);
         _forgotten.Clear();
         return request;
     }
@@ -234,12 +256,17 @@ internal sealed class ReplicaFetcher
         return _dependencies.Config.MaxFetchWaitMs;
     }
 
-    private FetchRequest.FetchPartition BuildPartitionRequest(FollowedPartition followed)
+    private void AddIfChanged(FetchRequest request, FollowedPartition followed)
     {
-        followed.Requested = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
-        followed.EndBefore = followed.Requested.EndOffset;
+        var position = FollowerPosition.From(followed.Replica) with { LeaderEpoch = followed.LeaderEpoch };
+        if (followed.IsInSession && position == followed.Requested)
+        {
+            return;
+        }
+
+        followed.Requested = position;
         followed.IsInSession = true;
-        return new FetchRequest.FetchPartition
+        var partition = new FetchRequest.FetchPartition
         {
             Partition = followed.Replica.Partition.Partition,
             CurrentLeaderEpoch = followed.Requested.LeaderEpoch,
@@ -248,6 +275,7 @@ internal sealed class ReplicaFetcher
             LogStartOffset = followed.Requested.StartOffset,
             PartitionMaxBytes = _dependencies.Config.MaxPartitionBytes,
         };
+        _session.Add(request, followed.Replica.TopicId, partition);
     }
 
     private void OnResponse(in Frame frame, short version)
@@ -290,6 +318,7 @@ internal sealed class ReplicaFetcher
             }
         }
 
+        _appends.Run();
         OnAppendDone();
     }
 
@@ -334,53 +363,62 @@ internal sealed class ReplicaFetcher
             Forget(followed);
         }
 
-        followed.Replica.Shard.Loop.Post(task);
+        if (frame.Length <= MaxInlineResponseBytes)
+        {
+            _appends.Add(followed.Replica.Shard.Loop, task);
+        }
+        else
+        {
+            followed.Replica.Shard.Loop.Post(task);
+        }
     }
 
-    // Called on the shard.
-    private void OnApplied(FollowedPartition followed) =>
-        _shared.Loop.Post(
-            new ActionTask(() =>
-            {
-                var isCurrent = IsCurrent(followed);
-                if (isCurrent && followed.Task.Error == ErrorCode.ReplicaNotAvailable)
-                {
-                    new LoopTimer(_shared.Loop, () => followed.Replica.Shard.Loop.Post(followed.Task)).Set(ShortRetryMs);
-                }
-                else if (isCurrent && followed.Task.Error != ErrorCode.None)
-                {
-                    BackOff(followed);
-                }
-                else if (
-                    isCurrent
-                    && followed.SkippedOffsets is var (highWatermark, logStartOffset)
-                    && (highWatermark > followed.Task.HighWatermark || logStartOffset > followed.Task.LogStartOffset)
-                )
-                {
-                    followed.SkippedOffsets = null;
-                    followed.Task.PrepareOffsetUpdate(highWatermark, logStartOffset);
-                    followed.Replica.Shard.Loop.Post(followed.Task);
-                }
-                else if (isCurrent)
-                {
-                    followed.ErrorCount = 0;
-                    ScheduleNextFetch(followed);
-                }
+    private void OnApplied(FollowedPartition followed)
+    {
+        if (followed.IsCurrent)
+        {
+            ContinueAfterTask(followed);
+        }
 
-                if (followed.HoldsResponse)
-                {
-                    followed.HoldsResponse = false;
-                    OnAppendDone();
-                }
-                else
-                {
-                    FetchNext();
-                }
-            })
-        );
+        if (followed.HoldsResponse)
+        {
+            followed.HoldsResponse = false;
+            OnAppendDone();
+        }
+        else
+        {
+            FetchNext();
+        }
+    }
 
-    // False once the partition was removed, or replaced for another leader epoch.
-    private bool IsCurrent(FollowedPartition followed) => _partitions.GetValueOrDefault(followed.Key) == followed;
+    private void ContinueAfterTask(FollowedPartition followed)
+    {
+        var task = followed.Task;
+        if (task.Error == ErrorCode.ReplicaNotAvailable)
+        {
+            RetrySoon(task);
+        }
+        else if (task.Error != ErrorCode.None)
+        {
+            BackOff(followed);
+        }
+        else if (
+            followed.SkippedOffsets is var (highWatermark, logStartOffset)
+            && (highWatermark > task.HighWatermark || logStartOffset > task.LogStartOffset)
+        )
+        {
+            followed.SkippedOffsets = null;
+            task.PrepareOffsetUpdate(highWatermark, logStartOffset);
+            followed.Replica.Shard.Loop.Post(task);
+        }
+        else
+        {
+            followed.ErrorCount = 0;
+            ScheduleNextFetch(followed);
+        }
+    }
+
+    private void RetrySoon(FollowTask task) => new LoopTimer(_shared.Loop, () => task.Replica.Shard.Loop.Post(task)).Set(ShortRetryMs);
 
     private void OnAppendDone()
     {
@@ -440,7 +478,7 @@ internal sealed class ReplicaFetcher
         var nowUs = _shared.Loop.NowUs;
         var backoffMs = _catchUp.OnFetchResponse(
             followed,
-            followed.EndBefore,
+            followed.Requested.EndOffset,
             followed.Replica.View.LogEndOffset,
             followed.Task.HighWatermark,
             nowUs,
@@ -476,7 +514,7 @@ internal sealed class ReplicaFetcher
 
     private void BackOff(FollowedPartition followed)
     {
-        if (IsCurrent(followed))
+        if (followed.IsCurrent)
         {
             _catchUp.Release(followed);
             var backoff = new RetryBackoff(InitialBackoffMs, _dependencies.Config.BackoffMs, MaxExponent: 16);
