@@ -114,7 +114,7 @@ public interface ITransportSocket
     /// Like <see cref="Send"/> for a range of a file, with zero-copy if the platform supports it. Returns
     /// <see cref="TransportResult.FileEnded"/> if the file has no bytes at <paramref name="position"/>.
     /// </summary>
-    int SendFile(IByteSource file, long position, int length);
+    int SendFile(IByteSource file, long position, int length, bool more);
 
     /// <summary>Closes the connection immediately in both directions. No events follow. Later calls do nothing.</summary>
     void Close();

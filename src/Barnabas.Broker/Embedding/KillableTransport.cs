@@ -47,8 +47,8 @@ internal sealed class KillableTransport(ITransport transport, NodeLifetime lifet
 
         public int Send(ReadOnlySpan<byte> bytes, bool more) => isAlive() ? socket.Send(bytes, more) : TransportResult.Broken;
 
-        public int SendFile(IByteSource file, long position, int length) =>
-            isAlive() ? socket.SendFile(file, position, length) : TransportResult.Broken;
+        public int SendFile(IByteSource file, long position, int length, bool more) =>
+            isAlive() ? socket.SendFile(file, position, length, more) : TransportResult.Broken;
 
         public void Close() => socket.Close();
     }

@@ -116,6 +116,9 @@ internal sealed class Reply
     /// <summary>Whether unsent file slices remain.</summary>
     public bool HasSlicesLeft => _sliceIndex < _sliceCount;
 
+    /// <summary>Whether nothing follows <see cref="NextSlice"/>.</summary>
+    public bool EndsWithNextSlice => _sliceIndex == _sliceCount - 1 && _slices[_sliceIndex].BytesBefore == _bytes.Length;
+
     /// <summary>Copies as many unsent bytes as fit, without marking them as sent.</summary>
     /// <param name="buffer">The destination.</param>
     /// <param name="maxSliceBytes">Copying stops at a larger slice, which is left for sendfile.</param>

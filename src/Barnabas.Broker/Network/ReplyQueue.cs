@@ -144,7 +144,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
         int sent;
         try
         {
-            sent = socket.SendFile(file, position, wanted);
+            sent = socket.SendFile(file, position, wanted, more: wanted < length || !_first.ReplyParts.EndsWithNextSlice);
         }
         catch (IOException exception)
         {

@@ -86,7 +86,7 @@ internal sealed class SimClientSocket : ITransportSocket, ISimPeer
         return taken;
     }
 
-    public int SendFile(IByteSource file, long position, int length) =>
+    public int SendFile(IByteSource file, long position, int length, bool more) =>
         throw new NotSupportedException("outbound connections never send files");
 
     public void Close()

@@ -166,7 +166,7 @@ internal sealed class SimSocket : ITransportSocket
     }
 
     /// <inheritdoc/>
-    public int SendFile(IByteSource file, long position, int length)
+    public int SendFile(IByteSource file, long position, int length, bool more)
     {
         var bytes = new byte[length];
         var read = file.Read(bytes, position);

@@ -119,7 +119,8 @@ internal sealed class AsyncSocket : ITransportSocket
         return accepted;
     }
 
-    public int SendFile(IByteSource file, long position, int length) => FileSender.ReadAndSend(this, file, position, length);
+    public int SendFile(IByteSource file, long position, int length, bool more) =>
+        FileSender.ReadAndSend(this, file, position, length, more);
 
     public void Close()
     {

@@ -18,12 +18,14 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     private const int OptionKeepAlive = 9;
     private const int LevelTcp = 6;
     private const int OptionNoDelay = 1;
+    private const int OptionCork = 3;
 
     private ITransportEvents? _events;
     private uint _armed;
     private bool _reading = true;
     private bool _writing;
     private bool _connecting;
+    private bool _isCorked;
 
     public IPEndPoint RemoteEndPoint => remote;
 
@@ -94,18 +96,18 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         fixed (byte* first = bytes)
         {
             var flags = SystemCalls.SendNoSignal | (more ? SystemCalls.SendMore : 0);
-            return CompleteSend(SystemCalls.Send(descriptor, first, (nuint)bytes.Length, flags), bytes.Length);
+            return CompleteSend(SystemCalls.Send(descriptor, first, (nuint)bytes.Length, flags), bytes.Length, more);
         }
     }
 
-    public int SendFile(IByteSource file, long position, int length)
+    public int SendFile(IByteSource file, long position, int length, bool more)
     {
         if (file is IPinnableFile cached)
         {
             var open = cached.Pin();
             try
             {
-                return SendFile(open, position, length);
+                return SendFile(open, position, length, more);
             }
             finally
             {
@@ -115,19 +117,21 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
 
         if (file is not IKernelFile kernelFile)
         {
-            return FileSender.ReadAndSend(this, file, position, length);
+            return FileSender.ReadAndSend(this, file, position, length, more);
         }
 
+        // sendfile has no flag that holds back its last packet, so the peer would wake up for each part of a response.
+        SetCorked(_isCorked || more);
         var at = position;
         var count = SystemCalls.SendFile(descriptor, kernelFile.Descriptor, &at, (nuint)length);
         if (count < 0 && !IsTemporary())
         {
             // The peer disconnected, the disk failed, or the file system lacks sendfile. A normal read identifies the cause, and may
             // succeed.
-            return FileSender.ReadAndSend(this, file, position, length);
+            return FileSender.ReadAndSend(this, file, position, length, more);
         }
 
-        return count == 0 ? TransportResult.FileEnded : CompleteSend(count, length);
+        return count == 0 ? TransportResult.FileEnded : CompleteSend(count, length, more);
     }
 
     public void Close()
@@ -236,7 +240,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     // The handler is null if the owner has closed the socket in the meantime.
     private void NotifyBroken() => _events?.OnBroken();
 
-    private int CompleteSend(nint count, int wanted)
+    private int CompleteSend(nint count, int wanted, bool more)
     {
         if (count < 0 && !IsTemporary())
         {
@@ -250,7 +254,18 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
             Arm();
         }
 
+        SetCorked(_isCorked && more && sent == wanted);
         return sent;
+    }
+
+    private void SetCorked(bool isCorked)
+    {
+        if (isCorked != _isCorked)
+        {
+            _isCorked = isCorked;
+            var value = isCorked ? 1 : 0;
+            SystemCalls.SetOption(descriptor, LevelTcp, OptionCork, &value, sizeof(int));
+        }
     }
 
     private void Arm()

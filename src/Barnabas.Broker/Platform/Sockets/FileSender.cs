@@ -11,11 +11,11 @@ internal static class FileSender
     private static byte[]? _chunk;
 
     /// <summary>Reads and sends chunks until the socket is full. The result is as for <see cref="ITransportSocket.SendFile"/>.</summary>
-    public static int ReadAndSend(ITransportSocket socket, IByteSource file, long position, int length)
+    public static int ReadAndSend(ITransportSocket socket, IByteSource file, long position, int length, bool more)
     {
         if (file.InMemory is { IsEmpty: false } bytes)
         {
-            return socket.Send(bytes.Slice((int)position, length), more: false);
+            return socket.Send(bytes.Slice((int)position, length), more);
         }
 
         var chunk = _chunk ??= new byte[ChunkBytes];
@@ -28,7 +28,7 @@ internal static class FileSender
                 return TransportResult.FileEnded;
             }
 
-            var sent = socket.Send(chunk.AsSpan(0, read), total + read < length);
+            var sent = socket.Send(chunk.AsSpan(0, read), more || total + read < length);
             if (sent < 0)
             {
                 return sent;

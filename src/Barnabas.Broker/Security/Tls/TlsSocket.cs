@@ -129,7 +129,8 @@ internal sealed class TlsSocket(Loop loop, ITlsHandshakeEvents handshakeEvents, 
     public int Send(ReadOnlySpan<byte> bytes, bool more) => _session!.Send(bytes, more);
 
     /// <inheritdoc/>
-    public int SendFile(IByteSource file, long position, int length) => FileSender.ReadAndSend(this, file, position, length);
+    public int SendFile(IByteSource file, long position, int length, bool more) =>
+        FileSender.ReadAndSend(this, file, position, length, more);
 
     /// <inheritdoc/>
     public void Close()

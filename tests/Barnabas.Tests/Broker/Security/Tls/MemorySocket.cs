@@ -44,7 +44,7 @@ internal sealed class MemorySocket(Queue<byte> from, Queue<byte> to, Func<byte[]
         return bytes.Length;
     }
 
-    public int SendFile(IByteSource file, long position, int length) => throw new NotSupportedException();
+    public int SendFile(IByteSource file, long position, int length, bool more) => throw new NotSupportedException();
 
     public void Close() { }
 }
