@@ -12,7 +12,7 @@ public sealed class ReplicaChanges
     /// <summary>The reader's parked fetches.</summary>
     internal FetchWaiters Waiters { get; } = new();
 
-    /// <summary>Removes a report and returns the subject of its watch, or returns null if there is none. A report may be spurious.</summary>
+    /// <summary>Removes a report and returns the subject of its watch, or null if there is none. A report may be spurious.</summary>
     public object? Take()
     {
         while (_taken is not null || Volatile.Read(ref _reported) is not null)

@@ -39,13 +39,17 @@ public sealed class IdlePartitionTests : IAsyncDisposable
         Assert.Equal(Partitions, Visited);
         Assert.Empty(Poll());
         Assert.Equal(0, Visited);
+        var visits = 0;
         for (var partition = 0; partition < Partitions; partition++)
         {
             Send(partition == 0 ? Fetch(LongerThanTheTest) : Fetch(LongerThanTheTest, (partition - 1, 1)));
             Write(partition);
-            Assert.Equal(partition, Assert.Single(Receive()).PartitionIndex);
-            Assert.InRange(Visited, 1, 2);
+            Assert.Equal(partition, Assert.Single(Receive(), HasRecords).PartitionIndex);
+            visits += Visited;
         }
+
+        // A partition is visited for its record, for its next fetch offset, and for the high watermark that a follower then advances.
+        Assert.InRange(visits, Partitions, 3 * Partitions);
     }
 
     [Theory, InlineData(Consumer), InlineData(Follower)]
@@ -56,7 +60,7 @@ public sealed class IdlePartitionTests : IAsyncDisposable
         {
             Write(7);
             Assert.Single(Values(Assert.Single(Poll()).Records!));
-            Assert.Empty(Poll((7, offset + 1)));
+            Assert.DoesNotContain(Poll((7, offset + 1)), HasRecords);
         }
     }
 
@@ -70,7 +74,7 @@ public sealed class IdlePartitionTests : IAsyncDisposable
             var request = Fetch(LongerThanTheTest);
             request.MaxBytes = 1;
             Send(request);
-            Assert.Equal(expected, Assert.Single(Receive(), partition => partition.Records!.Length > 0).PartitionIndex);
+            Assert.Equal(expected, Assert.Single(Receive(), HasRecords).PartitionIndex);
         }
     }
 
@@ -174,6 +178,8 @@ public sealed class IdlePartitionTests : IAsyncDisposable
         _writer.Dispose();
         return _server.DisposeAsync();
     }
+
+    private static bool HasRecords(FetchResponse.PartitionData partition) => partition.Records!.Length > 0;
 
     private void Open(int replicaId)
     {

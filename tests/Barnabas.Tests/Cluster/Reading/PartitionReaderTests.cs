@@ -98,7 +98,7 @@ public sealed class PartitionReaderTests : IDisposable
         TieredViews.HideFirstSegment(_replica);
         var other = _logs.Add("u");
         var reads = new FetchPartitionReads();
-        reads.Begin(minBytes: 1, maxBytes: 1000, ReadLimit.HighWatermark);
+        reads.Begin(minBytes: 1, maxBytes: 1000, new FetchContext { Limit = ReadLimit.HighWatermark });
         reads.Add(
             new FetchPartition
             {
