@@ -68,8 +68,11 @@ internal sealed class TestCluster : IAsyncDisposable
             }
         );
 
-    public Task ConfigureAsync(string topic, string key, string value) =>
-        Admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { [key] = value });
+    public async Task ConfigureAsync(string topic, string key, string value)
+    {
+        await Admin.Configs.SetAsync(ConfigResource.Topic(topic), new Dictionary<string, string?> { [key] = value });
+        ReplicaBarrier.Wait(Broker.Port);
+    }
 
     public Producer<string?, string?> CreateProducer(string? transactionalId = null) =>
         new(

@@ -170,8 +170,8 @@ internal sealed class TestNode : IAsyncDisposable
         return created.TopicId;
     }
 
-    /// <summary>Sets a dynamic configuration key of a topic or broker.</summary>
-    public void Set(sbyte resourceType, string resource, string key, string value)
+    /// <summary>Sets a dynamic configuration key of a topic or broker, and by default waits until the replicas use it.</summary>
+    public void Set(sbyte resourceType, string resource, string key, string value, bool waitsForReplicas = true)
     {
         using var client = Connect();
         var set = client
@@ -192,6 +192,10 @@ internal sealed class TestNode : IAsyncDisposable
             )
             .Responses[0];
         Assert.Equal(ErrorCode.None, set.ErrorCode);
+        if (waitsForReplicas)
+        {
+            ReplicaBarrier.Wait(_node!.ClientAddresses[0].Port);
+        }
     }
 
     public async ValueTask DisposeAsync()

@@ -44,8 +44,15 @@ internal sealed class MirrorSite(EmbeddedCluster nodes, int count) : IAsyncDispo
     public Task CreateTopicAsync(string settings = "", string topic = Topic, int partitions = 1) =>
         Admin.Topics.CreateAsync(new NewTopic(topic, partitions) { Configs = Parse(settings)! });
 
-    public Task SetTopicAsync(string settings, string topic = Topic) =>
-        Admin.Configs.SetAsync(ConfigResource.Topic(topic), Parse(settings));
+    /// <summary>Changes the topic's settings. On a single node, also waits until the replicas use them.</summary>
+    public async Task SetTopicAsync(string settings, string topic = Topic)
+    {
+        await Admin.Configs.SetAsync(ConfigResource.Topic(topic), Parse(settings));
+        if (count == 1)
+        {
+            ReplicaBarrier.Wait(nodes.GetPort(1));
+        }
+    }
 
     public Task SetMirrorAsync(string settings) => new MirrorAdmin(Admin).SetAsync(Mirror, Parse(settings), default);
 

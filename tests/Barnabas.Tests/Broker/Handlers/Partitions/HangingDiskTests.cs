@@ -103,7 +103,7 @@ public sealed class HangingDiskTests : IAsyncLifetime
         using var client = _node.Connect();
         client.SendMessage(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = ["old"] }, 5);
         Polling.Until(() => _hanging == 1);
-        _node.Set(2, "t", "max.message.bytes", "1");
+        _node.Set(2, "t", "max.message.bytes", "1", waitsForReplicas: false);
         _released = 2 * BatchSize;
         Polling.Until(() => Produce("t", 0) == ErrorCode.MessageTooLarge);
     }
