@@ -125,5 +125,6 @@ public sealed class HistoryTests(HistoryClients clients, ITestOutputHelper outpu
         AtLeast(2, "records read", total => total.Coverage.Read);
         AtLeast(0.03, "offset commits", total => total.Coverage.OffsetCommits);
         AtLeast(0.03, "holdings", total => total.Coverage.Ownerships);
+        AtLeast(0.01, "ownerships in heartbeats", total => total.Coverage.GrantedOwnerships);
     }
 }

@@ -20,7 +20,8 @@ internal sealed class JavaProgram : IDisposable
         // The compiler module does not expand wildcards.
         var libraries = classPath
             .Split(Path.PathSeparator)
-            .SelectMany(entry => Directory.GetFiles(Path.GetDirectoryName(entry)!, "kafka-*.jar"));
+            .SelectMany(entry => Directory.GetFiles(Path.GetDirectoryName(entry)!, "*.jar"))
+            .Where(jar => Path.GetFileName(jar).Split('-')[0] is "kafka" or "log4j");
         Command
             .Run(
                 "java",

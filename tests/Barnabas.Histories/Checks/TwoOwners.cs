@@ -12,33 +12,54 @@ public static class TwoOwners
     /// <summary>Finds partitions that had two owners.</summary>
     public static IEnumerable<Anomaly> Find(History history)
     {
-        foreach (var holdings in history.Ownerships.GroupBy(holding => (holding.Group, holding.Partition)))
+        // A poll can pair an assignment with a later epoch, so heartbeats decide the epochs of the members that record them.
+        var recorded = history.GetEntries(Operation.Heartbeat).Select(heartbeat => heartbeat.Who).ToHashSet();
+        return FindConflicts(history, history.GrantedOwnerships, (earlier, later) => DescribeSameEpoch(history, earlier, later))
+            .Concat(FindConflicts(history, history.Ownerships, DescribeConflict));
+
+        string? DescribeConflict(Ownership earlier, Ownership later)
+        {
+            if (WasJustAssigned(history.Clients[earlier.Member], earlier, later))
+            {
+                return null;
+            }
+
+            var hasHeartbeats = recorded.Contains(earlier.Member) && recorded.Contains(later.Member);
+            return (hasHeartbeats ? null : DescribeSameEpoch(history, earlier, later)) ?? DescribeSameTime(history, earlier, later);
+        }
+    }
+
+    private static IEnumerable<Anomaly> FindConflicts(
+        History history,
+        IEnumerable<Ownership> ownerships,
+        Func<Ownership, Ownership, string?> describe
+    )
+    {
+        foreach (var holdings in ownerships.GroupBy(holding => (holding.Group, holding.Partition)))
         {
             var inOrder = holdings.OrderBy(holding => holding.From).ToList();
             for (var i = 0; i < inOrder.Count; i++)
             {
                 foreach (var later in inOrder.Skip(i + 1).Where(later => later.Member != inOrder[i].Member))
                 {
-                    if (DescribeConflict(history, inOrder[i], later) is { } conflict)
+                    if (describe(inOrder[i], later) is { } conflict)
                     {
                         yield return new Anomaly(
                             nameof(TwoOwners),
                             $"{later.Partition} of {later.Group}: {later.Member} owned it from {later.From}, "
                                 + $"but {inOrder[i].Member} {conflict}"
-                        );
+                        )
+                        {
+                            Excerpt = MembershipExcerpt.Create(history, inOrder[i], later),
+                        };
                     }
                 }
             }
         }
     }
 
-    private static string? DescribeConflict(History history, Ownership earlier, Ownership later)
+    private static string? DescribeSameEpoch(History history, Ownership earlier, Ownership later)
     {
-        if (WasJustAssigned(history.Clients[earlier.Member], earlier, later))
-        {
-            return null;
-        }
-
         // A static member that returns continues in its previous epoch.
         var instance = history.Clients[earlier.Member].Instance;
         var isSameMember = instance.Length > 0 && instance == history.Clients[later.Member].Instance;
@@ -53,6 +74,11 @@ public static class TwoOwners
             return $"owned it in epochs {earlier.FirstEpoch} to {earlier.LastEpoch}, overlapping {later.FirstEpoch} to {later.LastEpoch}";
         }
 
+        return null;
+    }
+
+    private static string? DescribeSameTime(History history, Ownership earlier, Ownership later)
+    {
         if (earlier.To <= later.From)
         {
             return null;

@@ -42,6 +42,9 @@ public sealed class Coverage(History history)
     /// <summary>The number of periods in which a member owned a partition.</summary>
     public int Ownerships { get; } = history.Ownerships.Count;
 
+    /// <summary>The number of ownership periods that heartbeats show.</summary>
+    public int GrantedOwnerships { get; } = history.GrantedOwnerships.Count;
+
     /// <summary>The number of acknowledged offset commits.</summary>
     public int OffsetCommits { get; } = history.GetEntries(Operation.CommitOffsets).Count(entry => entry.Result == Outcome.Ok);
 
@@ -52,7 +55,7 @@ public sealed class Coverage(History history)
     public override string ToString() =>
         $"{Clients} clients; {Acknowledged} records acknowledged, {Unknown} not; transactions {Commits} committed, {Aborts} aborted, "
         + $"{Open} open; {Copies} copies; read {Read} committed, {ReadAny} uncommitted; {OffsetCommits} offset commits; "
-        + $"{Ownerships} ownerships, {Rebalances} callbacks";
+        + $"{Ownerships} ownerships, {GrantedOwnerships} in heartbeats, {Rebalances} callbacks";
 
     private static int CountTransactions(History history, Fate fate) =>
         history.Transactions.Values.Count(transaction => transaction.Fate == fate);

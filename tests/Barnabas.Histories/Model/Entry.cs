@@ -75,7 +75,7 @@ public sealed record Entry
     /// <summary>The log end offset at a final read, including undecided records.</summary>
     public long End { get; init; } = -1;
 
-    /// <summary>The generation or member epoch after a poll.</summary>
+    /// <summary>The generation or member epoch after a poll, or in a heartbeat response.</summary>
     public int Epoch { get; init; } = NoEpoch;
 
     /// <summary>A member's session timeout, in milliseconds.</summary>
@@ -91,6 +91,12 @@ public sealed record Entry
 
     /// <summary>The partitions that were assigned, revoked or lost. For a poll, the member's assignment afterwards.</summary>
     public IReadOnlyList<string> Partitions { get; init; } = [];
+
+    /// <summary>The partitions that a heartbeat request reported as owned, or null if it had no list.</summary>
+    public IReadOnlyList<string>? Reported { get; init; }
+
+    /// <summary>The assignment in a heartbeat response, or null if it is unchanged.</summary>
+    public IReadOnlyList<string>? Assignment { get; init; }
 
     /// <summary>The offsets that were committed, read or sought, or the end offsets, by partition.</summary>
     public IReadOnlyDictionary<string, long> Offsets { get; init; } = new Dictionary<string, long>();

@@ -23,6 +23,7 @@ public sealed class History
         ReadCommitted = Logs(isCommitted: true);
         Transactions = FindTransactions();
         Ownerships = [.. ByClient.SelectMany(lines => OwnershipFinder.Find(Clients[lines.Key], lines.Value))];
+        GrantedOwnerships = [.. ByClient.SelectMany(lines => HeartbeatOwnerships.Find(Clients[lines.Key], lines.Value))];
     }
 
     /// <summary>All entries, ordered by completion time.</summary>
@@ -48,6 +49,9 @@ public sealed class History
 
     /// <summary>The periods in which members owned partitions.</summary>
     public IReadOnlyList<Ownership> Ownerships { get; }
+
+    /// <summary>The periods in which members owned partitions according to their heartbeats, if those are recorded.</summary>
+    public IReadOnlyList<Ownership> GrantedOwnerships { get; }
 
     /// <summary>Returns the entries of one kind, ordered by completion time.</summary>
     public IEnumerable<Entry> GetEntries(Operation operation) => Entries.Where(entry => entry.Op == operation);

@@ -39,6 +39,9 @@ public enum Operation
     /// <summary>A consumer polled.</summary>
     Poll,
 
+    /// <summary>A consumer-protocol member received a successful heartbeat response, concurrently with its other operations.</summary>
+    Heartbeat,
+
     /// <summary>A consumer committed offsets.</summary>
     CommitOffsets,
 

@@ -4,9 +4,9 @@ namespace Barnabas.Histories.Model;
 /// <param name="Member">The member.</param>
 /// <param name="Group">The member's group.</param>
 /// <param name="Partition">The partition.</param>
-/// <param name="From">When the assignment callback started.</param>
+/// <param name="From">When the assignment callback started, or the heartbeat response arrived.</param>
 /// <param name="To">When the member started to revoke the partition, learned of its loss, or started to close.</param>
-/// <param name="EndedBy">Revoked or Lost, or null if the period never ended.</param>
+/// <param name="EndedBy">Revoked or Lost, or null if no callback ended the period.</param>
 /// <param name="FirstEpoch">The first epoch of known ownership, or <see cref="Entry.NoEpoch"/>.</param>
 /// <param name="LastEpoch">The last epoch of known ownership.</param>
 public sealed record Ownership(

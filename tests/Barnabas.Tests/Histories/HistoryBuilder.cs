@@ -155,6 +155,19 @@ internal sealed class HistoryBuilder
             }
         );
 
+    /// <summary>Adds a heartbeat and its response. The lists are separated by spaces, and null if the message omits them.</summary>
+    public HistoryBuilder Heartbeat(string client, string? reported, int epoch, string? assignment) =>
+        Add(
+            new Entry
+            {
+                Op = Operation.Heartbeat,
+                Who = client,
+                Reported = reported?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
+                Epoch = epoch,
+                Assignment = assignment?.Split(' ', StringSplitOptions.RemoveEmptyEntries),
+            }
+        );
+
     public HistoryBuilder Seek(string client, string partition, long offset) =>
         Add(
             new Entry
@@ -224,9 +237,11 @@ internal sealed class HistoryBuilder
         return this;
     }
 
+    /// <summary>Runs all checks.</summary>
+    public IEnumerable<Anomaly> Check() => Checker.Find(new History(_entries));
+
     /// <summary>Returns the names of the checks that found an anomaly.</summary>
-    public string Anomalies() =>
-        string.Join(' ', Checker.Find(new History(_entries)).Select(anomaly => anomaly.Kind).Distinct().Order(StringComparer.Ordinal));
+    public string Anomalies() => string.Join(' ', Check().Select(anomaly => anomaly.Kind).Distinct().Order(StringComparer.Ordinal));
 
     private static Dictionary<string, long> SingleOffset(string partition, long offset) => new() { [partition] = offset };
 

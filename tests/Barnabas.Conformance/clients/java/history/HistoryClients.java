@@ -1,10 +1,12 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.CreateTopicsResult;
 import org.apache.kafka.clients.admin.NewTopic;
 
 /**
@@ -21,7 +23,11 @@ public final class HistoryClients {
             try (Admin admin = Admin.create(lab.client())) {
                 List<NewTopic> topics = new ArrayList<>();
                 Lab.TOPICS.forEach((name, partitions) -> topics.add(new NewTopic(name, Optional.of(partitions), Optional.empty())));
-                admin.createTopics(topics).all().get();
+                CreateTopicsResult created = admin.createTopics(topics);
+                Map<String, String> names = new HashMap<>();
+                for (String name : Lab.TOPICS.keySet())
+                    names.put(created.topicId(name).get().toString(), name);
+                HeartbeatRecorder.install(journal, names);
             }
             List<Actor> actors = actors(lab);
             actors.forEach(Thread::start);

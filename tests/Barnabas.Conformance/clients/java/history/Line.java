@@ -27,7 +27,11 @@ final class Line {
     }
 
     Line partitions(Collection<TopicPartition> partitions) {
-        text.append(",\"partitions\":[");
+        return partitions("partitions", partitions);
+    }
+
+    Line partitions(String name, Collection<TopicPartition> partitions) {
+        text.append(",\"").append(name).append("\":[");
         String between = "\"";
         for (TopicPartition partition : partitions) {
             text.append(between).append(partition).append('"');

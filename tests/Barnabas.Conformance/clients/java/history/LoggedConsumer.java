@@ -41,6 +41,7 @@ final class LoggedConsumer implements ConsumerRebalanceListener {
         lab.journal.write(new Line("client", who).put("group", group).put("protocol", protocol).put("committed", isCommitted)
             .put("instance", instance).put("sessionMs", Lab.SESSION_MS).put("pollIntervalMs", Lab.POLL_INTERVAL_MS).end("ok"));
         Map<String, Object> settings = lab.member(group, protocol, isCommitted);
+        settings.put("client.id", who);
         if (!instance.isEmpty())
             settings.put("group.instance.id", instance);
         consumer = new KafkaConsumer<>(settings);
@@ -57,7 +58,7 @@ final class LoggedConsumer implements ConsumerRebalanceListener {
             failure = e;
             throw e;
         } finally {
-            // Epochs are taken here and nowhere else: in a callback the old one may still be there, or the next one already.
+            // In a callback, the epoch may be the old one or the next one. With the consumer protocol, it can be ahead even here.
             int epoch = group.isEmpty() ? 0 : consumer.groupMetadata().generationId();
             if (!group.isEmpty())
                 line.partitions(consumer.assignment());
