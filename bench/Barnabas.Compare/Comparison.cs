@@ -1,32 +1,26 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
-using Barnabas.Compare.Reports;
 using Barnabas.Compare.Workloads;
+using Barnabas.Compare.Workloads.Encoded;
+using Barnabas.Compare.Workloads.Ordinary;
 
 namespace Barnabas.Compare;
 
 /// <summary>
-/// Runs the selected workloads on the brokers in turn, and removes their processes and data afterwards. Owned by the main thread; any
-/// thread may call <see cref="Interrupt"/>.
+/// Runs the selected workloads on the brokers in turn, and removes their processes and data afterwards. Owned by the main thread.
 /// </summary>
 internal sealed class Comparison(Options options) : IDisposable
 {
     private const long MiB = 1 << 20;
-    private const int LimitedKafkaHeapMiB = 512,
-        JvmWarmUpFactor = 3,
-        MaxWarmUpRuns = 20,
-        SettleStepMs = 50,
+    private const int SettleStepMs = 50,
         MaxSettleSteps = 40;
-
-    // Deleted topics must not fill the disk, or be removed during a later measurement.
-    private const string CommonSettings = "log.segment.delete.delay.ms=0 log.initial.task.delay.ms=0 auto.create.topics.enable=false";
 
     private readonly string _folder = Path.Combine(options.Data, $"compare-{Environment.ProcessId}");
     private readonly List<Contender> _running = [];
     private readonly List<MemoryLimit> _limits = [];
     private BrokerSetup? _setup;
-    private volatile bool _isInterrupted;
+    private JavaClients? _clients;
 
     /// <summary>The results of the workloads that have completed.</summary>
     public Results Results { get; } = Results.Empty();
@@ -42,23 +36,24 @@ internal sealed class Comparison(Options options) : IDisposable
         var saved = File.Exists(options.Output) ? Results.Load(options.Output) : Results.Empty();
         Directory.CreateDirectory(_folder);
         var (watch, failed) = (Stopwatch.StartNew(), new List<string>());
-        foreach (var workload in options.Workloads.TakeWhile(_ => !_isInterrupted))
+        foreach (var workload in options.Workloads.TakeWhile(_ => !Wait.IsInterrupted))
         {
             try
             {
-                Console.Error.WriteLine($"[{watch.Elapsed:mm\\:ss}] {workload.Name}: {workload.Title}");
+                Console.Error.WriteLine($"[{watch.Elapsed:h\\:mm\\:ss}] {workload.Name}: {workload.Label}");
                 var result = Measure(workload);
                 Results.Workloads[workload.Name] = saved.Workloads[workload.Name] = result;
-                ConsoleReport.Print(workload.Name, result);
+                ConsoleReport.Print(workload, result);
                 saved.Save(options.Output);
             }
             catch (NotSupportedException reason)
             {
                 Console.Error.WriteLine($"compare: skipped {workload.Name}: {reason.Message}");
+                StopBrokers();
             }
-            catch (Exception error) when (IsEnvironmentFailure(error))
+            catch (Exception error) when (Wait.IsInterrupted || IsEnvironmentFailure(error))
             {
-                if (!_isInterrupted)
+                if (!Wait.IsInterrupted)
                 {
                     failed.Add(workload.Name);
                     Console.Error.WriteLine($"compare: {workload.Name} failed: {error.Message}");
@@ -69,26 +64,18 @@ internal sealed class Comparison(Options options) : IDisposable
         }
 
         var outcome =
-            _isInterrupted ? "interrupted"
+            Wait.IsInterrupted ? "interrupted"
             : failed.Count > 0 ? $"{string.Join(", ", failed)} failed"
             : "done";
-        Console.Error.WriteLine($"[{watch.Elapsed:mm\\:ss}] {outcome}{(Results.Workloads.Count > 0 ? $"; see {options.Output}" : "")}");
-        return _isInterrupted ? 130 : Math.Min(failed.Count, 1);
-    }
-
-    /// <summary>Kills the brokers, so that the current workload fails and <see cref="Run"/> returns.</summary>
-    public void Interrupt()
-    {
-        lock (_running)
-        {
-            _isInterrupted = true;
-            _running.ForEach(contender => contender.Broker.Kill());
-        }
+        Console.Error.WriteLine($"[{watch.Elapsed:h\\:mm\\:ss}] {outcome}{(Results.Workloads.Count > 0 ? $"; see {options.Output}" : "")}");
+        return Wait.IsInterrupted ? 130 : Math.Min(failed.Count, 1);
     }
 
     public void Dispose()
     {
+        _clients?.Dispose();
         StopBrokers();
+        ChildProcess.KillAll();
         if (Directory.Exists(_folder))
         {
             Directory.Delete(_folder, recursive: true);
@@ -101,75 +88,111 @@ internal sealed class Comparison(Options options) : IDisposable
         [
             Contender.Barnabas,
             options.Baseline is null ? null : Contender.Baseline,
-            options.UsesKafka && workload.Setup.IncludesKafka ? Contender.Kafka : null,
+            options.UsesKafka && workload.Setup.Peer is not null ? Contender.Kafka : null,
         ];
-        var names = candidates.OfType<string>().ToArray();
-        if (workload.Setup != _setup)
-        {
-            StopBrokers();
-        }
-
-        // Kafka's heap and code do not fit in less than 1 GiB.
-        var limitBytes = (long)(workload.Setup.MemoryLimitBytes * options.Scale);
-        limitBytes = limitBytes == 0 ? 0 : Math.Max(limitBytes, names.Contains(Contender.Kafka) ? 1024 * MiB : 256 * MiB);
-        RequireSpace(names.Length * workload.GetDiskBytes(options.Scale, limitBytes));
-        if (_setup is null)
-        {
-            Array.ForEach(names, name => StartBroker(name, workload.Setup, limitBytes));
-            _setup = workload.Setup;
-            _running.FindAll(contender => contender.Name == Contender.Kafka && contender.Broker.IsRunning).ForEach(WarmUpJvm);
-        }
-
-        _running.ForEach(contender => Attribute(contender, () => workload.Prepare(contender)));
-        _running.ForEach(contender => WarmUp(workload, contender));
+        var (names, setup) = (candidates.OfType<string>().ToArray(), workload.Setup);
+        var hasKafka = setup.IncludesKafka && options.UsesKafka;
         var result = new WorkloadResult
         {
             Machine = Linux.DescribeMachine(),
             Scale = options.Scale,
-            Kafka = names.Contains(Contender.Kafka) ? BrokerProgram.GetKafkaVersion() : null,
+            Seconds = workload.IsTimed ? options.Seconds : null,
+            Settings = options.Settings,
+            Kafka = hasKafka ? BrokerProgram.GetKafkaVersion() : null,
+            HeapMiB = hasKafka ? GetHeapMiB(setup) : null,
         };
-        for (var round = 0; round < options.Rounds; round++)
+
+        // Kafka's heap and code do not fit in less than 1 GiB.
+        var limitBytes = (long)(setup.MemoryLimitBytes * options.Scale);
+        limitBytes = limitBytes == 0 ? 0 : Math.Max(limitBytes, hasKafka ? 1024 * MiB : 256 * MiB);
+        foreach (var together in names.Chunk(setup.RunsAlone ? 1 : names.Length))
+        {
+            if (setup != _setup || setup.RunsAlone)
+            {
+                StopBrokers();
+            }
+
+            RequireSpace(together.Length * setup.Nodes * workload.GetDiskBytes(options.Scale, limitBytes));
+            if (_setup is null)
+            {
+                _setup = setup;
+                Array.ForEach(together, name => StartBrokers(name, setup, limitBytes));
+                ForEach(contender => WarmUpJvms(workload, contender));
+            }
+
+            ForEach(workload.Prepare);
+
+            // The peer comes last, so the result keeps its warm-up.
+            ForEach(contender => result.WarmUp = Warm(workload, contender));
+            MeasureRounds(workload, result);
+            ForEach(contender => CleanUp(workload, contender));
+        }
+
+        return result;
+    }
+
+    private void MeasureRounds(Workload workload, WorkloadResult result)
+    {
+        var (kafkaSeconds, pauseSeconds) = (0.0, 0.0);
+        for (var round = 0; round < (options.Rounds ?? workload.Rounds); round++)
         {
             // The order rotates, so that no broker always runs after the same one.
             for (var turn = 0; turn < _running.Count; turn++)
             {
                 var contender = _running[(round + turn) % _running.Count];
+                (contender.Seconds, contender.IsWarmingUp) = (options.Seconds, false);
                 Settle();
-                Attribute(contender, () => result.Add(contender.Name, workload.Run(contender)));
+                var pausedBefore = BrokerProgram.ReadGcPauseSeconds(_folder);
+                var seconds = Wait.Time(() => Attribute(contender, () => result.Add(contender.Name, workload.Run(contender))));
+                if (contender.IsPeer && workload.Setup.IncludesKafka)
+                {
+                    kafkaSeconds += seconds * contender.Nodes.Length;
+                    pauseSeconds += BrokerProgram.ReadGcPauseSeconds(_folder) - pausedBefore;
+                    result.GcPausePercent = Math.Round(100 * pauseSeconds / kafkaSeconds, 1);
+                }
             }
         }
-
-        _running.ForEach(contender => Attribute(contender, () => workload.CleanUp(contender)));
-        return result;
     }
 
-    // The JVM compiles a method fully only after thousands of calls, which a workload with large requests takes minutes to reach.
-    private void WarmUpJvm(Contender kafka)
+    // A JVM compiles a method fully only after thousands of calls, which a slow load or one with large requests takes minutes to reach.
+    private void WarmUpJvms(Workload next, Contender contender)
     {
-        for (var watch = Stopwatch.StartNew(); watch.Elapsed.TotalSeconds < JvmWarmUpFactor * options.WarmUpSeconds; )
+        var usesJava = Catalog.GetSection(next).UsesJavaClients;
+        if (next.Setup.IsStarted && (usesJava || (contender.IsPeer && next.Setup.IncludesKafka)))
         {
-            Attribute(kafka, () => Catalog.JvmWarmUp.Run(kafka));
-        }
-    }
-
-    private void WarmUp(Workload workload, Contender contender)
-    {
-        var watch = Stopwatch.StartNew();
-        for (var runs = 0; workload.NeedsWarmUp && runs < MaxWarmUpRuns; runs++)
-        {
-            Attribute(contender, () => workload.Run(contender));
-            if (contender.Name != Contender.Kafka || watch.Elapsed.TotalSeconds >= options.WarmUpSeconds)
+            var workload = usesJava ? OrdinaryCatalog.CreateJvmWarmUp(next.Setup) : EncodedCatalog.CreateJvmWarmUp(next.Setup);
+            workload.Prepare(contender);
+            if (Warm(workload, contender) is { Seconds: > 0 } warmUp)
             {
-                return;
+                Console.Error.WriteLine($"          Kafka's warm-up with small requests: {warmUp}");
             }
+
+            CleanUp(workload, contender);
         }
+    }
+
+    // Returns the warm-up of a peer. Barnabas is compiled in advance, and runs the workload once.
+    private WarmUp? Warm(Workload workload, Contender contender)
+    {
+        (contender.Seconds, contender.IsWarmingUp) = (options.Seconds / 2, true);
+        var warmUp =
+            workload.NeedsWarmUp && options.WarmUpSeconds > 0
+                ? WarmUp.Run(workload, contender, contender.IsPeer ? options.WarmUpSeconds : 0)
+                : new WarmUp(0, IsCutShort: workload.NeedsWarmUp);
+        return contender.IsPeer ? warmUp : null;
+    }
+
+    private static void CleanUp(Workload workload, Contender contender)
+    {
+        workload.CleanUp(contender);
+        contender.EndWorkload();
     }
 
     // Waits until the previous run has no more effect: its data is written back, and the brokers are idle.
     private void Settle()
     {
         Linux.SyncFileSystem(_folder);
-        double GetCpuMs() => _running.Where(contender => contender.Broker.IsRunning).Sum(other => other.Broker.CpuSeconds() * 1000);
+        double GetCpuMs() => _running.Sum(contender => contender.CpuSeconds() * 1000);
         for (var step = 0; step < MaxSettleSteps; step++)
         {
             var beforeMs = GetCpuMs();
@@ -181,49 +204,45 @@ internal sealed class Comparison(Options options) : IDisposable
         }
     }
 
-    private void StartBroker(string name, BrokerSetup setup, long limitBytes)
+    private int GetHeapMiB(BrokerSetup setup) => setup.MemoryLimitBytes > 0 ? setup.HeapMiB : options.HeapMiB ?? setup.HeapMiB;
+
+    private void StartBrokers(string name, BrokerSetup setup, long limitBytes)
     {
-        var program = name switch
-        {
-            Contender.Kafka => limitBytes > 0 ? BrokerProgram.Kafka(LimitedKafkaHeapMiB) : BrokerProgram.Kafka(),
-            Contender.Baseline => BrokerProgram.Barnabas(options.Baseline),
-            _ => BrokerProgram.Barnabas(options.Program),
-        };
+        var executable = (name == Contender.Baseline ? options.Baseline : options.Program) ?? BrokerProgram.BuiltProgram;
+        var program =
+            name == Contender.Kafka && setup.IncludesKafka ? BrokerProgram.Kafka(GetHeapMiB(setup)) : BrokerProgram.Barnabas(executable);
         if (limitBytes > 0)
         {
             _limits.Add(new MemoryLimit($"barnabas-compare-{Environment.ProcessId}-{name}", limitBytes));
             program = program with { Server = [.. _limits[^1].Launcher, .. program.Server] };
         }
 
-        var settings = $"{CommonSettings} {(name == Contender.Kafka ? setup.KafkaSettings : setup.BarnabasSettings)}";
-        var contender = new Contender(name, new BenchBroker(program, Path.Combine(_folder, name), settings), options.Scale, limitBytes);
-        lock (_running)
+        var contender = new Contender(name, BenchBroker.CreateCluster(program, setup, Path.Combine(_folder, name)))
         {
-            _running.Add(contender);
-            if (_isInterrupted)
-            {
-                contender.Broker.Kill();
-            }
-        }
-
+            Program = executable,
+            Clients = _clients ??= new JavaClients(_folder),
+            Scale = options.Scale,
+            HeapMiB = GetHeapMiB(setup),
+            MemoryLimitBytes = limitBytes,
+        };
+        _running.Add(contender);
+        Array.ForEach(contender.Nodes, node => node.Configure(options.Settings ?? ""));
         if (setup.IsStarted)
         {
-            Attribute(contender, () => contender.Broker.Start());
+            Attribute(contender, contender.Start);
         }
     }
 
     private void StopBrokers()
     {
-        lock (_running)
+        // The client JVM stays warm, unless a failed workload has left clients in it.
+        if (_clients is { IsOpen: true })
         {
-            _running.ForEach(contender => contender.Broker.Dispose());
-            _running
-                .Where(contender => Directory.Exists(contender.Broker.Data))
-                .ToList()
-                .ForEach(contender => Directory.Delete(contender.Broker.Data, recursive: true));
-            _running.Clear();
+            _clients.Dispose();
         }
 
+        _running.ForEach(contender => contender.Dispose());
+        _running.Clear();
         _limits.ForEach(limit => limit.Dispose());
         _limits.Clear();
         _setup = null;
@@ -239,6 +258,8 @@ internal sealed class Comparison(Options options) : IDisposable
         }
     }
 
+    private void ForEach(Action<Contender> action) => _running.ForEach(contender => Attribute(contender, () => action(contender)));
+
     // Adds the broker's name and output to a failure.
     private void Attribute(Contender contender, Action action)
     {
@@ -250,7 +271,8 @@ internal sealed class Comparison(Options options) : IDisposable
         {
             var free = new DriveInfo(_folder).AvailableFreeSpace / MiB;
             var space = free < 1024 ? $" (only {free} MiB are free in {options.Data})" : "";
-            var output = contender.Broker.RecentOutput is { Length: > 0 } lines ? $". Its last output:\n{lines}" : "";
+            var suspect = contender.Nodes.FirstOrDefault(node => !node.IsRunning) ?? contender.Broker;
+            var output = suspect.RecentOutput is { Length: > 0 } lines ? $". Its last output:\n{lines}" : "";
             throw new InvalidOperationException($"{contender.Name}: {error.Message}{space}{output}", error);
         }
     }

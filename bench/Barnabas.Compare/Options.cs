@@ -1,5 +1,4 @@
 using System.Globalization;
-using Barnabas.Compare.Reports;
 using Barnabas.Compare.Workloads;
 
 namespace Barnabas.Compare;
@@ -10,21 +9,27 @@ internal sealed class UsageException(string message) : Exception(message);
 /// <summary>The command line of bench/compare. Immutable once parsed.</summary>
 internal sealed class Options
 {
+    /// <summary>The duration of a round at scale 1.</summary>
+    public const int DefaultSeconds = 20;
+
     public static string Usage =>
         $"""
             usage: KAFKA_HOME=DIRECTORY bench/compare [OPTION]...
 
             Runs the same load on Barnabas and on Apache Kafka in turn, and prints each median with its range. KAFKA_HOME is an unpacked
-            download of Apache Kafka 4. All workloads together need about 12 GB of disk space, and 25 minutes on two cores.
+            download of Apache Kafka 4. The default workloads need about 15 GB of disk space, 16 GB of memory, and two hours on two cores.
 
-              --only NAME,...     run these workloads; "topics" selects all topics-N
-              --rounds N          the number of measured runs of each workload on each broker (default: 3)
-              --scale FACTOR      multiplies the amount of data and the duration of each run (default: 1)
-              --warm-up SECONDS   how long Kafka runs each workload before it is measured; a new JVM first gets three times that
-                                  (default: 4)
+              --only NAME,...     run these workloads, sections or suites, or "all" (default: cluster,node,start)
+              --rounds N          the number of measured runs of each workload on each broker (default: 3, or 5 for the .NET client)
+              --seconds N         the measured time of a round (default: {DefaultSeconds}, times any scale below 1)
+              --scale FACTOR      multiplies amounts of data, large numbers of partitions, and the Java clients' rates (default: 1)
+              --warm-up SECONDS   the limit for each warm-up of Kafka, which ends when its CPU time per record stops falling;
+                                  0 omits the warm-up of all brokers (default: 180)
+              --kafka-heap MIB    the heap of each Kafka node without a memory limit (default: 1024 to 4096, by workload)
+              --settings 'K=V ..' additional settings of all brokers
               --program FILE      the Barnabas executable (default: the native one, which ./barnabas builds)
               --baseline FILE     also run this Barnabas executable, such as an older version
-              --no-kafka          omit Kafka
+              --no-kafka          omit Kafka and the other peers; the Java clients still need KAFKA_HOME
               --data DIRECTORY    where the brokers store their data during the run (default: artifacts)
               --output FILE       merge the results into this file (default: artifacts/compare.json)
               --from FILE         measure nothing, and print the results in this file
@@ -32,19 +37,28 @@ internal sealed class Options
               --check             measure nothing, and fail if those tables and charts differ from {Publication.ResultsFile}
               --checkout FOLDER   the checkout that --publish and --check use (default: this one)
 
-            Workloads:
-            {string.Join('\n', Catalog.All.Select(workload => $"  {workload.Name, -15} {workload.Title}"))}
+            {string.Join("\n\n", Catalog.Sections.Select(Describe))}
 
             The exit code is 0 on success, 1 if a workload failed, 2 for invalid options, and 130 after an interruption.
             """;
 
-    public IReadOnlyList<Workload> Workloads { get; private set; } = Catalog.All;
+    public IReadOnlyList<Workload> Workloads { get; private set; } = Catalog.Select(Section.Cluster, Section.Node, "start");
 
-    public int Rounds { get; private set; } = 3;
+    public int? Rounds { get; private set; }
+
+    public double Seconds
+    {
+        get => field > 0 ? field : DefaultSeconds * Math.Min(1, Scale);
+        private set;
+    }
+
+    public int? HeapMiB { get; private set; }
+
+    public string? Settings { get; private set; }
 
     public double Scale { get; private set; } = 1;
 
-    public double WarmUpSeconds { get; private set; } = 4;
+    public double WarmUpSeconds { get; private set; } = 180;
 
     public string? Program { get; private set; }
 
@@ -80,6 +94,20 @@ internal sealed class Options
             );
         }
 
+        if (options.From is not null && !arguments.Any(argument => argument.StartsWith("--only", StringComparison.Ordinal)))
+        {
+            options.Workloads = Catalog.All;
+        }
+
+        foreach (var workload in options.Publishes && options.From is null ? options.Workloads : [])
+        {
+            var rounds = options.Rounds ?? workload.Rounds;
+            if (Publication.FindObstacle(workload, options.Scale, rounds, options.Seconds, options.Settings) is { } obstacle)
+            {
+                throw new UsageException($"cannot publish {workload.Name}: {obstacle}");
+            }
+        }
+
         return options.Publishes && !options.UsesKafka
             ? throw new UsageException("--publish needs Kafka's figures, so it cannot be combined with --no-kafka")
             : options;
@@ -94,6 +122,9 @@ internal sealed class Options
                     ? rounds
                     : throw new UsageException("--rounds must be an integer from 1 to 100"),
             "--scale" => Scale = ParseNumber(name, value(), 0.001, 100),
+            "--seconds" => Seconds = ParseNumber(name, value(), 0.01, 600),
+            "--kafka-heap" => HeapMiB = (int)ParseNumber(name, value(), 256, 65_536),
+            "--settings" => Settings = RequireSettings(value()),
             "--warm-up" => WarmUpSeconds = ParseNumber(name, value(), 0, 600),
             "--program" => Program = RequireFile(name, value()),
             "--baseline" => Baseline = RequireFile(name, value()),
@@ -107,15 +138,19 @@ internal sealed class Options
             _ => throw new UsageException($"unknown option '{name}'; bench/compare --help lists the options"),
         };
 
-    private static Workload[] Select(string[] names)
-    {
-        static bool Matches(Workload workload, string name) =>
-            workload.Name == name || (name == "topics" && workload.Name.StartsWith("topics-", StringComparison.Ordinal));
+    private static string Describe(Section section) =>
+        $"Suite {section.Suite}, section {section.Name}:"
+        + string.Concat(section.Workloads.Select(workload => $"\n  {workload.Name, -24} {workload.Label}"));
 
-        return names.FirstOrDefault(name => !Catalog.All.Any(workload => Matches(workload, name))) is { } unknown
-            ? throw new UsageException($"unknown workload '{unknown}'; choose from {string.Join(", ", Catalog.All.Select(w => w.Name))}")
-            : [.. Catalog.All.Where(workload => names.Any(name => Matches(workload, name)))];
-    }
+    private static Workload[] Select(string[] names) =>
+        names.FirstOrDefault(name => Catalog.Select(name).Length == 0) is { } unknown
+            ? throw new UsageException($"unknown workload '{unknown}'; bench/compare --help lists the workloads")
+            : Catalog.Select(names);
+
+    private static string RequireSettings(string text) =>
+        text.Split(' ', StringSplitOptions.RemoveEmptyEntries).All(setting => setting.IndexOf('=') > 0)
+            ? text
+            : throw new UsageException($"--settings must be KEY=VALUE pairs with spaces between them, but is '{text}'");
 
     private static double ParseNumber(string name, string text, double min, double max) =>
         double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max

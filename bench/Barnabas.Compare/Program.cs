@@ -2,7 +2,7 @@ using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Barnabas.Compare;
-using Barnabas.Compare.Reports;
+using Barnabas.Compare.Workloads;
 
 try
 {
@@ -31,7 +31,10 @@ try
             .Workloads.Keys.Except(options.Workloads.Select(workload => workload.Name))
             .ToList()
             .ForEach(name => results.Workloads.Remove(name));
-        results.Workloads.ToList().ForEach(workload => ConsoleReport.Print(workload.Key, workload.Value));
+        foreach (var workload in options.Workloads.Where(workload => results.Workloads.ContainsKey(workload.Name)))
+        {
+            ConsoleReport.Print(workload, results.Workloads[workload.Name]);
+        }
     }
 
     if (options.Publishes && exitCode == 0)
@@ -59,9 +62,13 @@ static (Results Results, int ExitCode) Measure(Options options)
         throw new InvalidOperationException("measuring needs Linux, which reports the brokers' CPU time and page cache");
     }
 
-    if (options.UsesKafka)
+    if (options.Workloads.FirstOrDefault(workload => Catalog.GetSection(workload).UsesJavaClients) is { } first)
     {
-        RequireKafka();
+        RequireKafka("javac", $". The workload {first.Name} uses Kafka's Java clients.");
+    }
+    else if (options.UsesKafka && options.Workloads.Any(workload => workload.Setup.IncludesKafka))
+    {
+        RequireKafka("java", ", or pass --no-kafka.");
     }
 
     if (options.Program is null)
@@ -69,33 +76,34 @@ static (Results Results, int ExitCode) Measure(Options options)
         Run(Path.Combine(BrokerProgram.RepositoryRoot, "bench/build"), [], showsErrors: true);
     }
 
-    using var comparison = new Comparison(options);
-    void Interrupt(PosixSignalContext context)
+    static void Interrupt(PosixSignalContext context)
     {
         context.Cancel = true;
-        comparison.Interrupt();
+        Wait.Interrupt();
+        ChildProcess.KillAll();
     }
 
     using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Interrupt),
         terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Interrupt),
         hangUp = PosixSignalRegistration.Create(PosixSignal.SIGHUP, Interrupt);
+    using var comparison = new Comparison(options);
     var exitCode = comparison.Run();
     return (comparison.Results, exitCode);
 }
 
-static void RequireKafka()
+static void RequireKafka(string tool, string advice)
 {
     try
     {
-        Run(BrokerProgram.Kafka().Server[0], ["-version"], showsErrors: false);
+        Run(Path.Combine(Path.GetDirectoryName(BrokerProgram.GetJava()[0])!, tool), ["-version"], showsErrors: false);
     }
     catch (InvalidOperationException error)
     {
-        throw new UsageException($"{error.Message}, or pass --no-kafka.");
+        throw new UsageException($"{error.Message}{advice}");
     }
     catch (Win32Exception)
     {
-        throw new UsageException("Kafka needs Java 17 or later. Put java on the PATH, set JAVA_HOME, or pass --no-kafka.");
+        throw new UsageException($"{tool} was not found. Put a JDK 17 or later on the PATH or in JAVA_HOME{advice}");
     }
 }
 

@@ -1,14 +1,5 @@
 namespace Barnabas.Compare.Load;
 
-/// <summary>The records that a load transferred, the time that it took, and the broker's CPU time meanwhile.</summary>
-internal readonly record struct Usage(long Records, int ValueBytes, double Seconds, double CpuSeconds)
-{
-    public double RecordsPerSecond => Records / Seconds;
-
-    /// <summary>The broker's CPU seconds per gigabyte of uncompressed values.</summary>
-    public double CpuSecondsPerGb => CpuSeconds / (Records * ValueBytes / 1e9);
-}
-
 /// <summary>Runs producers and consumers on dedicated threads, and measures the broker meanwhile. Stateless.</summary>
 internal static class Loads
 {
@@ -46,17 +37,6 @@ internal static class Loads
                 )
         );
 
-    /// <summary>Accepts all records of a topic with the consumers of a new share group.</summary>
-    public static Usage ConsumeShared(BenchBroker broker, TopicSet topic, string groupId, int valueBytes, long records, int consumers)
-    {
-        var topicId = ShareConsumer.InitializeGroup(broker.Port, groupId, topic);
-        return WithClients(
-            consumers,
-            number => new ShareConsumer(broker.Port, groupId, number, topicId, topic.Partitions),
-            members => Measure(broker, valueBytes, [.. members.Select(member => new Func<long>(() => member.Run(ref records)))])
-        );
-    }
-
     /// <summary>Produces to a topic at a fixed rate while one consumer reads its tail. Returns the sorted end-to-end latencies.</summary>
     public static (Usage Usage, List<double> LatenciesMs) Stream(
         BenchBroker broker,
@@ -90,13 +70,16 @@ internal static class Loads
     public static double GetQuantile(List<double> sorted, double quantile) => sorted[(int)((sorted.Count - 1) * quantile)];
 
     /// <summary>Starts a function on a dedicated thread.</summary>
-    public static Task<long> Start(Func<long> work) =>
+    public static Task<T> Start<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    // Throws the first failure without waiting for the other clients, which end when the caller closes their connections.
-    private static Usage Measure(BenchBroker broker, int valueBytes, Func<long>[] clients)
+    /// <summary>
+    /// Runs clients concurrently, and adds up their results. It throws the first failure without waiting for the other clients, which end
+    /// when the caller closes their connections.
+    /// </summary>
+    public static long RunAll(IEnumerable<Func<long>> clients)
     {
-        var (cpuSeconds, startNs, records) = (broker.CpuSeconds(), Linux.NowNs, 0L);
+        var records = 0L;
         for (var running = clients.Select(Start).ToList(); running.Count > 0; )
         {
             var done = running[Task.WaitAny([.. running])];
@@ -104,8 +87,11 @@ internal static class Loads
             records += done.GetAwaiter().GetResult();
         }
 
-        return new Usage(records, valueBytes, (Linux.NowNs - startNs) / 1e9, broker.CpuSeconds() - cpuSeconds);
+        return records;
     }
+
+    private static Usage Measure(BenchBroker broker, int valueBytes, Func<long>[] clients) =>
+        Usage.Measure(broker.Process.CpuSeconds, valueBytes, () => RunAll(clients));
 
     private static Usage WithClients<T>(int count, Func<int, T> create, Func<List<T>, Usage> use)
         where T : IDisposable

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Barnabas.Base;
 using Barnabas.Messages;
 
@@ -12,17 +11,21 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
 {
     private const int MaxPartitionsPerRequest = 5000,
         TimeoutMs = 120_000,
-        PollMs = 20;
+        UsualPartitionsPerTopic = 100;
 
     /// <summary>The number of partitions in all topics.</summary>
     public int Partitions => Topics * PartitionsPerTopic;
 
+    /// <summary>Returns topics of up to 100 partitions that have about this many partitions together.</summary>
+    public static TopicSet WithPartitions(string prefix, int partitions) =>
+        new(prefix, Math.Max(1, partitions / UsualPartitionsPerTopic), Math.Min(partitions, UsualPartitionsPerTopic));
+
     public string GetName(int topic) => $"{Prefix}{topic}";
 
-    /// <summary>Creates the topics that do not exist, and waits until the broker leads all partitions.</summary>
-    public void Create(int port)
+    /// <summary>Creates the topics that do not exist, and waits until the brokers lead all partitions.</summary>
+    public void Create(params int[] ports)
     {
-        using var client = new LoadClient(port);
+        using var client = new LoadClient(ports[0]);
         foreach (var names in GetNameChunks())
         {
             var request = new CreateTopicsRequest
@@ -34,7 +37,7 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
                     {
                         Name = name,
                         NumPartitions = PartitionsPerTopic,
-                        ReplicationFactor = 1,
+                        ReplicationFactor = -1,
                     }),
                 ],
             };
@@ -49,14 +52,13 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
             }
         }
 
-        WaitUntilServed(port);
+        WaitUntilServed(ports);
     }
 
-    /// <summary>Waits until the broker serves every partition, and returns their end offsets.</summary>
-    public long[] WaitUntilServed(int port)
+    /// <summary>Waits until the brokers serve every partition, and returns their end offsets.</summary>
+    public long[] WaitUntilServed(params int[] ports)
     {
         var offsets = new long[Partitions];
-        using var client = new LoadClient(port);
         foreach (var names in GetNameChunks())
         {
             var request = new ListOffsetsRequest
@@ -76,34 +78,45 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
                     }),
                 ],
             };
-            Poll($"serve topic {names[^1]}", () => client.Call<ListOffsetsResponse>(request, 5).Topics.All(Store));
+            Wait.Until(
+                $"topic {names[^1]} is served",
+                () => ports.Sum(port => CountServed(port, request)) == names.Length * PartitionsPerTopic,
+                intervalSeconds: ports.Length == 1 ? 0.02 : 0.25
+            );
         }
 
         return offsets;
 
-        bool Store(ListOffsetsResponse.ListOffsetsTopicResponse topic)
+        int CountServed(int port, ListOffsetsRequest request)
+        {
+            using var client = new LoadClient(port);
+            return client.Call<ListOffsetsResponse>(request, 5).Topics.Sum(Store);
+        }
+
+        int Store(ListOffsetsResponse.ListOffsetsTopicResponse topic)
         {
             var first = int.Parse(topic.Name.AsSpan(Prefix.Length), provider: null) * PartitionsPerTopic;
-            foreach (var partition in topic.Partitions)
+            var served = topic.Partitions.FindAll(partition => partition.ErrorCode == ErrorCode.None);
+            foreach (var partition in served)
             {
                 offsets[first + partition.PartitionIndex] = partition.Offset;
             }
 
-            return topic.Partitions.All(partition => partition.ErrorCode == ErrorCode.None);
+            return served.Count;
         }
     }
 
     /// <summary>Deletes the topics, and waits until their files are gone.</summary>
-    public void Delete(BenchBroker broker)
+    public void Delete(params BenchBroker[] brokers)
     {
-        using var client = new LoadClient(broker.Port);
+        using var client = new LoadClient(brokers[0].Port);
         foreach (var names in GetNameChunks())
         {
             var response = client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TimeoutMs = TimeoutMs, TopicNames = [.. names] }, 5);
             response.Responses.ToList().ForEach(topic => LoadClient.EnsureSuccess(topic.ErrorCode));
         }
 
-        Poll($"delete topic {GetName(0)}", () => !broker.IsRunning || !GetFolders(broker).Any());
+        Wait.Until($"topic {GetName(0)} is deleted", () => !brokers.SelectMany(GetFolders).Any());
     }
 
     /// <summary>Returns the paths of the segment files.</summary>
@@ -113,16 +126,4 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
 
     private IEnumerable<string[]> GetNameChunks() =>
         Enumerable.Range(0, Topics).Select(GetName).Chunk(Math.Max(1, MaxPartitionsPerRequest / PartitionsPerTopic));
-
-    /// <summary>Waits until the broker has completed a task, which the error message names.</summary>
-    public static void Poll(string task, Func<bool> isDone)
-    {
-        for (var watch = Stopwatch.StartNew(); !isDone(); Thread.Sleep(PollMs))
-        {
-            if (watch.ElapsedMilliseconds > TimeoutMs)
-            {
-                throw new InvalidOperationException($"the broker did not {task} within {TimeoutMs / 1000} s");
-            }
-        }
-    }
 }

@@ -1,3 +1,5 @@
+using Barnabas.Compare.Workloads;
+
 namespace Barnabas.Compare.Reports;
 
 /// <summary>Prints results to standard output. Stateless.</summary>
@@ -6,7 +8,7 @@ internal static class ConsoleReport
     private static readonly string[] Others = [Contender.Kafka, Contender.Baseline];
 
     /// <summary>Prints one line per metric: each broker's median and range, and how many times better Barnabas is.</summary>
-    public static void Print(string workload, WorkloadResult result)
+    public static void Print(Workload workload, WorkloadResult result)
     {
         foreach (var metric in Metric.All)
         {
@@ -16,11 +18,18 @@ internal static class ConsoleReport
                     from name in Others
                     let other = result.Find(name, metric)
                     where other is not null
-                    select $"{name} {metric.FormatWithRange(other), -35} ratio {metric.FormatRatio(ours, other), -7}";
-                Console.WriteLine(
-                    $"{workload, -13}{metric.Title, -30}barnabas {metric.FormatWithRange(ours), -35} {string.Concat(others)}".TrimEnd()
-                );
+                    let label = name == Contender.Kafka ? workload.Setup.Peer?.ToLowerInvariant() : name
+                    select $"{label} {metric.FormatWithRange(other), -35} ratio {metric.FormatRatio(ours, other), -7}";
+                var cells = $"barnabas {metric.FormatWithRange(ours), -35} {string.Concat(others)}";
+                Console.WriteLine($"{workload.Name, -22} {metric.Title, -41}{cells.TrimEnd()}");
             }
+        }
+
+        if (result.GcPausePercent is { } pauses)
+        {
+            Console.WriteLine(
+                $"{workload.Name, -22} Kafka {result.Kafka}: heap {result.HeapMiB} MiB; GC pauses {pauses}%; warm-up {result.WarmUp}"
+            );
         }
     }
 }

@@ -6,16 +6,19 @@ namespace Barnabas.Compare.Reports;
 /// <param name="Workload">The workload.</param>
 /// <param name="Metric">The metric.</param>
 /// <param name="Barnabas">The values of Barnabas.</param>
-/// <param name="Kafka">The values of Kafka, or null if the workload omits Kafka.</param>
+/// <param name="Kafka">The values of Kafka or another peer, or null if the workload has none.</param>
 internal sealed record Figure(Workload Workload, Metric Metric, Samples Barnabas, Samples? Kafka)
 {
+    /// <summary>How many times better Barnabas is, or null without a comparison.</summary>
+    public double? Ratio => Kafka is null ? null : Metric.GetRatio(Barnabas, Kafka);
+
     /// <summary>Returns the figures that were measured, by workload and then by metric. Without metrics, it returns all.</summary>
-    public static Figure[] Select(Results results, IEnumerable<string> workloads, params Metric[] metrics) =>
+    public static Figure[] Select(Results results, IEnumerable<Workload> workloads, params Metric[] metrics) =>
         [
-            .. from name in workloads
+            .. from workload in workloads
             from metric in metrics.Length > 0 ? metrics : Metric.All
-            let ours = results.Find(name, Contender.Barnabas, metric)
+            let ours = results.Find(workload.Name, Contender.Barnabas, metric)
             where ours is not null
-            select new Figure(Catalog.All.Single(w => w.Name == name), metric, ours, results.Find(name, Contender.Kafka, metric)),
+            select new Figure(workload, metric, ours, results.Find(workload.Name, Contender.Kafka, metric)),
         ];
 }

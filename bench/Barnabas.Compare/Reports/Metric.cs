@@ -4,10 +4,11 @@ namespace Barnabas.Compare.Reports;
 /// <param name="Key">The name in the results file.</param>
 /// <param name="Title">The name in tables.</param>
 /// <param name="Unit">The text after a value, including any space.</param>
-/// <param name="IsHigherBetter">Whether a higher value is better.</param>
-internal sealed record Metric(string Key, string Title, string Unit, bool IsHigherBetter = false)
+/// <param name="IsHigherBetter">Whether a higher value is better, or null if neither direction is.</param>
+internal sealed record Metric(string Key, string Title, string Unit, bool? IsHigherBetter = false)
 {
-    public static readonly Metric Cpu = new("cpu_s_per_gb", "CPU time per GB", " s");
+    public static readonly Metric Cpu = new("cpu_s_per_gb", "CPU time per GB", " s") { IsCpuCost = true };
+    public static readonly Metric Cores = new("cpu_percent", "CPU use, in percent of one core", "%") { IsCpuCost = true };
     public static readonly Metric Rate = new("records_per_s", "Records per second", "", IsHigherBetter: true);
     public static readonly Metric P50 = new("p50_ms", "p50 latency", " ms");
     public static readonly Metric P99 = new("p99_ms", "p99 latency", " ms");
@@ -15,29 +16,26 @@ internal sealed record Metric(string Key, string Title, string Unit, bool IsHigh
     public static readonly Metric Slowdown = new("p99_factor", "p99 relative to before", "×");
     public static readonly Metric Cached = new("cached_percent", "Share left in the page cache", "%");
     public static readonly Metric Start = new("start_ms", "Time to the first response", " ms");
+    public static readonly Metric Creation = new("partitions_per_s", "Partitions created per second", "", IsHigherBetter: true);
+    public static readonly Metric RelativeRate = new("rate_factor", "Rate relative to before", "×", IsHigherBetter: true);
+    public static readonly Metric Sweep = new("write_all_s", "Write to all partitions, no fault", " s");
+    public static readonly Metric AfterKill = new("kill_s", "Write to all after a broker's kill", " s");
+    public static readonly Metric AfterControllerKill = new("controller_kill_s", "Write to all after the controller's kill", " s");
+    public static readonly Metric DuringShutdown = new("shutdown_write_s", "Slowest write to all during a shutdown", " s");
+    public static readonly Metric AfterHang = new("hang_s", "Write to all after a broker hangs", " s");
+    public static readonly Metric IsrAfterKill = new("kill_isr_s", "Restart to full ISR after a kill", " s");
+    public static readonly Metric IsrAfterShutdown = new("shutdown_isr_s", "Restart to full ISR after a shutdown", " s");
     public static readonly Metric Memory = new("resident_mib", "Resident memory", " MiB");
     public static readonly Metric PrivateMemory = new("private_mib", "Private memory", " MiB");
-    public static readonly Metric Creation = new("partitions_per_s", "Partitions created per second", "", IsHigherBetter: true);
     public static readonly Metric Stop = new("stop_s", "Clean shutdown", " s");
     public static readonly Metric Restart = new("restart_s", "Restart until all are served", " s");
 
-    /// <summary>All metrics, in the order in which tables list them.</summary>
-    public static readonly Metric[] All =
-    [
-        Cpu,
-        Rate,
-        P50,
-        P99,
-        DisturbedP99,
-        Slowdown,
-        Cached,
-        Start,
-        Creation,
-        Memory,
-        PrivateMemory,
-        Stop,
-        Restart,
-    ];
+    /// <summary>All metrics, in the order of their declarations, in which tables list them.</summary>
+    public static Metric[] All { get; } =
+    [.. typeof(Metric).GetFields().OrderBy(each => each.MetadataToken).Select(each => (Metric)each.GetValue(null)!)];
+
+    /// <summary>Whether the value is CPU time for a fixed amount of work, which falls while a JVM warms up.</summary>
+    public bool IsCpuCost { get; private init; }
 
     /// <summary>Formats a number with three significant digits, and at most two decimals.</summary>
     public static string FormatNumber(double value)
@@ -57,9 +55,16 @@ internal sealed record Metric(string Key, string Title, string Unit, bool IsHigh
 
     /// <summary>Formats how many times better the first median is than the second.</summary>
     public string FormatRatio(Samples ours, Samples other) =>
-        (IsHigherBetter ? ours.Median / other.Median : other.Median / ours.Median) is var ratio && double.IsFinite(ratio)
-            ? FormatNumber(ratio)
-            : "";
+        GetRatio(ours, other) is { } ratio && double.IsFinite(ratio) ? FormatNumber(ratio) : "";
+
+    /// <summary>Returns how many times better the first median is than the second, or null if neither direction is better.</summary>
+    public double? GetRatio(Samples ours, Samples other) =>
+        IsHigherBetter switch
+        {
+            true => ours.Median / other.Median,
+            false => other.Median / ours.Median,
+            null => null,
+        };
 }
 
 /// <summary>The values of one metric from all rounds. There is at least one. Immutable.</summary>

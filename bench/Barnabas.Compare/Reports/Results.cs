@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Barnabas.Compare.Workloads;
 
@@ -14,8 +15,25 @@ internal sealed class WorkloadResult
 
     public required double Scale { get; init; }
 
+    /// <summary>The duration of a round, or null if a round is one pass over a fixed amount of work.</summary>
+    public double? Seconds { get; init; }
+
+    /// <summary>The heap of each of the peer's JVMs.</summary>
+    public int? HeapMiB { get; init; }
+
+    /// <summary>The peer's warm-up with this workload, or null if it did not depend on the CPU time.</summary>
+    public WarmUp? WarmUp { get; set; }
+
+    /// <summary>The share of its rounds for which garbage collection paused an average Kafka node.</summary>
+    public double? GcPausePercent { get; set; }
+
+    /// <summary>The broker settings that the command line added.</summary>
+    public string? Settings { get; init; }
+
     /// <summary>The value of each round, by contender and metric.</summary>
     public OrderedDictionary<string, OrderedDictionary<string, List<double>>> Rounds { get; init; } = [];
+
+    public int CountRounds() => Rounds.GetValueOrDefault(Contender.Barnabas)?.Values.FirstOrDefault()?.Count ?? 0;
 
     /// <summary>Adds one round, with four significant digits.</summary>
     public void Add(string contender, (Metric Metric, double Value)[] values)
@@ -23,6 +41,11 @@ internal sealed class WorkloadResult
         Rounds.TryAdd(contender, []);
         foreach (var (metric, value) in values)
         {
+            if (!double.IsFinite(value))
+            {
+                throw new InvalidOperationException($"the round was too short to measure '{metric.Title}'. Raise --seconds or --scale");
+            }
+
             Rounds[contender].TryAdd(metric.Key, []);
             Rounds[contender][metric.Key].Add(double.Parse($"{value:G4}", provider: null));
         }
@@ -40,6 +63,7 @@ internal sealed partial class Results
     {
         PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
         WriteIndented = true,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         NewLine = "\n",
         RespectNullableAnnotations = true,
     };

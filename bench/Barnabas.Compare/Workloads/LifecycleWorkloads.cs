@@ -1,23 +1,23 @@
-using Barnabas.Compare.Load;
-using Barnabas.Compare.Reports;
-
 namespace Barnabas.Compare.Workloads;
 
 /// <summary>Starts a broker with an empty data directory. Owned by the main thread.</summary>
-internal sealed class StartWorkload(string name, string title) : Workload(name, title, new BrokerSetup(name) { IsStarted = false })
+internal sealed class StartWorkload(string name, string title)
+    : Workload(name, title, new BrokerSetup(name) { IsStarted = false, HeapMiB = 1024 })
 {
     private const int IdleMs = 1000;
+
+    /// <inheritdoc/>
+    public override bool IsTimed => false;
 
     /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender)
     {
         var broker = contender.Broker;
         var startMs = broker.Start().TotalMilliseconds;
-        Thread.Sleep((int)contender.Scaled(IdleMs));
-        var memoryMiB = broker.ResidentMiB();
-        var privateMiB = broker.PrivateMiB();
-        broker.Stop();
-        Directory.Delete(broker.Data, recursive: true);
+        Thread.Sleep(contender.Scaled(IdleMs));
+        var memoryMiB = broker.Process.ResidentMiB();
+        var privateMiB = broker.Process.PrivateMiB();
+        broker.Reset();
         return [(Metric.Start, startMs), (Metric.Memory, memoryMiB), (Metric.PrivateMemory, privateMiB)];
     }
 }
@@ -27,9 +27,12 @@ internal sealed class StartWorkload(string name, string title) : Workload(name, 
 /// open files and memory maps than Linux allows by default. Owned by the main thread.
 /// </summary>
 internal sealed class ManyPartitionsWorkload(string name, string title, int partitions)
-    : Workload(name, title, new BrokerSetup(name) { IsStarted = false, IncludesKafka = false })
+    : Workload(name, title, new BrokerSetup(name) { IsStarted = false, Peer = null })
 {
     private const int PartitionsPerTopic = 100;
+
+    /// <inheritdoc/>
+    public override bool IsTimed => false;
 
     /// <inheritdoc/>
     public override bool NeedsWarmUp => false;
@@ -41,17 +44,16 @@ internal sealed class ManyPartitionsWorkload(string name, string title, int part
     public override (Metric, double)[] Run(Contender contender)
     {
         var broker = contender.Broker;
-        var topics = new TopicSet(Name, (int)contender.Scaled(partitions / PartitionsPerTopic), PartitionsPerTopic);
+        var topics = new TopicSet(Name, contender.Scaled(partitions / PartitionsPerTopic), PartitionsPerTopic);
         var shape = new ProduceShape(ValueBytes: 100, RecordsPerBatch: 1, PartitionsPerTopic);
         broker.Start();
-        var createSeconds = Time(() => topics.Create(broker.Port));
+        var createSeconds = Wait.Time(() => topics.Create(broker.Port));
         Loads.Produce(broker, topics, shape, (long)topics.Partitions * shape.ValueBytes);
-        var memoryMiB = broker.ResidentMiB();
-        var stopSeconds = Time(broker.Stop);
-        var restartSeconds = broker.Start().TotalSeconds + Time(() => topics.WaitUntilServed(broker.Port));
+        var memoryMiB = broker.Process.ResidentMiB();
+        var stopSeconds = Wait.Time(broker.Process.Stop);
+        var restartSeconds = broker.Start().TotalSeconds + Wait.Time(() => topics.WaitUntilServed(broker.Port));
         Loads.Consume(broker, topics, shape.ValueBytes, topics.Partitions, consumers: 1);
-        broker.Stop();
-        Directory.Delete(broker.Data, recursive: true);
+        broker.Reset();
         return
         [
             (Metric.Creation, topics.Partitions / createSeconds),
@@ -59,12 +61,5 @@ internal sealed class ManyPartitionsWorkload(string name, string title, int part
             (Metric.Stop, stopSeconds),
             (Metric.Restart, restartSeconds),
         ];
-    }
-
-    private static double Time(Action action)
-    {
-        var startNs = Linux.NowNs;
-        action();
-        return (Linux.NowNs - startNs) / 1e9;
     }
 }

@@ -1,26 +1,4 @@
-using Barnabas.Compare.Load;
-using Barnabas.Compare.Reports;
-
 namespace Barnabas.Compare.Workloads;
-
-/// <summary>How the brokers of a workload run. Consecutive workloads with equal setups share their brokers. Immutable.</summary>
-/// <param name="Group">Distinguishes setups that must not share brokers.</param>
-internal sealed record BrokerSetup(string Group)
-{
-    /// <summary>Space-separated KEY=VALUE settings.</summary>
-    public string BarnabasSettings { get; init; } = "";
-
-    /// <inheritdoc cref="BarnabasSettings"/>
-    public string KafkaSettings { get; init; } = "";
-
-    /// <summary>The memory limit of each broker at scale 1, or 0 for none.</summary>
-    public long MemoryLimitBytes { get; init; }
-
-    /// <summary>False if the workload starts the brokers.</summary>
-    public bool IsStarted { get; init; } = true;
-
-    public bool IncludesKafka { get; init; } = true;
-}
 
 /// <summary>A load that runs on each broker in turn. Owned by the main thread.</summary>
 /// <param name="name">The name on the command line and in the results.</param>
@@ -37,13 +15,22 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
 
     public string Title => title;
 
+    /// <summary>The title, with a note if no client library sends the load.</summary>
+    public string Label => Catalog.GetSection(this).Suite == Section.Encoded ? $"{title} (pre-encoded)" : title;
+
     public BrokerSetup Setup => setup;
 
     /// <summary>Whether unmeasured runs precede the measured ones.</summary>
     public virtual bool NeedsWarmUp => true;
 
+    /// <summary>Whether a round lasts for <see cref="Contender.Seconds"/>, rather than for a fixed amount of work.</summary>
+    public virtual bool IsTimed => true;
+
+    /// <summary>The default number of rounds, which is also the minimum for publication.</summary>
+    public virtual int Rounds => 3;
+
     /// <summary>Estimates the disk space that one broker needs.</summary>
-    public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * 100e6);
+    public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * ScratchTopics.CapacityBytes * 1.8);
 
     /// <summary>Creates what all runs on one broker share.</summary>
     public virtual void Prepare(Contender contender) { }
@@ -59,9 +46,9 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     protected T WithNewTopic<T>(Contender contender, int partitions, Func<TopicSet, T> run)
     {
         var topic = new TopicSet($"{name}-run{_newTopics++}-", Topics: 1, partitions);
-        topic.Create(contender.Port);
+        topic.Create(contender.Ports);
         var result = run(topic);
-        topic.Delete(contender.Broker);
+        topic.Delete(contender.Nodes);
         return result;
     }
 

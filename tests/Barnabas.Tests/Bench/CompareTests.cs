@@ -14,6 +14,8 @@ public sealed class CompareTests : IDisposable
         $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll"
     );
 
+    private static readonly string[] Smallest = ["--scale", "0.002", "--rounds", "1", "--warm-up", "0"];
+
     private readonly TempFolder _folder = new();
 
     private string[] Measuring =>
@@ -45,7 +47,10 @@ public sealed class CompareTests : IDisposable
             {"workloads": {"read": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
               "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}},
               "start": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
-                "barnabas": {"start_ms": [9]}, "kafka": {"start_ms": [27]}}}}}
+                "barnabas": {"start_ms": [9, 9, 9]}, "kafka": {"start_ms": [27]}}},
+              "openmessaging": {"machine": "Test", "kafka": "4.0", "scale": 1, "seconds": 20, "heapMiB": 2048,
+                "warmUp": {"seconds": 180, "isCutShort": true}, "rounds": {
+                "barnabas": {"p99_ms": [800, 800, 800]}, "kafka": {"p99_ms": [2]}}}}}
             """.ReplaceLineEndings("\r\n"),
             System.Text.Encoding.UTF8
         );
@@ -54,10 +59,18 @@ public sealed class CompareTests : IDisposable
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
         Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
         Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
+        Assert.Matches(@"(?s)2,048 MiB.*overstate.*\| 800 ms \| 2 ms \|.*first response.*loses 1 of", File.ReadAllText(readme));
+        Assert.Matches(
+            @"(?s)compare: losses -->[^<]*`openmessaging`.*\| 3 of 20 s \|[^\n]*180 s, cut short",
+            File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md"))
+        );
         var chart = XDocument.Load(Path.Combine(checkout, "docs/reference/charts/cpu.svg"));
         Assert.Contains(chart.Descendants(), text => text.Value == "27 s");
         Assert.Contains("\"small\"", stored);
         Assert.DoesNotContain("baseline", stored);
+
+        File.WriteAllText(_folder.At("part.json"), File.ReadAllText(_folder.At("part.json")).Replace(": 20,", ": 19,"));
+        Assert.Contains("cannot publish openmessaging", Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish").Errors);
 
         File.WriteAllText(readme, File.ReadAllText(readme).Replace("| 9 ms |", "| 1 ms |"));
         var check = Run("--checkout", checkout, "--check");
@@ -103,6 +116,26 @@ public sealed class CompareTests : IDisposable
         }
     }
 
+    [PeerFact(Need.Linux, Need.Kafka), Trait("Category", "Slow")]
+    public void Java_clients_drive_a_cluster_over_TLS_and_through_failovers()
+    {
+        var text = Run([.. Measuring, .. Smallest, "--only", "cluster-tls-consume,failover"]).Succeeded().Text;
+        Assert.Matches(@"cluster-tls-consume +Records per second +barnabas [1-9]", text);
+        Assert.Matches(@"failover +Restart to full ISR after a kill +barnabas \d", text);
+        AssertNothingRemains();
+    }
+
+    [PeerFact(Need.Linux, Need.Kafka), Trait("Category", "Slow")]
+    public void Rate_that_the_cluster_does_not_sustain_fails_the_run()
+    {
+        // The followers' fetches wait for more bytes than the load has, which delays every acknowledgement.
+        const string Slow = "replica.fetch.min.bytes=1000000 replica.fetch.wait.max.ms=3000";
+        var result = Run([.. Measuring, .. Smallest, "--only", "quiet", "--settings", Slow]);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("quiet failed: barnabas: it did not sustain", result.Errors);
+        AssertNothingRemains();
+    }
+
     [PeerFact(Need.Linux)]
     public void Broker_that_does_not_start_is_reported_with_its_output()
     {
@@ -120,6 +153,10 @@ public sealed class CompareTests : IDisposable
     [InlineData("--rounds 0", "--rounds must be an integer from 1 to 100")]
     [InlineData("--scale --publish", "--scale needs a value")]
     [InlineData("--baseline /missing", "--baseline: the file /missing does not exist")]
+    [InlineData("--seconds 0", "--seconds must be a number from 0.01 to 600")]
+    [InlineData("--settings linger", "--settings must be KEY=VALUE pairs")]
+    [InlineData("--rounds 2 --publish", "cannot publish openmessaging: it needs at least 3 rounds of 20 s")]
+    [InlineData("--only cluster --no-kafka", "KAFKA_HOME is not set")]
     [InlineData("--only small", "KAFKA_HOME is not set")]
     public void Invalid_command_line_is_rejected(string arguments, string message)
     {

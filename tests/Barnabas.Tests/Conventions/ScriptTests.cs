@@ -10,11 +10,9 @@ public sealed class ScriptTests
     private static readonly string[] Unchecked =
     [
         "bench/arrivals",
-        "bench/cluster",
         "bench/commands",
         "bench/instructions",
         "bench/quotas",
-        "bench/tls",
         "tools/convert-schemas",
         "tests/Barnabas.Client.Tests/Partitioners/key_judge.py",
         .. "confluent confluent_txn kafka_python logins member read_committed txn_decide txn_history txn_offsets watch_offsets wire_answers"

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Barnabas.Compare;
+namespace Barnabas.Compare.Processes;
 
 /// <summary>The facilities of Linux that the workloads need. Stateless.</summary>
 internal static unsafe partial class Linux
@@ -76,6 +76,16 @@ internal static unsafe partial class Linux
             : throw new IOException($"cannot query the page cache for {path}");
     }
 
+    /// <summary>Returns the user and system CPU time of a process in seconds, more precisely than the ticks in /proc.</summary>
+    public static double GetCpuSeconds(int process) =>
+        GetCpuClock(process, out var clock) == 0 && GetTime(clock, out var time) == 0
+            ? time.Seconds + (time.Nanoseconds / 1e9)
+            : throw new InvalidOperationException("the measured process has exited");
+
+    /// <summary>Sends a signal to a process.</summary>
+    [LibraryImport("libc", EntryPoint = "kill")]
+    public static partial int Signal(int process, int signal);
+
     private static SafeFileHandle Open(string path) => File.OpenHandle(path, share: FileShare.ReadWrite | FileShare.Delete);
 
     [LibraryImport("libc", EntryPoint = "clock_nanosleep")]
@@ -101,4 +111,13 @@ internal static unsafe partial class Linux
 
     [LibraryImport("libc", EntryPoint = "mincore")]
     private static partial int InCore(nint address, nuint length, [Out] byte[] pages);
+
+    [LibraryImport("libc", EntryPoint = "clock_getcpuclockid")]
+    private static partial int GetCpuClock(int process, out int clock);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    private static partial int GetTime(int clock, out TimeSpec time);
+
+    /// <summary>struct timespec on 64-bit Linux.</summary>
+    private readonly record struct TimeSpec(long Seconds, long Nanoseconds);
 }

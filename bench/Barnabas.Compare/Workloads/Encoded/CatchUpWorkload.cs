@@ -1,14 +1,10 @@
-using Barnabas.Compare.Load;
-using Barnabas.Compare.Reports;
-
-namespace Barnabas.Compare.Workloads;
+namespace Barnabas.Compare.Workloads.Encoded;
 
 /// <summary>
 /// Measures the latency at the tail of one topic, first alone and then while four consumers read another topic from the start. That topic
 /// is four times the broker's memory limit. Owned by the main thread.
 /// </summary>
-internal sealed class CatchUpWorkload(string name, string title)
-    : Workload(name, title, new BrokerSetup(name) { MemoryLimitBytes = 1 << 30 })
+internal sealed class CatchUpWorkload(string name, string title) : Workload(name, title, new BrokerSetup(name).WithMemoryLimit())
 {
     private const int Consumers = 4,
         HistoryFactor = 4,
@@ -41,7 +37,7 @@ internal sealed class CatchUpWorkload(string name, string title)
 
     private static double MeasureP99(Contender contender, TopicSet topic)
     {
-        var records = contender.Scaled(RecordsPerSecond * StreamWorkload.Seconds);
+        var records = (long)Math.Ceiling(RecordsPerSecond * contender.Seconds);
         return Loads.GetQuantile(Loads.Stream(contender.Broker, topic, Backlog.ValueBytes, RecordsPerSecond, records).LatenciesMs, 0.99);
     }
 

@@ -1,7 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace Barnabas.Compare;
+namespace Barnabas.Compare.Processes;
 
 /// <summary>
 /// A new control group that limits the memory of one broker, including its page cache. No other process is affected. Owned by the

@@ -1,0 +1,203 @@
+using System.Diagnostics;
+
+namespace Barnabas.Compare.Processes;
+
+/// <summary>A process that the benchmark starts and measures. Owned by its creator; any thread may call the static methods.</summary>
+internal sealed class ChildProcess : IDisposable
+{
+    private const int MaxOutputLines = 12,
+        MaxLineLength = 500,
+        TerminateSignal = 15,
+        ContinueSignal = 18,
+        StopSignal = 19;
+
+    private static readonly List<ChildProcess> All = [];
+
+    private readonly Process _process;
+    private readonly Queue<string> _output = new();
+    private volatile bool _mayExit;
+
+    /// <param name="command">The program and its arguments.</param>
+    /// <param name="folder">The working directory.</param>
+    /// <param name="onLine">Receives the standard output on another thread. Without it, the output joins the error messages.</param>
+    /// <param name="mayExit">False for a server, whose exit fails the workload.</param>
+    public ChildProcess(string[] command, string folder, Action<string>? onLine = null, bool mayExit = false)
+    {
+        _mayExit = mayExit;
+        var start = new ProcessStartInfo(command[0], command[1..])
+        {
+            RedirectStandardInput = true,
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            WorkingDirectory = folder,
+        };
+
+        // Barnabas would read its settings from these variables.
+        foreach (var name in start.Environment.Keys.Where(name => name.StartsWith("KAFKA_", StringComparison.Ordinal)).ToList())
+        {
+            start.Environment.Remove(name);
+        }
+
+        lock (All)
+        {
+            _process = Wait.IsInterrupted ? throw new InvalidOperationException("interrupted") : Process.Start(start)!;
+            All.Add(this);
+        }
+
+        _process.OutputDataReceived += (_, line) => Deliver(line.Data, onLine ?? Remember);
+        _process.ErrorDataReceived += (_, line) => Deliver(line.Data, Remember);
+        _process.BeginOutputReadLine();
+        _process.BeginErrorReadLine();
+    }
+
+    public int Id => _process.Id;
+
+    public bool IsRunning => !_process.HasExited;
+
+    public StreamWriter Input => _process.StandardInput;
+
+    /// <summary>The last lines that the process has printed.</summary>
+    public string RecentOutput
+    {
+        get
+        {
+            lock (_output)
+            {
+                return string.Join('\n', _output);
+            }
+        }
+    }
+
+    /// <summary>Runs a command to its end, and fails unless it succeeds.</summary>
+    public static void Run(string[] command, string folder, string input = "", Action<string>? onLine = null)
+    {
+        using var process = new ChildProcess(command, folder, onLine, mayExit: true);
+        process.Input.Write(input);
+        if (process.WaitForExit() != 0)
+        {
+            throw process.DescribeExit();
+        }
+    }
+
+    /// <summary>Kills every process that has not been disposed.</summary>
+    public static void KillAll()
+    {
+        lock (All)
+        {
+            All.ForEach(child => child.Kill());
+        }
+    }
+
+    /// <summary>Fails if a server has exited although it was not stopped.</summary>
+    public static void RequireServers()
+    {
+        lock (All)
+        {
+            if (All.Find(child => !child.IsRunning && !child._mayExit) is { } exited)
+            {
+                throw exited.DescribeExit();
+            }
+        }
+    }
+
+    /// <summary>Returns the user and system CPU time that the process has used, in seconds.</summary>
+    public double CpuSeconds() => Linux.GetCpuSeconds(Id);
+
+    /// <summary>Returns the resident memory in MiB.</summary>
+    public double ResidentMiB() => ReadStatusMiB("VmRSS:");
+
+    /// <summary>Returns the part of the resident memory that no file backs, in MiB.</summary>
+    public double PrivateMiB() => ReadStatusMiB("RssAnon:");
+
+    /// <summary>Returns the highest resident memory since the start, in MiB.</summary>
+    public double PeakResidentMiB() => ReadStatusMiB("VmHWM:");
+
+    public void Suspend() => Signal(StopSignal);
+
+    public void Resume() => Signal(ContinueSignal);
+
+    /// <summary>Shuts the process down cleanly, and waits for its exit.</summary>
+    public void Stop()
+    {
+        _mayExit = true;
+        Signal(TerminateSignal);
+        WaitForExit();
+    }
+
+    /// <summary>Closes the input, waits for the exit and for all output, and returns the exit code.</summary>
+    public int WaitForExit()
+    {
+        Input.Close();
+        if (!_process.WaitForExit(TimeSpan.FromSeconds(Wait.LimitSeconds)))
+        {
+            throw new InvalidOperationException($"{_process.StartInfo.FileName} did not exit within {Wait.LimitSeconds} s");
+        }
+
+        _process.WaitForExit();
+        return _process.ExitCode;
+    }
+
+    /// <summary>Ends the process with SIGKILL. The search for its descendants takes time, so a measured kill omits them.</summary>
+    public void Kill(bool includesDescendants = true)
+    {
+        _mayExit = true;
+        if (IsRunning)
+        {
+            _process.Kill(includesDescendants);
+        }
+
+        _process.WaitForExit();
+    }
+
+    public void Dispose()
+    {
+        lock (All)
+        {
+            if (All.Remove(this))
+            {
+                Kill();
+                _process.Dispose();
+            }
+        }
+    }
+
+    private static void Deliver(string? line, Action<string> receiver)
+    {
+        if (line is { Length: > 0 } && !line.StartsWith("\tat ", StringComparison.Ordinal))
+        {
+            receiver(line);
+        }
+    }
+
+    private InvalidOperationException DescribeExit()
+    {
+        _process.WaitForExit();
+        return new($"{Path.GetFileName(_process.StartInfo.FileName)} exited with code {_process.ExitCode}:\n{RecentOutput}");
+    }
+
+    private void Signal(int signal)
+    {
+        if (IsRunning)
+        {
+            _ = Linux.Signal(Id, signal);
+        }
+    }
+
+    private void Remember(string line)
+    {
+        lock (_output)
+        {
+            _output.Enqueue(line[..Math.Min(line.Length, MaxLineLength)]);
+            if (_output.Count > MaxOutputLines)
+            {
+                _output.Dequeue();
+            }
+        }
+    }
+
+    private double ReadStatusMiB(string field)
+    {
+        var line = File.ReadLines($"/proc/{Id}/status").First(line => line.StartsWith(field, StringComparison.Ordinal));
+        return double.Parse(line.AsSpan()[field.Length..^"kB".Length], provider: null) / 1024;
+    }
+}
