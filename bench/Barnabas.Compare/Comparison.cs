@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Barnabas.Compare.Workloads;
 using Barnabas.Compare.Workloads.Encoded;
 using Barnabas.Compare.Workloads.Ordinary;
@@ -27,7 +28,16 @@ internal sealed class Comparison(Options options) : IDisposable
 
     /// <summary>Returns whether an exception comes from a broker, the disk or the system, rather than from a bug.</summary>
     public static bool IsEnvironmentFailure(Exception error) =>
-        error is InvalidOperationException or IOException or SocketException or UnauthorizedAccessException or Win32Exception;
+        error
+            is InvalidOperationException
+                or IOException
+                or SocketException
+                or UnauthorizedAccessException
+                or Win32Exception
+                or HttpRequestException
+                or TaskCanceledException
+                or AuthenticationException
+                or Client.BarnabasException;
 
     /// <summary>Runs the workloads, and saves the results after each. A failed workload does not stop the others.</summary>
     /// <returns>The exit code.</returns>
@@ -91,6 +101,11 @@ internal sealed class Comparison(Options options) : IDisposable
             options.UsesKafka && workload.Setup.Peer is not null ? Contender.Kafka : null,
         ];
         var (names, setup) = (candidates.OfType<string>().ToArray(), workload.Setup);
+        if (names.Contains(Contender.Kafka))
+        {
+            workload.RequirePeer();
+        }
+
         var hasKafka = setup.IncludesKafka && options.UsesKafka;
         var result = new WorkloadResult
         {

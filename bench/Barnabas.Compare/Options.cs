@@ -20,7 +20,7 @@ internal sealed class Options
             download of Apache Kafka 4. The default workloads need about 15 GB of disk space, 16 GB of memory, and two hours on two cores.
 
               --only NAME,...     run these workloads, sections or suites, or "all" (default: cluster,node,start)
-              --rounds N          the number of measured runs of each workload on each broker (default: 3, or 5 for the .NET client)
+              --rounds N          the number of measured runs of each workload on each broker (default: 3 for most workloads)
               --seconds N         the measured time of a round (default: {DefaultSeconds}, times any scale below 1)
               --scale FACTOR      multiplies amounts of data, large numbers of partitions, and the Java clients' rates (default: 1)
               --warm-up SECONDS   the limit for each warm-up of Kafka, which ends when its CPU time per record stops falling;

@@ -3,6 +3,13 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Barnabas.Compare;
 using Barnabas.Compare.Workloads;
+using Barnabas.Compare.Workloads.DotNet;
+
+if (args is [ClientDriver.Command])
+{
+    await ClientDriver.RunAsync();
+    return 0;
+}
 
 try
 {

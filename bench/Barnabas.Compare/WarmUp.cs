@@ -6,30 +6,37 @@ namespace Barnabas.Compare;
 /// <summary>The unmeasured runs of a workload on one contender. Immutable.</summary>
 /// <param name="Seconds">Their total duration.</param>
 /// <param name="IsCutShort">Whether the time limit ended them before the CPU time had stopped falling.</param>
-internal sealed record WarmUp(int Seconds, bool IsCutShort)
+/// <param name="CompilerPercent">The just-in-time compiler's share of Kafka's CPU time in the last run.</param>
+internal sealed record WarmUp(int Seconds, bool IsCutShort, double? CompilerPercent = null)
 {
     private const int FlatRuns = 2;
-    private const double MinGain = 0.03;
+    private const double MinGain = 0.03,
+        MaxCompilerPercent = 5;
 
     /// <summary>
-    /// Repeats a workload until two runs in a row fail to lower its CPU cost by 3%, or until the limit. A workload that reports no CPU cost
-    /// runs once.
+    /// Repeats a workload until two runs in a row fail to lower its CPU cost by 3%, or until the limit. On a saturated machine, the cost
+    /// at a fixed rate is flat from the start, so Kafka's compiler must also be nearly done. A workload without a CPU cost runs once.
     /// </summary>
     public static WarmUp Run(Workload workload, Contender contender, double limitSeconds)
     {
         var (watch, lowest, flatRuns) = (Stopwatch.StartNew(), double.MaxValue, 0);
-        do
+        var jvms = contender.IsPeer && workload.Setup is { IncludesKafka: true, IsStarted: true } ? contender.Nodes : [];
+        while (true)
         {
+            var compilers = Array.ConvertAll(jvms, node => Linux.CreateThreadClock(node.Process.Id, "Compiler"));
+            var (compiledBefore, usedBefore) = (compilers.Sum(clock => clock()), contender.CpuSeconds());
             var (metric, cost) = workload.Run(contender).FirstOrDefault(value => value.Metric.IsCpuCost);
-            if (metric is null)
-            {
-                return new WarmUp((int)watch.Elapsed.TotalSeconds, IsCutShort: false);
-            }
-
+            var (compiled, used) = (compilers.Sum(clock => clock()) - compiledBefore, contender.CpuSeconds() - usedBefore);
+            double? compilerPercent = jvms.Length > 0 && used > 0 ? Math.Round(100 * compiled / used) : null;
             (lowest, flatRuns) = cost < lowest * (1 - MinGain) ? (cost, 0) : (lowest, flatRuns + 1);
-        } while (flatRuns < FlatRuns && watch.Elapsed.TotalSeconds < limitSeconds);
-        return new WarmUp((int)watch.Elapsed.TotalSeconds, flatRuns < FlatRuns);
+            var isWarm = metric is null || (flatRuns >= FlatRuns && compilerPercent is null or <= MaxCompilerPercent);
+            if (isWarm || watch.Elapsed.TotalSeconds >= limitSeconds)
+            {
+                return new WarmUp((int)watch.Elapsed.TotalSeconds, !isWarm, compilerPercent);
+            }
+        }
     }
 
-    public override string ToString() => $"{Seconds} s{(IsCutShort ? ", cut short" : "")}";
+    public override string ToString() =>
+        $"{Seconds} s{(IsCutShort ? ", cut short" : "")}{(CompilerPercent is { } percent ? $", JIT {percent}%" : "")}";
 }

@@ -4,5 +4,5 @@ import globals from 'globals';
 // Paths are relative to the root of the repository, from which ESLint runs.
 export default [
   { files: ['src/Barnabas.WebConsole/Assets/*.js'], ...js.configs.recommended, languageOptions: { globals: globals.browser } },
-  { files: ['tests/Browser/*.js', 'bench/*.mjs'], ...js.configs.recommended, languageOptions: { globals: { ...globals.node, ...globals.browser } } },
+  { files: ['tests/Browser/*.js'], ...js.configs.recommended, languageOptions: { globals: { ...globals.node, ...globals.browser } } },
 ];

@@ -70,6 +70,14 @@ internal sealed class BenchBroker : IDisposable
         return watch.Elapsed;
     }
 
+    /// <summary>Shuts the broker down cleanly, and starts it with changed settings.</summary>
+    public void Restart(string settings)
+    {
+        Process.Stop();
+        Configure(settings);
+        Start();
+    }
+
     /// <summary>Formats a new log directory, if the program needs that.</summary>
     public void Format()
     {

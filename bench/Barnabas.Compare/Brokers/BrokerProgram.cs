@@ -35,6 +35,8 @@ internal sealed record BrokerProgram(string[] Server, string[]? Format = null)
                 "-XX:InitiatingHeapOccupancyPercent=35",
                 "-XX:+ExplicitGCInvokesConcurrent",
                 "-XX:MaxInlineLevel=15",
+                // The warm-up reads the CPU time of the compiler threads, so they must not end.
+                "-XX:-UseDynamicNumberOfCompilerThreads",
                 "-Xlog:gc:file=gc-%p.log::filecount=0",
                 "kafka.Kafka",
             ],
@@ -77,6 +79,15 @@ internal sealed record BrokerProgram(string[] Server, string[]? Format = null)
         return Directory.Exists(libs) && Directory.GetFiles(libs, $"{Jar}*.jar") is [var jar, ..]
             ? Path.GetFileNameWithoutExtension(jar)[Jar.Length..]
             : throw new InvalidOperationException($"KAFKA_HOME is {KafkaHome}, which has no libs/{Jar}*.jar. {Advice}");
+    }
+
+    /// <exception cref="NotSupportedException">KAFKA_HOME does not have the library.</exception>
+    public static void RequireJar(string name)
+    {
+        if (KafkaHome is null || !Directory.Exists($"{KafkaHome}/libs") || Directory.GetFiles($"{KafkaHome}/libs", $"{name}-*.jar") is [])
+        {
+            throw new NotSupportedException($"set KAFKA_HOME to a download of Apache Kafka with libs/{name}-*.jar, or pass --no-kafka.");
+        }
     }
 
     private static string FindRepositoryRoot()

@@ -79,6 +79,18 @@ internal sealed class Contender(string name, BenchBroker[] nodes) : IDisposable
             (Metric.PrivateMemory, nodes.Sum(node => node.Process.PrivateMiB())),
         ];
 
+    /// <summary>Runs a command of Barnabas with space-separated arguments against the broker, and fails unless it succeeds.</summary>
+    public void RunCommand(string arguments, string input = "", Action<string>? onLine = null) =>
+        ChildProcess.Run([Program, .. arguments.Split(' '), "--brokers", Broker.Address], Broker.Folder, input, onLine);
+
+    /// <summary>Writes space-separated KEY=VALUE settings for another process, and returns the file's path.</summary>
+    public string WriteProperties(string purpose, string settings)
+    {
+        var path = $"{Broker.Data}-{purpose}.properties";
+        File.WriteAllLines(path, settings.Split(' '));
+        return path;
+    }
+
     /// <summary>Keeps an object until the end of the workload, and then disposes it if it is disposable.</summary>
     public T Keep<T>(T state)
         where T : class

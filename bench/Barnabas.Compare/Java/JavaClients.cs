@@ -1,5 +1,3 @@
-using System.Threading.Channels;
-
 namespace Barnabas.Compare.Java;
 
 /// <summary>The records of a run of the Java clients, and their latencies if the rate was fixed.</summary>
@@ -12,8 +10,7 @@ internal readonly record struct ClientResult(long Records, double P50Ms, double 
 /// <param name="launcher">The words before the command.</param>
 internal sealed class JavaClients(string folder, params string[] launcher) : IDisposable
 {
-    private Channel<string> _replies = Channel.CreateUnbounded<string>();
-    private ChildProcess? _process;
+    private CommandProcess? _process;
 
     /// <summary>Whether clients have been opened and not closed.</summary>
     public bool IsOpen { get; private set; }
@@ -87,22 +84,12 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
     public void Dispose()
     {
         _process?.Dispose();
-        (IsOpen, _process, _replies) = (false, null, Channel.CreateUnbounded<string>());
+        (IsOpen, _process) = (false, null);
     }
 
-    private double[] Call(string command)
-    {
-        _process ??= Launch();
-        ChildProcess.RequireServers();
-        _process.Input.WriteLine(command);
-        var reply = _replies.Reader.ReadAsync().AsTask();
-        Wait.Until($"the Java clients complete '{command.Split(' ')[0]}'", () => reply.Wait(200), intervalSeconds: 0);
-        return reply.Result.Split(' ') is ["ok", .. var values]
-            ? [.. values.Select(value => double.Parse(value, provider: null))]
-            : throw new InvalidOperationException($"the Java clients failed: {reply.Result}");
-    }
+    private double[] Call(string command) => (_process ??= Launch()).Call(command);
 
-    private ChildProcess Launch()
+    private CommandProcess Launch()
     {
         var java = BrokerProgram.GetJava();
         if (!File.Exists(Path.Combine(folder, "Driver.class")))
@@ -112,8 +99,6 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
             ChildProcess.Run([$"{java[0]}c", "-J-XX:TieredStopAtLevel=1", .. checks, "-cp", java[^1], "-d", ".", .. sources], folder);
         }
 
-        return new ChildProcess([.. launcher, .. java, "-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "Driver"], folder, line =>
-            _replies.Writer.TryWrite(line)
-        );
+        return new CommandProcess([.. launcher, .. java, "-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "Driver"], folder);
     }
 }

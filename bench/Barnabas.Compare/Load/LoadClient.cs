@@ -48,6 +48,11 @@ internal sealed class LoadClient : IDisposable
         }
     }
 
+    public string ClientId { get; init; } = "bench";
+
+    /// <summary>The size of the latest request of <see cref="Send"/>, without its size prefix.</summary>
+    public int LastRequestBytes { get; private set; }
+
     /// <summary>Whether a response has started to arrive.</summary>
     public bool HasResponse => _inEnd > _inStart || _socket.Available > 0;
 
@@ -65,8 +70,9 @@ internal sealed class LoadClient : IDisposable
     {
         var start = _out.Length;
         _out.WriteInt32(0);
-        FrameCodec.WriteRequest(_out, request, version, _sent++, "bench");
-        BinaryPrimitives.WriteInt32BigEndian(_out.At(start, 4), _out.Length - start - 4);
+        FrameCodec.WriteRequest(_out, request, version, _sent++, ClientId);
+        LastRequestBytes = _out.Length - start - 4;
+        BinaryPrimitives.WriteInt32BigEndian(_out.At(start, 4), LastRequestBytes);
     }
 
     /// <summary>Sends the buffered requests.</summary>

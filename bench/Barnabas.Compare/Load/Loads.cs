@@ -69,6 +69,30 @@ internal static class Loads
     /// <summary>Returns a quantile, from 0 to 1, of sorted values.</summary>
     public static double GetQuantile(List<double> sorted, double quantile) => sorted[(int)((sorted.Count - 1) * quantile)];
 
+    /// <summary>Returns the median and the 99th percentile of latencies in milliseconds.</summary>
+    public static (Metric, double)[] GetLatencies(IEnumerable<double> latenciesMs)
+    {
+        var sorted = latenciesMs.Order().ToList();
+        return [(Metric.P50, GetQuantile(sorted, 0.5)), (Metric.P99, GetQuantile(sorted, 0.99))];
+    }
+
+    /// <summary>Repeats a step on several threads for a round. It receives the thread's number, and returns its operations.</summary>
+    public static Usage Repeat(Contender contender, int threads, Func<int, int> step)
+    {
+        var endNs = Linux.NowNs + (long)(contender.Seconds * 1e9);
+        long Run(int thread)
+        {
+            var operations = 0L;
+            do
+            {
+                operations += step(thread);
+            } while (Linux.NowNs < endNs);
+            return operations;
+        }
+
+        return Usage.Measure(contender.CpuSeconds, valueBytes: 0, () => RunAll(threads, Run));
+    }
+
     /// <summary>Starts a function on a dedicated thread.</summary>
     public static Task<T> Start<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -77,10 +101,10 @@ internal static class Loads
     /// Runs clients concurrently, and adds up their results. It throws the first failure without waiting for the other clients, which end
     /// when the caller closes their connections.
     /// </summary>
-    public static long RunAll(IEnumerable<Func<long>> clients)
+    public static long RunAll(int clients, Func<int, long> run)
     {
         var records = 0L;
-        for (var running = clients.Select(Start).ToList(); running.Count > 0; )
+        for (var running = Enumerable.Range(0, clients).Select(number => Start(() => run(number))).ToList(); running.Count > 0; )
         {
             var done = running[Task.WaitAny([.. running])];
             running.Remove(done);
@@ -91,9 +115,10 @@ internal static class Loads
     }
 
     private static Usage Measure(BenchBroker broker, int valueBytes, Func<long>[] clients) =>
-        Usage.Measure(broker.Process.CpuSeconds, valueBytes, () => RunAll(clients));
+        Usage.Measure(broker.Process.CpuSeconds, valueBytes, () => RunAll(clients.Length, number => clients[number]()));
 
-    private static Usage WithClients<T>(int count, Func<int, T> create, Func<List<T>, Usage> use)
+    /// <summary>Creates clients, passes them to a function, and disposes them.</summary>
+    public static TResult WithClients<T, TResult>(int count, Func<int, T> create, Func<List<T>, TResult> use)
         where T : IDisposable
     {
         var clients = new List<T>();

@@ -16,6 +16,9 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
     /// <summary>The number of partitions in all topics.</summary>
     public int Partitions => Topics * PartitionsPerTopic;
 
+    /// <summary>Whether the end offsets are the last stable offsets.</summary>
+    public bool ReadsCommitted { get; init; }
+
     /// <summary>Returns topics of up to 100 partitions that have about this many partitions together.</summary>
     public static TopicSet WithPartitions(string prefix, int partitions) =>
         new(prefix, Math.Max(1, partitions / UsualPartitionsPerTopic), Math.Min(partitions, UsualPartitionsPerTopic));
@@ -64,6 +67,7 @@ internal sealed record TopicSet(string Prefix, int Topics, int PartitionsPerTopi
             var request = new ListOffsetsRequest
             {
                 ReplicaId = -1,
+                IsolationLevel = (sbyte)(ReadsCommitted ? 1 : 0),
                 Topics =
                 [
                     .. names.Select(name => new ListOffsetsRequest.ListOffsetsTopic

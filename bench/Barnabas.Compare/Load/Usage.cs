@@ -11,6 +11,12 @@ internal readonly record struct Usage(long Records, int ValueBytes, double Secon
     /// <summary>The CPU time in percent of one core.</summary>
     public double CpuPercent => 100 * CpuSeconds / Seconds;
 
+    /// <summary>The CPU time per record or operation.</summary>
+    public double CpuMicrosecondsEach => CpuSeconds * 1e6 / Records;
+
+    /// <summary>The measurements of an unthrottled load that counts operations instead of records.</summary>
+    public (Metric, double)[] Operations => [(Metric.CpuEach, CpuMicrosecondsEach), (Metric.OperationRate, RecordsPerSecond)];
+
     /// <summary>The measurements of an unthrottled load.</summary>
     public (Metric, double)[] Throughput => [(Metric.Cpu, CpuSecondsPerGb), (Metric.Rate, RecordsPerSecond)];
 

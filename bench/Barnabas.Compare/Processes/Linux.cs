@@ -82,6 +82,30 @@ internal static unsafe partial class Linux
             ? time.Seconds + (time.Nanoseconds / 1e9)
             : throw new InvalidOperationException("the measured process has exited");
 
+    /// <summary>Returns a function that reads the CPU seconds of a process's current threads whose names contain a text.</summary>
+    public static Func<double> CreateThreadClock(int process, string name)
+    {
+        static string Read(string path)
+        {
+            try
+            {
+                return File.ReadAllText(path);
+            }
+            catch (IOException)
+            {
+                // The thread has ended.
+                return "0";
+            }
+        }
+
+        var threads = Array.FindAll(Directory.GetDirectories($"/proc/{process}/task"), thread =>
+            Read($"{thread}/comm").Contains(name, StringComparison.Ordinal)
+        );
+        return threads.Length > 0
+            ? () => threads.Sum(thread => long.Parse(Read($"{thread}/schedstat").Split(' ')[0], provider: null)) / 1e9
+            : throw new InvalidOperationException($"the process has no thread with '{name}' in its name");
+    }
+
     /// <summary>Sends a signal to a process.</summary>
     [LibraryImport("libc", EntryPoint = "kill")]
     public static partial int Signal(int process, int signal);

@@ -55,10 +55,10 @@ internal static class Tables
             paragraphs.Add(RenderMedians("One node", start.Select(figure => (figure.Metric.Title, figure))));
         }
 
-        if (FindLosses(results) is [var worst, ..] losses)
+        if (FindLosses(results) is [var worst, ..])
         {
             paragraphs.Add(
-                $"Barnabas [loses {losses.Length} of the comparisons]({Manual}#where-barnabas-loses). The largest loss is in "
+                $"Barnabas also [loses comparisons]({Manual}#where-barnabas-loses). The largest loss in that list is in "
                     + $"`{worst.Workload.Name}`:\n\"{worst.Metric.Title}\" is {worst.Metric.Format(worst.Barnabas)}, against "
                     + $"{worst.Metric.Format(worst.Kafka!)} for {worst.Workload.Setup.Peer}."
             );

@@ -11,7 +11,7 @@ internal static class Catalog
         .. OrdinaryCatalog.Sections,
         new(Section.Features, "start", [new StartWorkload("start", "Start with an empty directory")]),
         .. EncodedCatalog.Sections,
-        new(Section.Features, "many", [new ManyPartitionsWorkload("many", "50,000 partitions", 50_000)]),
+        .. FeatureCatalog.Sections,
     ];
 
     public static IReadOnlyList<Workload> All { get; } = [.. Sections.SelectMany(section => section.Workloads)];

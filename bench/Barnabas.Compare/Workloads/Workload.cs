@@ -32,6 +32,10 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <summary>Estimates the disk space that one broker needs.</summary>
     public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * ScratchTopics.CapacityBytes * 1.8);
 
+    /// <summary>Checks that a peer other than Kafka is installed.</summary>
+    /// <exception cref="NotSupportedException">It is missing.</exception>
+    public virtual void RequirePeer() { }
+
     /// <summary>Creates what all runs on one broker share.</summary>
     public virtual void Prepare(Contender contender) { }
 

@@ -27,8 +27,7 @@ public sealed class ScriptTests : IDisposable
                 "barnabas",
                 "test",
                 "package",
-                "bench/cleaner-latency",
-                "bench/coordinators",
+                "bench/compare",
                 "bench/build",
                 "tests/isolate",
                 "global.json",
@@ -111,7 +110,7 @@ public sealed class ScriptTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Scripts_work_through_symbolic_links()
     {
-        foreach (var name in new[] { "barnabas", "test", "package", "bench/cleaner-latency", "bench/coordinators" })
+        foreach (var name in new[] { "barnabas", "test", "package", "bench/compare" })
         {
             var link = $"bin/{Path.GetFileName(name)}";
             File.CreateSymbolicLink(GetPath(link + "-first"), GetPath($"checkout/{name}"));
@@ -122,10 +121,9 @@ public sealed class ScriptTests : IDisposable
         Assert.Contains("unknown project 'none'", Run("bin/test", "--only", "none"));
         Assert.DoesNotContain("building the program", Run("bin/test", "--only", "none"));
         Assert.Contains("there is no package 'windows'", Run("bin/package", "windows"));
-        Run("bin/cleaner-latency");
-        Run("bin/coordinators");
-        var project = GetPath("checkout/bench/Barnabas.Bench");
-        Assert.Equal(2, ReadCalls().Count(call => call.Contains($"--project {project} --", StringComparison.Ordinal)));
+        Run("bin/compare");
+        var project = GetPath("checkout/bench/Barnabas.Compare");
+        Assert.Equal(2, ReadCalls().Count(call => call.Contains(project, StringComparison.Ordinal)));
         Assert.False(Directory.Exists(GetPath("bin/artifacts")));
     }
 
@@ -133,7 +131,7 @@ public sealed class ScriptTests : IDisposable
     public void Benchmark_replaces_the_managed_program()
     {
         Build("");
-        Run("checkout/bench/coordinators");
+        Run("checkout/bench/build");
         Assert.Contains("Native", ReadCalls()[1]);
     }
 

@@ -59,7 +59,7 @@ public sealed class CompareTests : IDisposable
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
         Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
         Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
-        Assert.Matches(@"(?s)2,048 MiB.*overstate.*\| 800 ms \| 2 ms \|.*first response.*loses 1 of", File.ReadAllText(readme));
+        Assert.Matches(@"(?s)2,048 MiB.*overstate.*\| 800 ms \| 2 ms \|.*first response.*loses.*`openmessaging`", File.ReadAllText(readme));
         Assert.Matches(
             @"(?s)compare: losses -->[^<]*`openmessaging`.*\| 3 of 20 s \|[^\n]*180 s, cut short",
             File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md"))
@@ -97,7 +97,7 @@ public sealed class CompareTests : IDisposable
     [PeerFact(Need.Linux), Trait("Category", "Slow")]
     public void Interruption_stops_the_broker_and_removes_its_data()
     {
-        string[] arguments = [Compare, .. Measuring, "--only", "trickle", "--scale", "100"];
+        string[] arguments = [Compare, .. Measuring, "--only", "trickle", "--scale", "0.01", "--seconds", "600"];
         using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardError = true });
         try
         {
@@ -134,6 +134,26 @@ public sealed class CompareTests : IDisposable
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("quiet failed: barnabas: it did not sustain", result.Errors);
         AssertNothingRemains();
+    }
+
+    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    public void Feature_workloads_run_without_Kafka()
+    {
+        string[] workloads = ["commits", "ordering-100-6", "mirror-copy", "handshake-ec", "client-await", "console-search", "command-lag"];
+        string[] arguments = [Compare, .. Measuring, .. Smallest, "--only", string.Join(',', workloads)];
+        var text = Command.Run("env", ["-u", "KAFKA_HOME", "dotnet", .. arguments], limit: TimeSpan.FromMinutes(5)).Succeeded().Text;
+        Assert.All(workloads, workload => Assert.Matches($@"(?m)^{workload} .* barnabas \d", text));
+        AssertNothingRemains();
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Capture_without_Debezium_is_skipped_with_a_message()
+    {
+        var result = Command.Run(
+            "env",
+            ["-u", "DEBEZIUM_HOME", "dotnet", Compare, .. Measuring.Except(["--no-kafka"]), "--only", "mariadb"]
+        );
+        Assert.Contains("skipped mariadb: set DEBEZIUM_HOME", result.Succeeded().Errors);
     }
 
     [PeerFact(Need.Linux)]

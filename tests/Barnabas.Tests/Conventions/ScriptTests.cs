@@ -9,10 +9,7 @@ public sealed class ScriptTests
     /// <summary>The scripts that predate the checks.</summary>
     private static readonly string[] Unchecked =
     [
-        "bench/arrivals",
-        "bench/commands",
         "bench/instructions",
-        "bench/quotas",
         "tools/convert-schemas",
         "tests/Barnabas.Client.Tests/Partitioners/key_judge.py",
         .. "confluent confluent_txn kafka_python logins member read_committed txn_decide txn_history txn_offsets watch_offsets wire_answers"
@@ -32,15 +29,12 @@ public sealed class ScriptTests
     {
         var scripts = Find("python3", ".py");
         Run("flake8", ["--max-line-length=140", .. scripts]);
-        Run(
-            "mypy",
-            [
-                "--strict",
-                "--scripts-are-modules",
-                "--cache-dir=/dev/null",
-                .. scripts.Where(path => !path.StartsWith("tests/", StringComparison.Ordinal)),
-            ]
-        );
+
+        // mypy rejects an empty list of files.
+        if (Array.FindAll(scripts, path => !path.StartsWith("tests/", StringComparison.Ordinal)) is { Length: > 0 } typed)
+        {
+            Run("mypy", ["--strict", "--scripts-are-modules", "--cache-dir=/dev/null", .. typed]);
+        }
     }
 
     private static string[] Find(string interpreter, string extension) =>

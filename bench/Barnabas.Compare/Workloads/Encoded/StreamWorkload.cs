@@ -21,12 +21,7 @@ internal sealed class StreamWorkload(string name, string title, BrokerSetup setu
                     return pass;
                 }
             );
-        return
-        [
-            (Metric.Cpu, usage.CpuSecondsPerGb),
-            (Metric.P50, Loads.GetQuantile(latenciesMs, 0.5)),
-            (Metric.P99, Loads.GetQuantile(latenciesMs, 0.99)),
-        ];
+        return [(Metric.Cpu, usage.CpuSecondsPerGb), .. Loads.GetLatencies(latenciesMs)];
     }
 
     /// <inheritdoc/>

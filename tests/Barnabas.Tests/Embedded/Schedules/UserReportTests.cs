@@ -123,7 +123,7 @@ public sealed class UserReportTests
     }
 
     // https://github.com/apache/rocketmq/issues/6566
-    // The clock stands still during the burst, so a rate limit or a pause between batches would stop it. bench/schedule measures the speed.
+    // The clock stands still during the burst, so a rate limit or a pause between batches would stop it. bench/compare measures the speed.
     [Fact]
     [Trait("Category", "Slow")]
     public async Task Burst_is_released_in_large_batches_without_pauses()

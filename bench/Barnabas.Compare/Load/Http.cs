@@ -1,0 +1,16 @@
+namespace Barnabas.Compare.Load;
+
+/// <summary>Sends HTTP requests to processes of the benchmark. Thread-safe.</summary>
+internal static class Http
+{
+    private static readonly HttpClient Client = new(new SocketsHttpHandler { UseProxy = false });
+
+    /// <summary>Returns the body of a successful response from a loopback port. The default method is GET.</summary>
+    public static string Send(int port, string path, HttpMethod? method = null)
+    {
+        using var request = new HttpRequestMessage(method ?? HttpMethod.Get, $"http://127.0.0.1:{port}/{path}");
+        using var response = Client.Send(request);
+        using var reader = new StreamReader(response.EnsureSuccessStatusCode().Content.ReadAsStream());
+        return reader.ReadToEnd();
+    }
+}
