@@ -1,22 +1,31 @@
+using Barnabas.Base.Loops;
+
 namespace Barnabas.Cluster.Partitions.Watching;
 
 /// <summary>
-/// The watches that await the next change of one replica. Thread-safe: a list is only ever extended at its head or taken as a whole.
+/// The watches that await the next change of one replica. Thread-safe: any thread extends a list at its head, and only the
+/// shard takes it, as a whole.
 /// </summary>
 internal sealed class ArmedWatches
 {
+    // Fewer canceled watches are not worth a task on the shard.
+    private const int MinCanceledToSweep = 8;
+
     private WatchList _consumers;
     private WatchList _followers;
 
     public void Add(ReplicaWatch watch) => GetList(watch).Add(watch);
 
-    /// <summary>Bounds the canceled watches of a replica that does not change, by firing a list once half of it is canceled.</summary>
+    /// <summary>Bounds the canceled watches of a replica that does not change, by sweeping a list once half of it is canceled.</summary>
     public void OnCanceled(ReplicaWatch watch)
     {
         ref var list = ref GetList(watch);
-        if (2 * Interlocked.Increment(ref list.CanceledCount) >= Volatile.Read(ref list.First)?.ListLength)
+        var canceled = Interlocked.Increment(ref list.CanceledCount);
+        if (canceled >= MinCanceledToSweep && 2 * canceled >= Volatile.Read(ref list.First)?.ListLength)
         {
-            list.Notify(wakes: true);
+            // If this thread took the list, the shard could meanwhile acknowledge a change that it has reported to no reader.
+            list.CanceledCount = 0;
+            watch.Replica.Shard.Loop.Post(new ActionTask(() => GetList(watch).Sweep()));
         }
     }
 
@@ -50,6 +59,20 @@ internal sealed class ArmedWatches
                 watch.NextArmed = first;
                 watch.ListLength = (first?.ListLength ?? 0) + 1;
             } while (Interlocked.CompareExchange(ref First, watch, first) != first);
+        }
+
+        public void Sweep()
+        {
+            var next = Interlocked.Exchange(ref First, null);
+            while (next is { } watch)
+            {
+                next = watch.NextArmed;
+                watch.NextArmed = null;
+                if (!watch.IsCanceled)
+                {
+                    Add(watch);
+                }
+            }
         }
 
         public void Notify(bool wakes)

@@ -21,6 +21,8 @@ public sealed class ReplicaWatch(Replica replica, bool isFollower, ReplicaChange
     /// <summary>Whether the reader waits for the log end offset instead of the high watermark.</summary>
     public bool IsFollower => isFollower;
 
+    internal bool IsCanceled => _changes is null;
+
     internal ReplicaWatch? NextArmed { get; set; }
 
     internal ReplicaWatch? NextReported { get; set; }
