@@ -14,6 +14,7 @@ using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Security.Tls;
+using Barnabas.Broker.Traffic;
 using Barnabas.Broker.Writing;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
@@ -53,7 +54,8 @@ internal sealed class PartitionServer : IAsyncDisposable
         bool decompresses = false,
         IDisk? disk = null,
         NetworkLimits? limits = null,
-        ListenerTls? tls = null
+        ListenerTls? tls = null,
+        BrokerTraffic? traffic = null
     )
     {
         _disk = disk ?? new FileDisk();
@@ -92,8 +94,14 @@ internal sealed class PartitionServer : IAsyncDisposable
             TestServer.Table(
                 new ApiVersionsHandler(() => FeatureView.Empty),
                 new ProduceHandler(finder, [SlowBatchLoop], SystemClock.Instance, Verifier, () => decompresses),
-                new FetchHandler(finder, Sessions, new BackgroundReader(ColdReads), maxResponseBytes: 50 << 20, onFollowerCaughtUp: _ =>
-                { })
+                new FetchHandler(
+                    finder,
+                    Sessions,
+                    new BackgroundReader(ColdReads),
+                    maxResponseBytes: 50 << 20,
+                    onFollowerCaughtUp: _ => { },
+                    traffic: traffic
+                )
             ),
             limits,
             tls: tls
