@@ -27,10 +27,13 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     private MetadataImage? _image;
     private ShareGroupSettings _settings = null!;
     private int _maxInFlight;
+    private bool _needsRecheck;
 
     public string Id => id;
 
     public ShareShard Shard => shard;
+
+    public ShareGroupWaiters Waiters => field ??= new ShareGroupWaiters(this);
 
     public IReadOnlyCollection<ShareSession> Sessions => _sessions.Values;
 
@@ -59,6 +62,27 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
         }
     }
 
+    /// <summary>Returns whether the broker's session with the controller is valid. If not, its return causes a recheck.</summary>
+    public bool VerifyBrokerSession()
+    {
+        var isValid = shard.Dependencies.HasValidSession();
+        _needsRecheck |= !isValid;
+        return isValid;
+    }
+
+    /// <summary>Returns true once after new settings or the return of the broker's session, which may give any partition records.</summary>
+    public bool TakeRecheck()
+    {
+        Refresh();
+        if (!_needsRecheck || !VerifyBrokerSession())
+        {
+            return false;
+        }
+
+        _needsRecheck = false;
+        return true;
+    }
+
     public ShareSession? FindSession(string memberId) => _sessions.GetValueOrDefault(memberId);
 
     /// <summary>Adds a session, for which the caller has taken a slot.</summary>
@@ -76,7 +100,7 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
     /// <summary>Ends a session and releases its records.</summary>
     public void Close(ShareSession session)
     {
-        session.WaitingFetch?.EndFetch();
+        session.Clear();
         _sessions.Remove(session.MemberId);
         shard.Dependencies.SessionSlots.Return();
         foreach (var partition in _partitions.Values.ToArray())
@@ -114,6 +138,7 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
             return;
         }
 
+        var before = (_settings, _maxInFlight);
         _image = image;
         _settings = ShareGroupSettings.From(image, shard.Dependencies.Config, id);
         if (image.Features.GetLevel(SupportedFeatures.ShareVersion) < DeadLetterLevel)
@@ -123,6 +148,7 @@ internal sealed class LocalShareGroup(ShareShard shard, string id)
 
         var stateBytes = Math.Min(MaxStateBytes, shard.Dependencies.GetMaxStateBytes(image));
         _maxInFlight = Math.Max(1, (stateBytes - StateOverheadBytes - Encoding.UTF8.GetByteCount(id)) / RangeBytes);
+        _needsRecheck |= before != (_settings, _maxInFlight);
     }
 
     private void RemoveIfEmpty()

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Shares;
 using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Cluster.Shares;
@@ -87,6 +88,10 @@ internal abstract class ShareRequest(
 
         return request.Permissions is null || _lastDecision.CanRead;
     }
+
+    /// <inheritdoc/>
+    protected sealed override object? IdentifyPermissions(object? previous) =>
+        previous is Permissions known && request.Permissions?.IsEquivalentTo(known) == true ? previous : request.Permissions;
 
     /// <summary>Returns the current leader if the error means that the client has contacted the wrong broker.</summary>
     protected PartitionLeader? FindLeaderHint(ShareCallPart part, ErrorCode error)

@@ -29,7 +29,7 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     {
         var view = partition.Replica.View;
         var limit = Limit;
-        if (_isLoading || !group.Shard.Dependencies.HasValidSession())
+        if (_isLoading || !group.VerifyBrokerSession())
         {
             return 0;
         }
@@ -184,6 +184,6 @@ internal sealed class RecordAcquirer(SharePartition partition, LocalShareGroup g
     {
         _isLoading = false;
         _cachedOffset = offset;
-        partition.Waiters.Notify();
+        partition.Readers.Notify();
     }
 }

@@ -47,7 +47,7 @@ internal sealed class SharePartition
         Replica = replica;
         Key = new SharePartitionKey(group.Id, replica.TopicId, replica.Partition.Partition);
         LeaderEpoch = _latestLeaderEpoch = replica.State.LeaderEpoch;
-        Waiters = new SharePartitionWaiters(this, Loop);
+        Readers = new SharePartitionReaders(this, group.Waiters);
         _acquirer = new RecordAcquirer(this, group);
         _timer = new ActionTimer(() => Advance(isTimerDue: true));
         _writeRetry = new LoopTimer(Loop, () => Advance());
@@ -60,7 +60,7 @@ internal sealed class SharePartition
     /// <summary>The leader epoch with which the state was last read, and is written.</summary>
     public int LeaderEpoch { get; private set; }
 
-    public SharePartitionWaiters Waiters { get; }
+    public SharePartitionReaders Readers { get; }
 
     /// <summary>The error for requests that still refer to this object after it was closed; null until then.</summary>
     public ShareError? Failure { get; private set; }
@@ -102,7 +102,7 @@ internal sealed class SharePartition
             mustStoreStart
             || (state.Ranges.Count > 0 && _records.StartOffset + _records.CountFinished() != startOffset + state.DeliveryCompleteCount);
         WriteDeadLetters();
-        Waiters.Notify();
+        Readers.Notify();
         Advance();
     }
 
@@ -139,7 +139,7 @@ internal sealed class SharePartition
         _writeRetry.Cancel();
         _group.OnClosed(this);
         Complete(_queued, error);
-        Waiters.Notify();
+        Readers.Notify();
     }
 
     /// <summary>Returns roughly how many bytes a fetch could read now; at least 1 if it could make any progress.</summary>
@@ -361,7 +361,7 @@ internal sealed class SharePartition
             else if (range.DueUs != 0)
             {
                 range.DueUs = 0;
-                Waiters.Notify();
+                Readers.Notify();
             }
         }
     }
@@ -449,7 +449,7 @@ internal sealed class SharePartition
             _hasStoredStart = true;
             _records.CommitWrite(Loop.NowUs);
             WriteDeadLetters();
-            Waiters.Notify();
+            Readers.Notify();
         }
         else if (result.IsUnavailable)
         {

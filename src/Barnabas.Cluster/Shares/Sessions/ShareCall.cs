@@ -37,6 +37,9 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         IReadOnlyList<(Uuid TopicId, int Partition)> Forgotten
     ) Changes { get; init; }
 
+    /// <summary>The place of a parked fetch among those of its group. Lower values are served first.</summary>
+    internal long ArrivalOrder { get; private set; }
+
     /// <summary>The partitions of the response.</summary>
     protected IReadOnlyCollection<ShareCallPart> Parts => _parts.Values;
 
@@ -81,6 +84,7 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     {
         if (_session?.WaitingFetch == this)
         {
+            _session.Group.Waiters.CollectChanges();
             TryAcquire(minBytes: 0);
             EndFetch();
         }
@@ -107,12 +111,7 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         var session = _session!;
         session.WaitingFetch = null;
         _timeout!.Cancel();
-        for (var i = 0; i < session.PartitionCount; i++)
-        {
-            var entry = session.GetPartition(i);
-            entry.Share?.Waiters.Remove(entry.Node);
-        }
-
+        session.Group.Waiters.RemoveFetch();
         OnStepCompleted();
     }
 
@@ -126,6 +125,9 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
 
     /// <summary>Returns whether the client may read a topic.</summary>
     protected abstract bool CanRead(string topic);
+
+    /// <summary>Returns an object that identifies the client's permissions: <paramref name="previous"/> if they are the same.</summary>
+    protected abstract object? IdentifyPermissions(object? previous);
 
     /// <summary>Sends the response, and takes over the slices of all acquisitions. Called once, on the shard.</summary>
     protected abstract void Respond();
@@ -190,6 +192,8 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         {
             session.WaitingFetch?.EndFetch();
             UpdateSession(session);
+            session.SetPermissions(IdentifyPermissions(session.Permissions));
+            session.Group.Waiters.CollectChanges();
             _budget = budget;
             if (budget.Records > 0 && !TryAcquire(MaxWaitMs > 0 ? MinBytes : 0, isFirstAttempt: true) && MaxWaitMs > 0)
             {
@@ -263,9 +267,12 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
     {
         var session = _session!;
         var availableBytes = 0L;
-        for (var i = 0; i < session.PartitionCount; i++)
+        for (var node = session.Active.First; node is not null; )
         {
-            var entry = session.GetPartition(i);
+            var entry = node.Value;
+            node = node.Next;
+
+            // A partition that becomes active during the wait was authorized by the same permissions.
             if (isFirstAttempt)
             {
                 Resolve(session.Group, entry);
@@ -275,43 +282,71 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
                 Fail(entry, new ShareError(entry.Share.Failure!.Value.Code));
             }
 
-            availableBytes += minBytes > 1 ? entry.Share?.GetAvailableBytes() ?? 0 : 0;
+            availableBytes += minBytes > 1 ? MeasureOrDeactivate(entry) : 0;
         }
 
-        var first = session.NextIndex;
-        for (
-            var i = 0;
-            i < session.PartitionCount && _budget.Records > 0 && (minBytes <= 1 || availableBytes >= minBytes) && !IsCancelled;
-            i++
-        )
+        if (minBytes <= 1 || availableBytes >= minBytes)
         {
-            var index = (first + i) % session.PartitionCount;
-            var entry = session.GetPartition(index);
+            AcquireInTurn(session);
+        }
+
+        return _budget.IsUsed || _hasFetchError;
+    }
+
+    private void AcquireInTurn(ShareSession session)
+    {
+        var node = session.Active.First;
+        for (var remaining = session.Active.Count; remaining > 0 && _budget.Records > 0 && !IsCancelled; remaining--)
+        {
+            var entry = node!.Value;
+            node = node.Next;
             var error = ErrorCode.None;
             if (entry.Share?.Acquire(session, ref _budget, out error) is { } acquisition)
             {
                 var part = GetPart(entry.TopicId, entry.Partition);
                 part.Acquisition = acquisition;
                 part.Replica = entry.Share.Replica;
-                session.NextIndex = index + 1;
+
+                // A busy partition moves to the end, so that it does not starve the others.
+                entry.Deactivate();
+                entry.Activate();
             }
             else if (error != ErrorCode.None)
             {
                 Fail(entry, new ShareError(error));
             }
+            else
+            {
+                MeasureOrDeactivate(entry);
+            }
+        }
+    }
+
+    /// <summary>Returns the available bytes of a partition, which becomes idle if it has neither records nor an error.</summary>
+    private static long MeasureOrDeactivate(SessionPartition entry)
+    {
+        var bytes = entry.Share?.GetAvailableBytes() ?? 0;
+        if (bytes == 0 && entry.Share is { Failure: null })
+        {
+            entry.Deactivate();
         }
 
-        return _budget.IsUsed || _hasFetchError;
+        return bytes;
     }
 
     private void Resolve(LocalShareGroup group, SessionPartition entry)
     {
         var error = FindLeader(entry.TopicId, entry.Partition, out var replica);
         var partition = entry.Share?.VerifyLeadership() == true ? entry.Share : group.FindPartition(entry.TopicId, entry.Partition);
-        entry.Share = error == ErrorCode.None ? partition ?? group.AddPartition(replica!) : null;
+        entry.Attach(error == ErrorCode.None ? partition ?? group.AddPartition(replica!) : null);
         if (error != ErrorCode.None)
         {
             Fail(entry, new ShareError(error));
+        }
+        else if (!entry.Share!.VerifyLeadership())
+        {
+            // The leader has changed since the first check, possibly before the partition was watched.
+            Fail(entry, new ShareError(entry.Share.Failure!.Value.Code));
         }
     }
 
@@ -326,13 +361,10 @@ public abstract class ShareCall(ShareShard shard, string groupId, string memberI
         _pendingSteps++;
         session.WaitingFetch = this;
         (_timeout = new LoopTimer(shard.Loop, StopWaiting)).Set(MaxWaitMs);
-        for (var i = 0; i < session.PartitionCount; i++)
-        {
-            var entry = session.GetPartition(i);
-            entry.Share!.Waiters.Add(entry.Node);
-        }
+        ArrivalOrder = session.Group.Waiters.AddFetch();
 
-        // Records that arrived before the partitions were watched have caused no wake-up.
+        // Changes that were reported before the group waited have caused no wake-up.
+        session.Group.Waiters.CollectChanges();
         Retry();
     }
 }

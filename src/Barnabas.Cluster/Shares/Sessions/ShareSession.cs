@@ -1,5 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Shares.Delivery;
 
 namespace Barnabas.Cluster.Shares.Sessions;
 
@@ -9,7 +8,7 @@ namespace Barnabas.Cluster.Shares.Sessions;
 /// </summary>
 internal sealed class ShareSession(LocalShareGroup group, string memberId)
 {
-    private readonly OrderedDictionary<(Uuid TopicId, int Partition), SessionPartition> _partitions = [];
+    private readonly Dictionary<(Uuid TopicId, int Partition), SessionPartition> _partitions = [];
 
     public LocalShareGroup Group => group;
 
@@ -24,20 +23,43 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
     /// <summary>The session's parked fetch, of which there is at most one.</summary>
     public ShareCall? WaitingFetch { get; set; }
 
-    public int PartitionCount => _partitions.Count;
+    /// <summary>The partitions that may have records or an error, in serving order.</summary>
+    public LinkedList<SessionPartition> Active { get; } = [];
 
-    /// <summary>The index of the partition that the next fetch tries first, so that a busy partition does not starve the others.</summary>
-    public int NextIndex { get; set; }
-
-    public SessionPartition GetPartition(int index) => _partitions.GetAt(index).Value;
+    /// <summary>Identifies the permissions that authorized the idle partitions.</summary>
+    public object? Permissions { get; private set; }
 
     public void Open(object connection)
     {
-        WaitingFetch?.EndFetch();
-        _partitions.Clear();
+        Clear();
         Connection = connection;
         Epoch = 0;
-        NextIndex = 0;
+    }
+
+    /// <summary>Ends the parked fetch and removes all partitions.</summary>
+    public void Clear()
+    {
+        WaitingFetch?.EndFetch();
+        foreach (var entry in _partitions.Values)
+        {
+            entry.Attach(null);
+        }
+
+        _partitions.Clear();
+        Active.Clear();
+    }
+
+    /// <summary>Activates all partitions if the permissions differ from those of the previous fetch.</summary>
+    public void SetPermissions(object? permissions)
+    {
+        if (permissions != Permissions)
+        {
+            Permissions = permissions;
+            foreach (var entry in _partitions.Values)
+            {
+                entry.Activate();
+            }
+        }
     }
 
     public void AdvanceEpoch() => Epoch = Epoch == int.MaxValue ? 1 : Epoch + 1;
@@ -52,29 +74,12 @@ internal sealed class ShareSession(LocalShareGroup group, string memberId)
 
     public void Forget(Uuid topicId, int partition)
     {
-        // A partition is often forgotten because its leader has changed, and nothing else may use its share partition again.
-        _partitions.Remove((topicId, partition), out var forgotten);
-        forgotten?.Share?.VerifyLeadership();
+        if (_partitions.Remove((topicId, partition), out var forgotten))
+        {
+            // A partition is often forgotten because its leader has changed, and nothing else may use its share partition again.
+            forgotten.Share?.VerifyLeadership();
+            forgotten.Attach(null);
+            forgotten.Deactivate();
+        }
     }
-}
-
-/// <summary>A partition of a share session. Owned by its shard's loop.</summary>
-internal sealed class SessionPartition
-{
-    public SessionPartition(ShareSession session, Uuid topicId, int partition)
-    {
-        TopicId = topicId;
-        Partition = partition;
-        Node = new LinkedListNode<ShareSession>(session);
-    }
-
-    public Uuid TopicId { get; }
-
-    public int Partition { get; }
-
-    /// <summary>The session's place among the fetches that wait for this partition.</summary>
-    public LinkedListNode<ShareSession> Node { get; }
-
-    /// <summary>The share partition that the latest fetch used; null if that fetch had an error for the partition.</summary>
-    public SharePartition? Share { get; set; }
 }

@@ -85,6 +85,12 @@ internal sealed class ShareFixture : IDisposable
 
     public bool HasValidSession { get; set; } = true;
 
+    /// <summary>The topic that no member may read, or null.</summary>
+    public string? DeniedTopic { get; set; }
+
+    /// <summary>How often a partition was authorized, or searched for records, which checks the broker's session.</summary>
+    public int Visits { get; private set; }
+
     /// <summary>The stored state, as "START: FIRST-LAST STATE#COUNT, ...".</summary>
     public string Stored =>
         _coordinator.Host.StateMachine.Find(Key) is { } state
@@ -171,14 +177,21 @@ internal sealed class ShareFixture : IDisposable
     }
 
     /// <summary>Starts a fetch that waits for an hour, and opens the member's session if necessary.</summary>
-    public TestCall Fetch(string member, int maxRecords = 500, bool isExact = false, int minBytes = 1, int maxWaitMs = 3_600_000) =>
+    public TestCall Fetch(
+        string member,
+        int maxRecords = 500,
+        bool isExact = false,
+        int minBytes = 1,
+        int maxWaitMs = 3_600_000,
+        (List<(Uuid, int)> Added, List<(Uuid, int)> Forgotten)? changes = null
+    ) =>
         Run(
-            new TestCall(Shard, member, NextEpoch(member))
+            new TestCall(this, member, NextEpoch(member))
             {
                 Budget = new FetchBudget(maxRecords, int.MaxValue, 500, isExact),
                 MaxWaitMs = maxWaitMs,
                 MinBytes = minBytes,
-                Changes = ([(Key.TopicId, 0)], []),
+                Changes = changes ?? ([(Key.TopicId, 0)], []),
             }
         );
 
@@ -187,7 +200,7 @@ internal sealed class ShareFixture : IDisposable
 
     public TestCall Acknowledge(string member, List<AcknowledgedRange> ranges)
     {
-        var call = new TestCall(Shard, member, NextEpoch(member));
+        var call = new TestCall(this, member, NextEpoch(member));
         call.GetPart(Key.TopicId, 0).Acknowledgements = ranges;
         return Run(call);
     }
@@ -233,21 +246,34 @@ internal sealed class ShareFixture : IDisposable
             WriteDeadLetters = (letters, done) => Letters.Enqueue((letters, done)),
             RunInBackground = new Loop("background", Host, Host).Post,
             Preload = Barnabas.Broker.ColdReading.BackgroundReader.Preload,
-            HasValidSession = () => HasValidSession,
+            HasValidSession = () =>
+            {
+                Visits++;
+                return HasValidSession;
+            },
             Report = Reports.Add,
         };
 
     /// <summary>A request whose response is kept as text.</summary>
-    internal sealed class TestCall(ShareShard shard, string member, int epoch) : ShareCall(shard, Group, $"{member}", epoch)
+    internal sealed class TestCall(ShareFixture share, string member, int epoch) : ShareCall(share.Shard, Group, $"{member}", epoch)
     {
         /// <summary>The errors and the acquired ranges as "FIRST-LAST#COUNT"; null until the response is sent.</summary>
         public string? Result { get; private set; }
+
+        /// <summary>The topics of the acquired records.</summary>
+        public string Topics => string.Join(' ', Parts.Select(part => part.Replica?.Partition.Topic).OfType<string>());
 
         protected override object Connection => string.Intern(member);
 
         protected override bool IsCancelled => false;
 
-        protected override bool CanRead(string topic) => true;
+        protected override bool CanRead(string topic)
+        {
+            share.Visits++;
+            return topic != share.DeniedTopic;
+        }
+
+        protected override object? IdentifyPermissions(object? previous) => share.DeniedTopic;
 
         protected override void Respond()
         {

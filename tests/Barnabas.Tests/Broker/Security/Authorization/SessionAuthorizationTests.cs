@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Security.Authorization;
 
@@ -42,17 +43,60 @@ public sealed class SessionAuthorizationTests
         Assert.Equal(0, GetPartitionError(first));
         var session = first.GetProperty("sessionId").GetInt32();
         Assert.NotEqual(0, session);
+
+        // The partition is idle, so only the change of the ACLs causes another visit.
+        Assert.Equal(0, ContinueSession(alice, session, 1).GetProperty("responses").GetArrayLength());
         Assert.Equal(
             1,
             admin.Send("DeleteAcls", 3, Json(Filter)).GetProperty("filterResults")[0].GetProperty("matchingAcls").GetArrayLength()
         );
-        Assert.Equal(29, GetPartitionError(ContinueSession(alice, session, 1)));
+        Assert.Equal(29, GetPartitionError(ContinueSession(alice, session, 2)));
         admin.Send("CreateAcls", 3, Json(ReadAcl));
-        ContinueSession(alice, session, 2);
+        ContinueSession(alice, session, 3);
 
         // Another principal that continues the session is authorized with its own permissions.
         using var bob = broker.Connect("bob");
-        Assert.Equal(29, GetPartitionError(ContinueSession(bob, session, 3)));
+        Assert.Equal(29, GetPartitionError(ContinueSession(bob, session, 4)));
+    }
+
+    [Fact]
+    public async Task Share_session_loses_access_to_an_idle_partition_when_its_ACL_is_deleted()
+    {
+        await using var broker = await ClientIdPrincipalBroker.Start();
+        using var admin = broker.Connect("admin");
+        using var alice = broker.Connect("alice");
+        var id = admin
+            .Send("CreateTopics", 7, Json("""{"timeoutMs":30000,"topics":[{"name":"t","numPartitions":1,"replicationFactor":1}]}"""))
+            .GetProperty("topics")[0]
+            .GetProperty("topicId")
+            .GetString();
+        admin.Send("CreateAcls", 3, Json(ReadAcl));
+        admin.Send("CreateAcls", 3, Json(ReadAcl.Replace("\"resourceType\":2", "\"resourceType\":3", StringComparison.Ordinal)));
+        var state = Json($$"""{"groupId":"t","topics":[{"topicId":"{{id}}","partitions":[{"stateEpoch":1,"startOffset":0}]}]}""");
+        Polling.Until(
+            () =>
+            {
+                admin.Send("FindCoordinator", 6, Json($$"""{"keyType":2,"coordinatorKeys":["t:{{id}}:0"]}"""));
+                var topic = admin.Send("InitializeShareGroupState", 0, state).GetProperty("results")[0];
+                return topic.GetProperty("partitions")[0].GetProperty("errorCode").GetInt32() == 0;
+            },
+            "the share coordinator"
+        );
+        Assert.Equal(0, GetPartitionError(Fetch(0, $$"""{"topicId":"{{id}}","partitions":[{"partitionIndex":0}]}""")));
+        Assert.Equal(0, Fetch(1).GetProperty("responses").GetArrayLength());
+        admin.Send("DeleteAcls", 3, Json(Filter));
+        Assert.Equal(29, GetPartitionError(Fetch(2)));
+
+        JsonElement Fetch(int epoch, string topic = "") =>
+            alice.Send(
+                "ShareFetch",
+                1,
+                Json(
+                    $$"""
+                    {"groupId":"t","memberId":"m","shareSessionEpoch":{{epoch}},"maxWaitMs":200,"maxRecords":1,"topics":[{{topic}}]}
+                    """
+                )
+            );
     }
 
     /// <summary>Pooled fetch state is reused by the next fetch, which may come from another principal.</summary>
