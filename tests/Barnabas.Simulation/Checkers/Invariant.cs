@@ -72,6 +72,12 @@ internal enum Invariant
     /// <summary>A parked fetch is woken when enough data is available.</summary>
     FetchWakeUp,
 
+    /// <summary>An idle partition of a fetch session or a share session has nothing to return, unless a report is pending.</summary>
+    IdlePartitionReported,
+
+    /// <summary>A followed partition that is not busy is in its fetcher's session at its true position, or is queued to be.</summary>
+    FollowerPositionSent,
+
     /// <summary>The last stable offset matches the transactions in the log.</summary>
     LastStableOffset,
 

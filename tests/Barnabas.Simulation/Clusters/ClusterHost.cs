@@ -2,8 +2,10 @@ using System.Globalization;
 using System.Net;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Handlers.Fetching;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
+using Barnabas.Simulation.Liveness;
 using Barnabas.Simulation.Nodes;
 using Barnabas.Simulation.Seams;
 
@@ -95,8 +97,21 @@ internal sealed class ClusterHost
     /// <summary>The node, or null while no process runs.</summary>
     public SimNode? Node { get; private set; }
 
+    /// <summary>The checker of the broker's readers, or null until a broker is ready.</summary>
+    public LivenessChecker? Liveness { get; private set; }
+
     /// <summary>Checks the invariants of this host's cluster after a step that may have changed the host.</summary>
-    public void Verify() => _world.Checker.Verify(this);
+    /// <param name="loop">The name of the loop that has run, if any.</param>
+    public void Verify(string loop = "")
+    {
+        _world.Checker.Verify(this);
+        if (!Disk.HasCrashed)
+        {
+            Disk.IsInspected = true;
+            Liveness?.Verify(loop);
+            Disk.IsInspected = false;
+        }
+    }
 
     /// <summary>Starts a process on the existing disk contents.</summary>
     public void Start()
@@ -106,7 +121,15 @@ internal sealed class ClusterHost
         Node = new SimNode(_host, node =>
         {
             _world.Log($"node {Id} is ready");
-            node.Apis.Wrap(handler => WholeClusterBugs.WrapBrokerHandler(_world.Bug, _world.WrapBrokerHandler(handler)));
+            node.Apis.Wrap(handler =>
+            {
+                if (handler is FetchHandler fetches)
+                {
+                    Liveness = new LivenessChecker(Id, node.Broker, fetches, _world.Faults);
+                }
+
+                return WholeClusterBugs.WrapBrokerHandler(_world.Bug, _world.WrapBrokerHandler(handler));
+            });
         });
         Node.Start();
     }
@@ -126,6 +149,7 @@ internal sealed class ClusterHost
 
         Node?.FreeColdBlocks();
         Node = null;
+        Liveness = null;
         Wire.ResetAll();
         Loops.Clear();
         Disk.Restart(kind == StopKind.PowerLoss);

@@ -62,6 +62,7 @@ internal sealed class WholeClusterChecker(WholeClusterWorld world, Func<int, boo
                 _seen[replica] = (view, state);
                 host.Disk.IsInspected = true;
                 Verify(host.Id, replica, before.View);
+                host.Liveness?.Observe(replica);
                 ReplicaChanged?.Invoke(host, replica);
                 host.Disk.IsInspected = false;
             }

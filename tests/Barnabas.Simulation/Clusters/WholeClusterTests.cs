@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Simulation.Checkers;
+using Barnabas.Simulation.Liveness;
 using Barnabas.Simulation.Runs;
 
 namespace Barnabas.Simulation.Clusters;
@@ -31,6 +32,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
         ClusterHost.CrashDuringIo,
         ClusterFaultInjector.VoterRemoved,
         WholeClusterChecker.CoordinatorMoved,
+        FetchLiveness.IdleFollower,
     ];
 
     // Each of these faults occurs in only one kind of cluster.

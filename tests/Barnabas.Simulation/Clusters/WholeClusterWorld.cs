@@ -724,10 +724,11 @@ internal sealed class WholeClusterWorld
         }
 
         // A turn changes only its own host.
-        _processes[picked].RunOne(_ => { });
+        var name = "";
+        _processes[picked].RunOne(loop => name = loop.Name);
         if (picked < _allHosts.Length)
         {
-            _allHosts[picked].Verify();
+            _allHosts[picked].Verify(name);
         }
     }
 }

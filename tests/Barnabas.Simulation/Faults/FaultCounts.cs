@@ -19,6 +19,15 @@ internal sealed class FaultCounts
         Total++;
     }
 
+    /// <summary>Counts a state that lasts for many steps, once per run.</summary>
+    public void AddOnce(string kind)
+    {
+        if (!Has(kind))
+        {
+            Add(kind);
+        }
+    }
+
     /// <inheritdoc/>
     public override string ToString() => string.Join(", ", _counts.Select(count => $"{count.Key} {count.Value}"));
 }

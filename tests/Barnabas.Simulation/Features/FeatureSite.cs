@@ -118,7 +118,8 @@ internal sealed class FeatureSite
     {
         Cluster.AwaitTopic();
         Array.ForEach(Plan.Topics, topic => _topicIds[topic] = Cluster.Hosts[0].Node!.Image.Topics.Find(topic)!.Id);
-        new FeatureConsumer(this, isReadCommitted: Random.Chance(0.5), Random.Split()).Start();
+        new FeatureConsumer(this, isReadCommitted: Random.Chance(0.5), usesSessions: false, Random.Split()).Start();
+        new FeatureConsumer(this, isReadCommitted: Random.Chance(0.5), usesSessions: true, Random.Split()).Start();
         _operator.Start();
         if (Plan.Has(Feature.Reassignments))
         {

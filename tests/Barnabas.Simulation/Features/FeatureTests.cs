@@ -1,4 +1,5 @@
 using Barnabas.Simulation.Clusters;
+using Barnabas.Simulation.Liveness;
 using Barnabas.Simulation.Mirroring;
 using Barnabas.Simulation.Runs;
 using Barnabas.Simulation.Shares;
@@ -23,6 +24,9 @@ public sealed class FeatureTests(ITestOutputHelper output)
             "ProcessCrash",
             "isolation",
             FeatureSite.ClocksCorrected,
+            FetchLiveness.IdleConsumer,
+            FetchLiveness.IdleFollower,
+            ShareLiveness.IdleMember,
             ShareWorkload.Redelivery,
             ShareWorkload.Trimmed,
             MirrorLinks.LinkCut,

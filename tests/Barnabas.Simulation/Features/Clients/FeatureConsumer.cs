@@ -9,12 +9,15 @@ using Barnabas.Simulation.Replicas;
 namespace Barnabas.Simulation.Features.Clients;
 
 /// <summary>
-/// Fetches all partitions from any replica, often seeks to old records, and compares each response with the ledger. Owned by its loop.
+/// Fetches all partitions from any replica, and compares each response with the ledger. Without sessions, it often seeks to old records.
+/// With them, it stays near the ends of the logs, where partitions become idle. Owned by its loop.
 /// </summary>
-internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Randomness random)
+internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, bool usesSessions, Randomness random)
     : ClusterClient(site.Cluster, site.Cluster.Connections, random)
 {
     private readonly Dictionary<PartitionLedger, long> _positions = [];
+    private readonly ConsumerSession[] _sessions = [.. site.Cluster.Hosts.Select(_ => new ConsumerSession())];
+    private int _node = 1;
 
     /// <inheritdoc/>
     public override bool IsDone => true;
@@ -27,13 +30,14 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
             return;
         }
 
-        var (node, maxValueBytes) = (RandomNode, site.Plan.MaxValueBytes);
+        _node = usesSessions && Random.Chance(0.85) ? _node : RandomNode;
+        var (node, maxValueBytes) = (_node, site.Plan.MaxValueBytes);
         var request = new FetchRequest
         {
             ReplicaId = -1,
             IsolationLevel = (sbyte)(isReadCommitted ? 1 : 0),
-            MaxWaitMs = Random.Next(200),
-            MinBytes = 1,
+            MaxWaitMs = Random.Next(usesSessions ? 1_000 : 200),
+            MinBytes = usesSessions && Random.Chance(0.3) ? 1 + Random.Next(10 * maxValueBytes) : 1,
             MaxBytes = Random.Chance(0.8) ? 1 << 20 : Random.Next(10 * maxValueBytes),
             SessionEpoch = -1,
         };
@@ -59,8 +63,11 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
                 ],
             })
         );
+        var session = usesSessions ? _sessions[node - 1] : null;
+        session?.Reduce(request);
         Send<FetchResponse>(node, request, reply =>
         {
+            session?.OnResponse(reply);
             foreach (var topic in World.Checker.IsTopicTruncated ? [] : reply?.Responses ?? [])
             {
                 var name = World.Topics.Single(name => site.GetTopicId(name) == topic.TopicId);
@@ -75,7 +82,7 @@ internal sealed class FeatureConsumer(FeatureSite site, bool isReadCommitted, Ra
     {
         if (!_positions.TryGetValue(ledger, out var position) || position < ledger.DeletedEnd || Random.Chance(0.3))
         {
-            position = ledger.DeletedEnd + Random.Next((int)Math.Max(1, ledger.End - ledger.DeletedEnd));
+            position = usesSessions ? ledger.End : ledger.DeletedEnd + Random.Next((int)Math.Max(1, ledger.End - ledger.DeletedEnd));
         }
 
         return _positions[ledger] = position;

@@ -3,9 +3,20 @@ using Barnabas.Tests.Cluster.LogManagement;
 
 namespace Barnabas.Tests.Cluster.Partitions;
 
-/// <summary>Tests the watches of a replica that does not change.</summary>
+/// <summary>Tests the watches of a replica that receives no records.</summary>
 public sealed class ReplicaWatchTests
 {
+    [Fact]
+    public void Truncation_is_reported_to_consumers_although_the_high_watermark_stays()
+    {
+        using var logs = new CleanerFixture();
+        var replica = logs.Add("t");
+        var changes = new ReplicaChanges();
+        new ReplicaWatch(replica, isFollower: false, changes, "consumer").Arm();
+        logs.OnShard(replica.OnLogTruncated);
+        Assert.Equal("consumer", changes.Take());
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Canceled_watches_neither_accumulate_nor_disturb_the_others(bool isFollower)
     {
