@@ -24,19 +24,18 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
     private long _paidUs;
     private long _rate;
 
-    /// <summary>Whether a rate is configured.</summary>
-    public bool IsEnabled => GetRate() is not null;
-
     /// <summary>Returns how long replication of the replica to the follower must pause, or 0.</summary>
-    public long GetPauseUs(Replica replica, int followerId, long nowUs) =>
-        IsEnabled && Volatile.Read(ref _paidUs) - nowUs is var pauseUs && pauseUs > BurstUs && IsThrottled(replica, followerId)
-            ? pauseUs - BurstUs
-            : 0;
+    public long GetPauseUs(Replica replica, int followerId, long nowUs)
+    {
+        // The debt is checked first, because looking up the rate is slow. That lookup may reset the debt.
+        long GetDebtUs() => Math.Max(0, Volatile.Read(ref _paidUs) - nowUs - BurstUs);
+        return GetDebtUs() > 0 && !IsInSync(replica, followerId) && GetRate() is not null && IsListed(replica) ? GetDebtUs() : 0;
+    }
 
     /// <summary>Records replicated bytes.</summary>
     public void RecordBytes(Replica replica, int followerId, int bytes, long nowUs)
     {
-        if (bytes == 0 || GetRate() is not { } perSecond || !IsThrottled(replica, followerId))
+        if (bytes == 0 || IsInSync(replica, followerId) || GetRate() is not { } perSecond || !IsListed(replica))
         {
             return;
         }
@@ -66,13 +65,10 @@ internal sealed class ReplicationThrottle(string side, int nodeId, Func<string, 
         return current;
     }
 
-    private bool IsThrottled(Replica replica, int followerId)
-    {
-        if (Array.IndexOf(replica.State.Isr, followerId) >= 0)
-        {
-            return false;
-        }
+    private static bool IsInSync(Replica replica, int followerId) => replica.State.Isr.AsSpan().Contains(followerId);
 
+    private bool IsListed(Replica replica)
+    {
         var topic = replica.Partition.Topic;
         var partition = replica.Partition.Partition;
         foreach (

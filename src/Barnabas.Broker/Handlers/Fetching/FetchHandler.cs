@@ -85,7 +85,7 @@ internal sealed class FetchHandler(
 
         if (view.ReplicaId >= 0)
         {
-            work.ServeFollower(leaderThrottle is { IsEnabled: true } ? leaderThrottle : null);
+            work.ServeFollower(leaderThrottle);
             return;
         }
 
