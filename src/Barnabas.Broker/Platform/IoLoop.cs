@@ -6,7 +6,8 @@ namespace Barnabas.Broker.Platform;
 
 /// <summary>
 /// A thread that runs loops. It waits for sockets, posted tasks and timers, and runs each turn to completion. Any thread may post to its
-/// queue; all other state is owned by the thread.
+/// queue. All other state is owned by the holder of its lock, which is this thread unless it sleeps: another I/O thread that has time
+/// then runs the tasks that it has posted here, because waking a thread costs more than most tasks.
 /// </summary>
 public abstract class IoLoop : IDisposable
 {
@@ -15,8 +16,16 @@ public abstract class IoLoop : IDisposable
 
     private const int MaxTasksPerIteration = 256;
     private const int MaxSleepMs = 60_000;
+    private static readonly long MaxSpareTicks = Stopwatch.Frequency / 100;
     private static readonly long SlowTurnTicks = Stopwatch.Frequency * SlowTurnMs / 1000;
 
+    [ThreadStatic]
+    private static IoLoop? _current;
+
+    private readonly Lock _running = new();
+
+    // The sleeping threads to which this iteration has posted without waking them.
+    private readonly List<IoLoop> _unwoken = [];
     private readonly TaskQueue _queue = new();
     private readonly Thread _thread;
     private LoopHost[] _hosts = [];
@@ -28,6 +37,9 @@ public abstract class IoLoop : IDisposable
     private long _longestTurnTicks;
     private long _busyTicks;
 
+    // Positive while the thread has recently slept longer than it has worked. A busier thread wakes the others to share its load.
+    private long _spareTicks;
+
     /// <summary>Creates the thread without starting it.</summary>
     protected IoLoop(string name)
     {
@@ -36,6 +48,9 @@ public abstract class IoLoop : IDisposable
     }
 
     public string Name { get; }
+
+    /// <summary>Whether this thread and others with this flag may run each other's tasks. Set it before <see cref="Start"/>.</summary>
+    public bool SharesTasks { get; set; }
 
     /// <summary>Whether the caller is running on this thread.</summary>
     public bool IsCurrent => Thread.CurrentThread == _thread;
@@ -53,7 +68,7 @@ public abstract class IoLoop : IDisposable
     public long BusyUs => (long)(Volatile.Read(ref _busyTicks) * 1e6 / Stopwatch.Frequency);
 
     /// <summary>
-    /// Called on this thread with the name and duration in microseconds of each slow turn. Set it before <see cref="Start"/>.
+    /// Called with the name and duration in microseconds of each slow turn. Set it before <see cref="Start"/>.
     /// </summary>
     public Action<string, long>? OnSlowTurn { get; set; }
 
@@ -63,7 +78,14 @@ public abstract class IoLoop : IDisposable
     public void Post(LoopTask task)
     {
         _queue.Post(task);
-        WakeIfAsleep();
+        if (!SharesTasks || Volatile.Read(ref _awake) == 1 || _current is not { SharesTasks: true, _spareTicks: > 0 } poster)
+        {
+            WakeIfAsleep();
+        }
+        else if (!poster._unwoken.Contains(this))
+        {
+            poster._unwoken.Add(this);
+        }
     }
 
     /// <summary>
@@ -108,7 +130,7 @@ public abstract class IoLoop : IDisposable
         }
     }
 
-    /// <summary>Waits for events until the timeout: -1 waits indefinitely, and 0 only polls.</summary>
+    /// <summary>Waits for events, without the lock, until the timeout: -1 waits indefinitely, and 0 only polls.</summary>
     protected abstract void Wait(int timeoutMs);
 
     /// <summary>Runs the turns for the events that the last wait returned.</summary>
@@ -120,7 +142,7 @@ public abstract class IoLoop : IDisposable
     /// <summary>Closes the descriptors after the thread has ended.</summary>
     protected abstract void Close();
 
-    /// <summary>Records a turn's duration, and reports it if it was slow. Only this thread calls it.</summary>
+    /// <summary>Records a turn's duration, and reports it if it was slow. Call it with the lock.</summary>
     protected void RecordTurn(string name, ref long since)
     {
         var now = Stopwatch.GetTimestamp();
@@ -142,24 +164,59 @@ public abstract class IoLoop : IDisposable
 
     private void RunThread()
     {
+        _current = this;
+        var wokenAt = Stopwatch.GetTimestamp();
         while (!Volatile.Read(ref _stopping))
         {
             var timeoutMs = PrepareToSleep();
+            var sleptAt = Stopwatch.GetTimestamp();
+            var busyTicks = sleptAt - wokenAt;
             Wait(timeoutMs);
+            wokenAt = Stopwatch.GetTimestamp();
+            _spareTicks = Math.Clamp(_spareTicks + (wokenAt - sleptAt) - busyTicks, -MaxSpareTicks, MaxSpareTicks);
 
             // The thread is marked awake before the first turn, so that tasks posted meanwhile need no signal.
             Volatile.Write(ref _sleepUntilUs, long.MinValue);
             Volatile.Write(ref _awake, 1);
-            RunReady();
-            RunTasks();
+            lock (_running)
+            {
+                RunReady();
+                RunTasks();
+            }
+
             foreach (var host in Volatile.Read(ref _hosts))
             {
                 host.TickDue();
             }
 
+            RunUnwoken();
             GcTrigger.CollectIfDue();
             RunQueueDelay.ResetIfDue();
         }
+    }
+
+    // The list can grow meanwhile, but has each thread only once.
+    private void RunUnwoken()
+    {
+        for (var i = 0; i < _unwoken.Count; i++)
+        {
+            var other = _unwoken[i];
+            if (Volatile.Read(ref other._awake) == 0 && other._running.TryEnter())
+            {
+                other.RunTasks();
+                other._running.Exit();
+            }
+        }
+
+        foreach (var other in _unwoken)
+        {
+            if (!other._queue.IsEmpty)
+            {
+                other.WakeIfAsleep();
+            }
+        }
+
+        _unwoken.Clear();
     }
 
     private void RunTasks()

@@ -152,6 +152,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             for (var i = 0; i < ioThreads; i++)
             {
                 Io[i] = NewLoop(kind, $"io-{i}");
+                Io[i].SharesTasks = true;
             }
 
             Control = NewLoop(kind, "control");

@@ -5,8 +5,8 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform.Sockets;
 
 /// <summary>
-/// A thread that runs loops and waits in epoll (Linux). The watched descriptors are owned by the thread. Each belongs to one loop, and all
-/// events for a loop are handled in one turn.
+/// A thread that runs loops and waits in epoll (Linux). The watched descriptors are owned by the holder of its lock. Each belongs to
+/// one loop, and all events for a loop are handled in one turn.
 /// </summary>
 public sealed unsafe class EpollIoLoop : IoLoop
 {
@@ -24,6 +24,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
     private readonly Dictionary<Loop, EpollPort> _ports = [];
     private readonly List<EpollPort> _readyPorts = [];
     private uint _generation;
+    private int _eventCount;
 
     /// <summary>Opens the epoll descriptor and the eventfd that wakes it.</summary>
     public EpollIoLoop(string name)
@@ -41,7 +42,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
         Control(SystemCalls.EpollAdd, _wakeUp, SystemCalls.EpollIn | SystemCalls.EpollEdge, 0);
     }
 
-    /// <summary>Watches a descriptor for a loop that this thread hosts. Only this thread calls it.</summary>
+    /// <summary>Watches a descriptor for a loop that this thread hosts. Call it on the loop.</summary>
     internal void Add(EpollItem item, int descriptor, uint events, Loop loop)
     {
         if (!_freeItems.TryPop(out var index))
@@ -63,11 +64,11 @@ public sealed unsafe class EpollIoLoop : IoLoop
         Control(SystemCalls.EpollAdd, descriptor, events, item.Handle);
     }
 
-    /// <summary>Changes the events that an item receives. Only this thread calls it.</summary>
+    /// <summary>Changes the events that an item receives. Call it on the loop.</summary>
     internal void Modify(EpollItem item, uint events) => Control(SystemCalls.EpollModify, item.Descriptor, events, item.Handle);
 
     /// <summary>
-    /// Stops watching an item and drops its pending events. The owner then closes the descriptor. Only this thread calls it.
+    /// Stops watching an item and drops its pending events. The owner then closes the descriptor. Call it on the loop.
     /// </summary>
     internal void Remove(EpollItem item)
     {
@@ -85,22 +86,22 @@ public sealed unsafe class EpollIoLoop : IoLoop
     /// <inheritdoc/>
     protected override void Wait(int timeoutMs)
     {
-        var count = SystemCalls.EpollWait(_epoll, _events, MaxEvents, timeoutMs);
-        if (count < 0 && SystemCalls.LastError != SystemCalls.ErrorInterrupted)
+        _eventCount = SystemCalls.EpollWait(_epoll, _events, MaxEvents, timeoutMs);
+        if (_eventCount < 0 && SystemCalls.LastError != SystemCalls.ErrorInterrupted)
         {
             throw SystemCalls.CreateException("epoll_wait");
-        }
-
-        for (var i = 0; i < count; i++)
-        {
-            var at = _events + (i * EventBytes);
-            RecordEvents(*(ulong*)(at + DataOffset), *(uint*)at);
         }
     }
 
     /// <inheritdoc/>
     protected override void RunReady()
     {
+        for (var i = 0; i < _eventCount; i++)
+        {
+            var at = _events + (i * EventBytes);
+            RecordEvents(*(ulong*)(at + DataOffset), *(uint*)at);
+        }
+
         if (_readyPorts.Count == 0)
         {
             return;
@@ -157,7 +158,7 @@ public sealed unsafe class EpollIoLoop : IoLoop
     }
 }
 
-/// <summary>A descriptor that an <see cref="EpollIoLoop"/> watches. Owned by its loop, which runs only on that thread.</summary>
+/// <summary>A descriptor that an <see cref="EpollIoLoop"/> watches. Owned by its loop, under the lock of that thread.</summary>
 internal abstract class EpollItem
 {
     public EpollPort? Port { get; set; }
@@ -173,7 +174,7 @@ internal abstract class EpollItem
     public abstract void OnEvents(uint events);
 }
 
-/// <summary>Collects the ready items of one loop, and handles them in one turn. Owned by the only thread that runs that loop.</summary>
+/// <summary>Collects the ready items of one loop, and handles them in one turn. Owned by that loop's host.</summary>
 internal sealed class EpollPort(Loop loop) : LoopTask
 {
     private readonly List<EpollItem> _ready = [];
