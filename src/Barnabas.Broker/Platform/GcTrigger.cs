@@ -1,3 +1,5 @@
+using System.Runtime;
+
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
@@ -13,10 +15,17 @@ public static class GcTrigger
     /// </summary>
     public const long BudgetBytes = 8 << 20;
 
+    // A full collection of a smaller heap is short, and frees memory sooner if it blocks.
+    private const long MinBackgroundHeapBytes = 64 << 20;
+
     private static long _nextBytes = long.MaxValue;
 
     /// <summary>Enables the forced collections, which the broker's threads trigger.</summary>
-    public static void Start() => Volatile.Write(ref _nextBytes, GC.GetTotalAllocatedBytes() + BudgetBytes);
+    public static void Start()
+    {
+        GCSettings.LatencyMode = GCLatencyMode.Batch;
+        Volatile.Write(ref _nextBytes, GC.GetTotalAllocatedBytes() + BudgetBytes);
+    }
 
     /// <summary>
     /// Collects if the budget is used up. Call it at the end of a thread iteration, when the thread holds no temporary objects.
@@ -35,7 +44,11 @@ public static class GcTrigger
             return;
         }
 
-        GC.Collect(0, GCCollectionMode.Forced, blocking: true);
+        // The runtime may decide on a full collection instead, which a blocking call would keep out of the background.
+        GC.Collect(0, GCCollectionMode.Forced, blocking: GCSettings.LatencyMode == GCLatencyMode.Batch);
+        var isLarge = GC.GetTotalMemory(forceFullCollection: false) >= MinBackgroundHeapBytes;
+        GCSettings.LatencyMode = isLarge ? GCLatencyMode.Interactive : GCLatencyMode.Batch;
+        GcPauses.Sample();
         MemoryMonitor.Update();
     }
 }

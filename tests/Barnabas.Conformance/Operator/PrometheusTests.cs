@@ -23,6 +23,8 @@ public sealed class PrometheusTests
         "sum(kafka_cluster_partition_underminisr)",
         "sum(kafka_controller_kafkacontroller_offlinepartitionscount)",
         "process_open_fds",
+        "barnabas_gc_pause_seconds_total",
+        "barnabas_gc_pause_max_seconds",
         .. from name in (string[])
             [
                 "bytesin",

@@ -20,6 +20,20 @@ internal static class ProcessFamilies
             "CPU time used, in seconds"
         );
         Add(text, "process_resident_memory_bytes", MetricKind.Gauge, Environment.WorkingSet, "Resident memory, in bytes");
+        Add(
+            text,
+            "barnabas_gc_pause_seconds_total",
+            MetricKind.Counter,
+            GC.GetTotalPauseDuration().TotalSeconds,
+            "Time for which garbage collections have stopped the process"
+        );
+        Add(
+            text,
+            "barnabas_gc_pause_max_seconds",
+            MetricKind.Gauge,
+            Platform.GcPauses.Sample().TotalSeconds,
+            "Longest sampled garbage collection pause since the process started"
+        );
         if (!OperatingSystem.IsLinux())
         {
             return;

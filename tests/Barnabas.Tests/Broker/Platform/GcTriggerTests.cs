@@ -17,4 +17,14 @@ public sealed class GcTriggerTests
         GcTrigger.CollectIfDue();
         Assert.True(GC.CollectionCount(0) > before);
     }
+
+    [Fact]
+    public void Longest_pause_survives_later_collections()
+    {
+        GC.Collect();
+        var longest = GcPauses.Sample();
+        Assert.InRange(longest, TimeSpan.FromTicks(1), GC.GetTotalPauseDuration());
+        GC.Collect(0);
+        Assert.True(GcPauses.Sample() >= longest);
+    }
 }
