@@ -23,8 +23,6 @@ public sealed class PrometheusTests
         "sum(kafka_cluster_partition_underminisr)",
         "sum(kafka_controller_kafkacontroller_offlinepartitionscount)",
         "process_open_fds",
-        "barnabas_gc_pause_seconds_total",
-        "barnabas_gc_pause_max_seconds",
         .. from name in (string[])
             [
                 "bytesin",
@@ -89,7 +87,9 @@ public sealed class PrometheusTests
             ],
             folder.Path
         );
-        foreach (var query in KafkaDashboard.Concat(ExporterDashboard))
+        foreach (
+            var query in KafkaDashboard.Concat(ExporterDashboard).Append("barnabas_gc_pause_seconds_total - barnabas_gc_pause_max_seconds")
+        )
         {
             var hasValue = SpinWait.SpinUntil(() => prometheus.HasExited || Query(prometheusPort, query).Count > 0, Polling.Limit);
             Assert.True(hasValue && !prometheus.HasExited, $"no value for {query}\n{prometheus.Errors}");

@@ -31,6 +31,7 @@ internal sealed class BrokerProcess : IDisposable
 
     // The cluster ID, if several controllers bootstrap the cluster together.
     private string? _quorumClusterId;
+    private int? _ioThreads;
 
     // The arguments that format a node of a cluster that several Kafka controllers bootstrap together.
     private string[]? _kafkaQuorumArguments;
@@ -134,7 +135,8 @@ internal sealed class BrokerProcess : IDisposable
         VirtualHosts? hosts = null,
         Func<int, string>? getDataFolder = null,
         string? clusterId = null,
-        Func<int, IReadOnlyDictionary<string, string>>? getNodeSettings = null
+        Func<int, IReadOnlyDictionary<string, string>>? getNodeSettings = null,
+        int? ioThreads = null
     )
     {
         var cluster = clusterId ?? NewClusterId();
@@ -145,6 +147,7 @@ internal sealed class BrokerProcess : IDisposable
                 .Select(id => new BrokerProcess(BrokerKind.Barnabas, getDataFolder?.Invoke(id), Ports.Take(), changes)
                 {
                     _quorumClusterId = cluster,
+                    _ioThreads = ioThreads,
                     Program = program ?? Checkout.Program,
                     _host = hosts is null ? null : (hosts, id),
                 }),
@@ -310,7 +313,10 @@ internal sealed class BrokerProcess : IDisposable
 
     private Dictionary<string, string> KafkaEnvironment => new() { ["KAFKA_VERSION"] = KafkaVersion };
 
-    private Dictionary<string, string> QuorumEnvironment => _quorumClusterId is null ? [] : new() { ["CLUSTER_ID"] = _quorumClusterId };
+    private Dictionary<string, string> QuorumEnvironment =>
+        new Dictionary<string, string> { ["CLUSTER_ID"] = $"{_quorumClusterId}", ["DOTNET_PROCESSOR_COUNT"] = $"{_ioThreads}" }
+            .Where(variable => variable.Value.Length > 0)
+            .ToDictionary();
 
     private static Dictionary<string, string> Defaults() =>
         new()

@@ -12,6 +12,9 @@ namespace Barnabas.Conformance.Histories.Mixed.Nodes;
 /// </summary>
 internal sealed class MixedCluster : IDisposable
 {
+    // As on a large server, nearly every message between loops crosses threads.
+    private const int IoThreads = 16;
+
     private readonly RunMonitor _monitor;
     private readonly Admin _admin;
 
@@ -19,19 +22,25 @@ internal sealed class MixedCluster : IDisposable
     {
         _monitor = monitor;
         int[] httpPorts = [.. Enumerable.Range(0, count).Select(_ => Ports.Take())];
-        var brokers = BrokerProcess.StartQuorum(count, settings, getDataFolder: GetFolder, getNodeSettings: id => new Dictionary<
-            string,
-            string
-        >(MixedSettings.CreateReplication(count))
-        {
-            ["log.dirs"] = string.Join(',', MixedNode.GetLogDirectories(GetFolder(id))),
-            ["barnabas.http.listen"] = $"127.0.0.1:{httpPorts[id - 1]}",
-        });
+        var brokers = BrokerProcess.StartQuorum(
+            count,
+            settings,
+            getDataFolder: GetFolder,
+            getNodeSettings: GetSettings,
+            ioThreads: IoThreads
+        );
         Nodes = [.. brokers.Select((broker, index) => new MixedNode($"{name}-{index + 1}", index + 1, broker, httpPorts[index], monitor))];
         Bootstrap = string.Join(',', brokers.Select(broker => broker.Bootstrap));
         _admin = new Admin(new AdminOptions { BootstrapServers = Bootstrap, CallTimeout = TimeSpan.FromSeconds(10) });
 
         string GetFolder(int id) => Path.Combine(folder, $"{name}-{id}");
+
+        Dictionary<string, string> GetSettings(int id) =>
+            new(MixedSettings.CreateReplication(count))
+            {
+                ["log.dirs"] = string.Join(',', MixedNode.GetLogDirectories(GetFolder(id))),
+                ["barnabas.http.listen"] = $"127.0.0.1:{httpPorts[id - 1]}",
+            };
     }
 
     public MixedNode[] Nodes { get; }
