@@ -71,7 +71,7 @@ public sealed class WholeClusterTests(ITestOutputHelper output)
             .Order()
             .ToList();
         output.WriteLine($"milliseconds: {string.Join(' ', elapsedMs)}");
-        Assert.InRange(elapsedMs[^1], 0, ClusterHost.SessionMs - 500);
+        Assert.InRange(elapsedMs[^1], 0, ClusterHost.SessionMs / 3);
     }
 
     [Fact]

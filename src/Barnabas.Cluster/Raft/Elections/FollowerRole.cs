@@ -51,12 +51,18 @@ internal sealed class FollowerRole(RaftNode node, QuorumState state) : RaftRole(
     /// </summary>
     public void ResetFetchTimeout(long nowMs) => DueMs = nowMs + Node.Settings.Timeouts.FetchMs;
 
-    /// <summary>Called when the leader's address refuses connections.</summary>
+    /// <summary>
+    /// Called when the leader's address refuses connections. All voters notice that at about the same time, so they take turns in the
+    /// order of their IDs, which avoids a split vote sooner than a random backoff would.
+    /// </summary>
     public void OnConnectionRefused(long nowMs)
     {
         if (_hasLiveLeader)
         {
-            OnLeaderResigned(isSuccessor: false, nowMs);
+            // Even the first voter waits, because the others reject pre-votes until they have noticed too.
+            var rank = Node.Voters.Voters.Count(voter => voter.Key.Id < Node.SelfId && voter.Key.Id != state.LeaderId);
+            _hasLiveLeader = false;
+            DueMs = nowMs + (Node.Settings.Timeouts.MaxBackoffMs * (1 + (2 * rank)) / 10);
         }
     }
 
