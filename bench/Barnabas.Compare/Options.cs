@@ -17,7 +17,7 @@ internal sealed class Options
             usage: KAFKA_HOME=DIRECTORY bench/compare [OPTION]...
 
             Runs the same load on Barnabas and on Apache Kafka in turn, and prints each median with its range. KAFKA_HOME is an unpacked
-            download of Apache Kafka 4. The default workloads need about 15 GB of disk space, 16 GB of memory, and two hours on two cores.
+            download of Apache Kafka 4. The default workloads need about 15 GB of disk space, 16 GB of memory, and three hours.
 
               --only NAME,...     run these workloads, sections or suites, or "all" (default: cluster,node,start)
               --rounds N          the number of measured runs of each workload on each broker (default: 3 for most workloads)

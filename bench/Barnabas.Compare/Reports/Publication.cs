@@ -10,7 +10,6 @@ internal sealed partial class Publication(string root)
     /// <summary>The published results, relative to the checkout.</summary>
     public const string ResultsFile = "bench/results.json";
 
-    private const int MinSeconds = 5;
     private const string ChartFolder = "docs/reference/charts";
     private static readonly string[] Pages = ["README.md", "docs/reference/benchmarks.md"];
 
@@ -48,9 +47,8 @@ internal sealed partial class Publication(string root)
     /// <summary>Returns why a run with these parameters cannot be published, or null if it can.</summary>
     public static string? FindObstacle(Workload workload, double scale, int rounds, double? seconds, string? settings)
     {
-        var minSeconds = Catalog.GetSection(workload).UsesJavaClients ? Options.DefaultSeconds : MinSeconds;
-        return scale < 1 || rounds < workload.Rounds || (workload.IsTimed && seconds < minSeconds) || settings is not null
-            ? $"it needs at least {workload.Rounds} rounds of {minSeconds} s, a scale of at least 1, and no --settings"
+        return scale < 1 || rounds < workload.Rounds || (workload.IsTimed && seconds < workload.MinSeconds) || settings is not null
+            ? $"it needs at least {workload.Rounds} rounds of {workload.MinSeconds} s, a scale of at least 1, and no --settings"
             : null;
     }
 

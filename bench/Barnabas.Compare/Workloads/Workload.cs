@@ -29,6 +29,9 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <summary>The default number of rounds, which is also the minimum for publication.</summary>
     public virtual int Rounds => 3;
 
+    /// <summary>The shortest round that may be published.</summary>
+    public virtual int MinSeconds => Catalog.GetSection(this).UsesJavaClients ? Options.DefaultSeconds : 5;
+
     /// <summary>Estimates the disk space that one broker needs.</summary>
     public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * ScratchTopics.CapacityBytes * 1.8);
 

@@ -23,6 +23,9 @@ internal sealed class QuotaWorkload(string name, string title, Quota quota, Func
     public override int Rounds => 1;
 
     /// <inheritdoc/>
+    public override int MinSeconds => Options.DefaultSeconds;
+
+    /// <inheritdoc/>
     public override bool NeedsWarmUp => false;
 
     /// <inheritdoc/>
