@@ -76,6 +76,9 @@ public sealed class Consumer<TKey, TValue> : IConsumer<TKey, TValue>
     /// <summary>The prefetched bytes, before decompression.</summary>
     internal long BufferedBytes => Call(() => _core.BufferedBytes);
 
+    /// <inheritdoc cref="ConsumerCore.FetchVisitCount"/>
+    internal long FetchVisitCount => Call(() => _core.FetchVisitCount);
+
     /// <summary>Whether a read loop is waiting for records.</summary>
     internal bool IsReaderWaiting => Call(() => _core.Buffer.HasWaiter);
 

@@ -96,6 +96,9 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     /// <summary>The number of prefetched bytes.</summary>
     public long BufferedBytes => _fetcher.BufferedBytes;
 
+    /// <inheritdoc cref="Fetcher.VisitCount"/>
+    public long FetchVisitCount => _fetcher.VisitCount;
+
     /// <summary>When the application last requested a record, by <see cref="Environment.TickCount64"/>. Written by the read loop.</summary>
     public long LastReadMs;
 
@@ -290,7 +293,7 @@ internal sealed class ConsumerCore : IAssignmentListener, IFetchListener
     {
         foreach (var partition in partitions)
         {
-            _assigned[partition] = new AssignedPartition(partition);
+            _fetcher.Add(new AssignedPartition(partition));
             _core.Metadata.AddTopic(partition.Topic);
         }
 

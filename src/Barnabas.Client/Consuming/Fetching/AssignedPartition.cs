@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Base.Loops;
 using Barnabas.Client.Connections;
 using Barnabas.Client.Consuming.Offsets;
 
@@ -25,33 +26,69 @@ internal sealed class AssignedPartition(TopicPartition partition)
     public TopicPartition TopicPartition => partition;
 
     /// <summary>The current run, or null until the position is known.</summary>
-    public PartitionRun? Run { get; private set; }
+    public PartitionRun? Run
+    {
+        get;
+        private set => Change(ref field, value);
+    }
 
     /// <summary>The next offset to fetch.</summary>
-    public long FetchOffset { get; set; }
+    public long FetchOffset
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     /// <summary>The leader epoch of the record before <see cref="FetchOffset"/>, with which the leader detects log truncation.</summary>
-    public int FetchEpoch { get; set; } = -1;
+    public int FetchEpoch
+    {
+        get;
+        set => Change(ref field, value);
+    } = -1;
 
-    public bool IsPaused { get; set; }
+    public bool IsPaused
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     /// <summary>Whether the partition is being revoked, which stops fetching.</summary>
-    public bool IsRevoking { get; set; }
+    public bool IsRevoking
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     /// <summary>The end of the backoff after an error, in monotonic microseconds.</summary>
-    public long BackoffUntilUs { get; set; }
+    public long BackoffUntilUs
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     /// <summary>The number of consecutive errors.</summary>
     public int ConsecutiveFailures { get; set; }
 
     /// <summary>The preferred read replica that the leader named, or -1 to fetch from the leader.</summary>
-    public int PreferredReplica { get; set; } = -1;
+    public int PreferredReplica
+    {
+        get;
+        set => Change(ref field, value);
+    } = -1;
 
     /// <summary>When the consumer returns from <see cref="PreferredReplica"/> to the leader; monotonic microseconds.</summary>
-    public long PreferredReplicaExpiresUs { get; set; }
+    public long PreferredReplicaExpiresUs
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     /// <summary>The error that stops this partition until a seek or the next read loop.</summary>
-    public CallFailure? Failure { get; set; }
+    public CallFailure? Failure
+    {
+        get;
+        set => Change(ref field, value);
+    }
 
     public PositionSource Source { get; set; }
 
@@ -66,6 +103,21 @@ internal sealed class AssignedPartition(TopicPartition partition)
 
     /// <summary>The log start offset of the last response, or -1.</summary>
     public long LogStart { get; set; } = -1;
+
+    /// <summary>Called by the setter of every property that affects fetching. Null until the partition is added to a fetcher.</summary>
+    public Action<AssignedPartition>? Changed { get; set; }
+
+    /// <summary>The partition's place in the order of assignment, in which requests list their partitions.</summary>
+    public long Order { get; set; }
+
+    /// <summary>Whether the partition waits for a visit by the fetcher.</summary>
+    public bool IsQueued { get; set; }
+
+    /// <summary>The partitions of the broker from which this one is fetched, or null.</summary>
+    public RequestedPartitions? RequestedFrom { get; set; }
+
+    /// <summary>Queues the partition when its backoff ends. Null until it is needed.</summary>
+    public LoopTimer? VisitTimer { get; set; }
 
     public bool IsFetchable => Run is not null && !IsPaused && !IsRevoking && Failure is null;
 
@@ -112,5 +164,11 @@ internal sealed class AssignedPartition(TopicPartition partition)
             Run.State = RunState.Invalid;
             Run = null;
         }
+    }
+
+    private void Change<T>(ref T property, T value)
+    {
+        property = value;
+        Changed?.Invoke(this);
     }
 }

@@ -26,21 +26,27 @@ internal interface IFetchListener
 
 /// <summary>
 /// Prefetches records while less than half of the buffer budget is used. Each broker has at most one request in flight, which covers all
-/// its fetchable partitions. Owned by the client's loop.
+/// its fetchable partitions. Only the partitions that have changed are visited. Owned by the client's loop.
 /// </summary>
 internal sealed class Fetcher
 {
     private readonly Dictionary<int, Source> _sources = [];
-    private readonly Dictionary<Source, Dictionary<TopicPartition, RequestedPartition>> _wanted = [];
+    private readonly Queue<AssignedPartition> _changed = [];
     private readonly ClientCore _core;
     private readonly ConsumerSettings _settings;
-    private readonly IReadOnlyDictionary<TopicPartition, AssignedPartition> _assigned;
+    private readonly Dictionary<TopicPartition, AssignedPartition> _assigned;
     private readonly IFetchListener _listener;
     private readonly LoopTimer _retryTimer;
+    private ClusterView _view = ClusterView.Empty;
+    private long _visitCount,
+        _addedCount;
     private long _bufferedBytes,
         _expectedBytes;
     private bool _isClosed,
         _awaitsMetadata;
+
+    // No preference for a replica expires earlier. A timer for each idle partition would slow down the loop's other timers.
+    private long _preferenceExpiresUs = long.MaxValue;
 
     // The listener's callbacks can re-enter the fetcher while it builds a request or applies a response.
     private bool _isBusy,
@@ -49,7 +55,7 @@ internal sealed class Fetcher
     public Fetcher(
         ClientCore core,
         ConsumerSettings settings,
-        IReadOnlyDictionary<TopicPartition, AssignedPartition> assigned,
+        Dictionary<TopicPartition, AssignedPartition> assigned,
         IFetchListener listener
     )
     {
@@ -62,6 +68,23 @@ internal sealed class Fetcher
 
     /// <summary>The size of the fetched data that has not been released, before decompression.</summary>
     public long BufferedBytes => _bufferedBytes;
+
+    /// <summary>How often a partition was examined to choose its broker or to build a request.</summary>
+    public long VisitCount => _visitCount + _sources.Values.Sum(source => source.Requested.VisitCount);
+
+    /// <summary>Adds a partition to the assignment, and tracks its changes. The caller that removes it must end its run.</summary>
+    public void Add(AssignedPartition assigned)
+    {
+        if (_assigned.TryGetValue(assigned.TopicPartition, out var replaced))
+        {
+            MarkChanged(replaced);
+        }
+
+        _assigned[assigned.TopicPartition] = assigned;
+        assigned.Order = _addedCount++;
+        assigned.Changed = MarkChanged;
+        MarkChanged(assigned);
+    }
 
     /// <summary>Releases fetched data that was consumed or discarded.</summary>
     public void Release(CompletedFetch fetched)
@@ -94,6 +117,10 @@ internal sealed class Fetcher
     {
         _isClosed = true;
         _retryTimer.Cancel();
+        foreach (var assigned in _changed.Concat(_assigned.Values))
+        {
+            assigned.VisitTimer?.Cancel();
+        }
     }
 
     /// <summary>Whether an error is not retried. Like the Java client, the fetcher retries UNKNOWN_SERVER_ERROR.</summary>
@@ -115,50 +142,23 @@ internal sealed class Fetcher
             return;
         }
 
-        _wanted.Clear();
-        var view = _core.Metadata.View;
-        var nextUs = long.MaxValue;
-        foreach (var assigned in _assigned.Values.ToArray())
+        VisitChanged();
+        var nextUs = _preferenceExpiresUs;
+        foreach (var source in _sources.Values)
         {
-            if (!assigned.IsFetchable)
+            if (source.IsInFlight || source.Requested.WantedCount == 0)
             {
                 continue;
             }
 
-            if (assigned.BackoffUntilUs > _core.Loop.NowUs || FindTopic(view, assigned) is not { } topic)
-            {
-                nextUs = Math.Min(nextUs, assigned.BackoffUntilUs > _core.Loop.NowUs ? assigned.BackoffUntilUs : long.MaxValue);
-                continue;
-            }
-
-            var partition = topic.Partitions[assigned.TopicPartition.Partition];
-            var source = GetSource(ChooseReplica(view, assigned, partition));
             if (source.BackoffUntilUs > _core.Loop.NowUs)
             {
                 nextUs = Math.Min(nextUs, source.BackoffUntilUs);
             }
-            else if (!source.IsInFlight)
+            else
             {
-                if (!_wanted.TryGetValue(source, out var partitions))
-                {
-                    _wanted[source] = partitions = [];
-                }
-
-                partitions[assigned.TopicPartition] = new RequestedPartition(
-                    assigned,
-                    assigned.Run!,
-                    topic.Id,
-                    assigned.FetchOffset,
-                    assigned.FetchEpoch,
-                    partition.LeaderEpoch,
-                    IsLeader: source.Node == partition.Leader
-                );
+                SendFetch(source);
             }
-        }
-
-        foreach (var (source, partitions) in _wanted)
-        {
-            SendFetch(source, partitions);
         }
 
         if (nextUs != long.MaxValue)
@@ -166,6 +166,81 @@ internal sealed class Fetcher
             _core.Loop.Timers.Set(_retryTimer, nextUs);
         }
     }
+
+    private void MarkChanged(AssignedPartition assigned)
+    {
+        if (!assigned.IsQueued)
+        {
+            assigned.IsQueued = true;
+            _changed.Enqueue(assigned);
+        }
+    }
+
+    private void VisitChanged()
+    {
+        if (!ReferenceEquals(_view, _core.Metadata.View) || _core.Loop.NowUs >= _preferenceExpiresUs)
+        {
+            _preferenceExpiresUs = long.MaxValue;
+            _view = _core.Metadata.View;
+            foreach (var assigned in _assigned.Values)
+            {
+                MarkChanged(assigned);
+            }
+        }
+
+        while (_changed.TryDequeue(out var assigned))
+        {
+            Visit(assigned);
+            assigned.IsQueued = false;
+        }
+    }
+
+    /// <summary>Decides from which broker a partition is fetched, if any, and when that decision expires.</summary>
+    private void Visit(AssignedPartition assigned)
+    {
+        _visitCount++;
+        assigned.VisitTimer?.Cancel();
+        assigned.RequestedFrom?.Remove(assigned);
+        assigned.RequestedFrom = null;
+        if (!assigned.IsFetchable || _assigned.GetValueOrDefault(assigned.TopicPartition) != assigned)
+        {
+            return;
+        }
+
+        if (assigned.BackoffUntilUs > _core.Loop.NowUs || FindTopic(_view, assigned) is not { } topic)
+        {
+            // Without a backoff, the listener has just adapted the partition to a recreated topic.
+            _core.Loop.Timers.Set(assigned.VisitTimer ??= CreateVisitTimer(assigned), Math.Max(assigned.BackoffUntilUs, _core.Loop.NowUs));
+            return;
+        }
+
+        var partition = topic.Partitions[assigned.TopicPartition.Partition];
+        var source = GetSource(ChooseReplica(_view, assigned, partition));
+        var isLeader = source.Node == partition.Leader;
+        assigned.RequestedFrom = source.Requested;
+        source.Requested.Set(
+            new RequestedPartition(
+                assigned,
+                assigned.Run!,
+                topic.Id,
+                assigned.FetchOffset,
+                assigned.FetchEpoch,
+                partition.LeaderEpoch,
+                isLeader
+            )
+        );
+        if (!isLeader)
+        {
+            _preferenceExpiresUs = Math.Min(_preferenceExpiresUs, assigned.PreferredReplicaExpiresUs);
+        }
+    }
+
+    private LoopTimer CreateVisitTimer(AssignedPartition assigned) => new(_core.Loop, () =>
+        {
+            // The fetch is deferred, so that one request covers all partitions that are due together.
+            MarkChanged(assigned);
+            _retryTimer.Set(0);
+        });
 
     /// <summary>Returns the topic if the partition has a leader and its position belongs to this topic ID; otherwise null.</summary>
     private TopicView? FindTopic(ClusterView view, AssignedPartition assigned)
@@ -250,7 +325,7 @@ internal sealed class Fetcher
         return source;
     }
 
-    private void SendFetch(Source source, Dictionary<TopicPartition, RequestedPartition> partitions)
+    private void SendFetch(Source source)
     {
         var maxBytes = (int)Math.Min(_settings.MaxFetchBytes, Math.Max(1, _settings.MaxBufferedBytes - _bufferedBytes - _expectedBytes));
         var request = new FetchRequest
@@ -261,16 +336,16 @@ internal sealed class Fetcher
             IsolationLevel = (sbyte)(_settings.ReadsCommitted ? 1 : 0),
             RackId = _settings.Rack ?? "",
         };
-        source.Requested.Write(source.Session, request, partitions, _settings.MaxPartitionFetchBytes);
+        source.Requested.Write(source.Session, request, _settings.MaxPartitionFetchBytes);
 
         // Reserve the maximum response size now, or concurrent requests would exceed the budget.
-        var expected = Math.Min(maxBytes, (long)partitions.Count * _settings.MaxPartitionFetchBytes);
+        var expected = Math.Min(maxBytes, (long)source.Requested.WantedCount * _settings.MaxPartitionFetchBytes);
         source.IsInFlight = true;
         _expectedBytes = _expectedBytes + expected;
         var endpoint = _core.Endpoints.GetOrAdd(_core.Metadata.View.Brokers[source.Node], ConnectionUse.Fetch);
         endpoint
             .Open()
-            .Send(new FetchCall(request, partitions.Values.All(requested => requested.TopicId != Uuid.Zero), call =>
+            .Send(new FetchCall(request, source.Requested.HasTopicIds, call =>
                 {
                     source.IsInFlight = false;
                     _expectedBytes = _expectedBytes - expected;

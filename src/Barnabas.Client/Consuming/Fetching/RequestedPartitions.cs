@@ -5,7 +5,7 @@ using Barnabas.Protocol.Fetching;
 
 namespace Barnabas.Client.Consuming.Fetching;
 
-/// <summary>The state of a partition as it was last sent in a fetch request.</summary>
+/// <summary>The state of a partition in a fetch request.</summary>
 internal readonly record struct RequestedPartition(
     AssignedPartition Assigned,
     PartitionRun Run,
@@ -17,71 +17,140 @@ internal readonly record struct RequestedPartition(
 );
 
 /// <summary>
-/// The partitions that a broker's fetch session has, from which the changes of the next request follow. Owned by the client's loop.
+/// The partitions to fetch from one broker, and those that its fetch session has. An incremental request visits only the partitions that
+/// were set or removed since the last request. Owned by the client's loop.
 /// </summary>
 internal sealed class RequestedPartitions
 {
-    private readonly Dictionary<TopicPartition, RequestedPartition> _sent = [];
-    private readonly Dictionary<Uuid, string> _names = [];
+    private readonly Dictionary<TopicPartition, Entry> _entries = [];
+    private readonly Dictionary<(Uuid TopicId, int Partition), Entry> _sentById = [];
+    private readonly List<Entry> _changed = [];
+
+    /// <summary>The number of partitions that the next request covers.</summary>
+    public int WantedCount { get; private set; }
+
+    /// <summary>Whether all partitions of the last request have a topic ID.</summary>
+    public bool HasTopicIds { get; private set; }
+
+    /// <summary>How often a partition was examined to build a request.</summary>
+    public long VisitCount { get; private set; }
+
+    /// <summary>The partitions of the last request.</summary>
+    public IEnumerable<RequestedPartition> Partitions => _entries.Values.Select(entry => entry.Sent).OfType<RequestedPartition>();
+
+    /// <summary>Adds or updates a partition for the next request.</summary>
+    public void Set(in RequestedPartition wanted)
+    {
+        var partition = wanted.Assigned.TopicPartition;
+        if (!_entries.TryGetValue(partition, out var entry))
+        {
+            _entries[partition] = entry = new Entry(partition);
+        }
+
+        WantedCount += entry.Wanted is null ? 1 : 0;
+        Change(entry, wanted);
+    }
+
+    /// <summary>Removes a partition with the next request, unless a later assignment of that partition has replaced it.</summary>
+    public void Remove(AssignedPartition assigned)
+    {
+        if (_entries.TryGetValue(assigned.TopicPartition, out var entry) && entry.Wanted?.Assigned == assigned)
+        {
+            WantedCount--;
+            Change(entry, null);
+        }
+    }
 
     /// <summary>
     /// Adds the changed and removed partitions to a request. Topics get both name and ID; the request version selects one.
     /// </summary>
-    public void Write(
-        OutgoingFetchSession session,
-        FetchRequest request,
-        Dictionary<TopicPartition, RequestedPartition> wanted,
-        int maxPartitionBytes
-    )
+    public void Write(OutgoingFetchSession session, FetchRequest request, int maxPartitionBytes)
     {
         // Start a new session if there is none, or if a topic was recreated: a session cannot change the ID of a topic.
-        if (!session.IsIncremental || wanted.Any(each => _sent.TryGetValue(each.Key, out var sent) && sent.TopicId != each.Value.TopicId))
+        if (!session.IsIncremental || _changed.Exists(entry => entry.IsRecreated))
         {
-            _sent.Clear();
             session.Reset();
+            _sentById.Clear();
+            _changed.Clear();
+            _changed.AddRange(_entries.Values);
+            _changed.ForEach(entry => entry.Sent = null);
         }
 
-        foreach (var (partition, requested) in wanted)
+        _changed.Sort(static (a, b) => Nullable.Compare(a.Wanted?.Assigned.Order, b.Wanted?.Assigned.Order));
+        foreach (var entry in _changed)
         {
-            if (!_sent.TryGetValue(partition, out var sent) || sent != requested)
-            {
-                var fetched = new FetchRequest.FetchPartition
-                {
-                    Partition = partition.Partition,
-                    CurrentLeaderEpoch = requested.LeaderEpoch,
-                    FetchOffset = requested.Offset,
-                    LastFetchedEpoch = requested.Epoch,
-                    PartitionMaxBytes = maxPartitionBytes,
-                };
-                session.Add(request, requested.TopicId, fetched, partition.Topic);
-            }
+            VisitCount++;
+            WriteChange(session, request, entry, maxPartitionBytes);
+            entry.Sent = entry.Wanted;
+            entry.IsChanged = false;
         }
 
-        foreach (var (partition, sent) in _sent)
-        {
-            if (!wanted.ContainsKey(partition))
-            {
-                session.Forget(request, sent.TopicId, partition.Partition, partition.Topic);
-            }
-        }
-
+        _changed.Clear();
+        HasTopicIds = _sentById.Count == WantedCount;
         session.Complete(request);
-        _sent.Clear();
-        _names.Clear();
-        foreach (var (partition, requested) in wanted)
+    }
+
+    /// <summary>Finds the requested state of a partition in the response.</summary>
+    public bool TryFind(in FetchedPartitionResult result, out RequestedPartition requested)
+    {
+        var entry = result.Topic is { } name
+            ? _entries.GetValueOrDefault(new TopicPartition(name, result.Partition))
+            : _sentById.GetValueOrDefault((result.TopicId, result.Partition));
+        requested = entry?.Sent ?? default;
+        return entry?.Sent is not null;
+    }
+
+    private void Change(Entry entry, RequestedPartition? wanted)
+    {
+        entry.Wanted = wanted;
+        if (!entry.IsChanged)
         {
-            _sent.Add(partition, requested);
-            _names[requested.TopicId] = partition.Topic;
+            entry.IsChanged = true;
+            _changed.Add(entry);
         }
     }
 
-    /// <summary>The partitions of the last request.</summary>
-    public IEnumerable<RequestedPartition> Partitions => _sent.Values;
+    private void WriteChange(OutgoingFetchSession session, FetchRequest request, Entry entry, int maxPartitionBytes)
+    {
+        var partition = entry.Partition;
+        if (entry.Wanted is not { } wanted)
+        {
+            _entries.Remove(partition);
+            if (entry.Sent is { } sent)
+            {
+                _sentById.Remove((sent.TopicId, partition.Partition));
+                session.Forget(request, sent.TopicId, partition.Partition, partition.Topic);
+            }
+        }
+        else if (entry.Sent != wanted)
+        {
+            var fetched = new FetchRequest.FetchPartition
+            {
+                Partition = partition.Partition,
+                CurrentLeaderEpoch = wanted.LeaderEpoch,
+                FetchOffset = wanted.Offset,
+                LastFetchedEpoch = wanted.Epoch,
+                PartitionMaxBytes = maxPartitionBytes,
+            };
+            session.Add(request, wanted.TopicId, fetched, partition.Topic);
+            if (wanted.TopicId != Uuid.Zero)
+            {
+                _sentById[(wanted.TopicId, partition.Partition)] = entry;
+            }
+        }
+    }
 
-    /// <summary>Finds the requested state of a partition in the response.</summary>
-    public bool TryFind(in FetchedPartitionResult result, out RequestedPartition requested) =>
-        _sent.TryGetValue(
-            new TopicPartition(result.Topic ?? _names.GetValueOrDefault(result.TopicId, ""), result.Partition),
-            out requested
-        );
+    /// <summary>A partition's state in the next request and in the last one. Null means that the request does not cover it.</summary>
+    private sealed class Entry(TopicPartition partition)
+    {
+        public TopicPartition Partition => partition;
+
+        public RequestedPartition? Wanted { get; set; }
+
+        public RequestedPartition? Sent { get; set; }
+
+        public bool IsChanged { get; set; }
+
+        public bool IsRecreated => Wanted is { } wanted && Sent is { } sent && wanted.TopicId != sent.TopicId;
+    }
 }

@@ -79,7 +79,7 @@ internal sealed class SourceReader : IFetchListener, IAsyncDisposable
 
         _client.Run(() =>
         {
-            started.ForEach(assigned => _assigned[assigned.TopicPartition] = assigned);
+            started.ForEach(_fetcher.Add);
             _client.Metadata.AddTopic(topic.Name);
             _client.Metadata.OnNextRefresh(_ => Resume(started));
             _client.Metadata.Refresh();
