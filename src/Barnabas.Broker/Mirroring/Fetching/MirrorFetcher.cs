@@ -10,33 +10,25 @@ using Barnabas.Protocol.Fetching;
 
 namespace Barnabas.Broker.Mirroring.Fetching;
 
-/// <summary>What a fetch request says about one partition. Immutable.</summary>
-/// <param name="Offset">The fetch offset.</param>
-/// <param name="LastEpoch">The source's leader epoch of the last mirrored batch, or -1.</param>
-/// <param name="LeaderEpoch">The source's current leader epoch.</param>
-internal readonly record struct SourcePosition(long Offset, int LastEpoch, int LeaderEpoch);
-
 /// <summary>
 /// One fetch connection to a source broker. It fetches as a <c>read_uncommitted</c> consumer, in a fetch session, and sends the next
 /// request when the shards have written the response. Owned by the source's loop.
 /// </summary>
 internal sealed class MirrorFetcher
 {
-    private const int MaxPartitionBytes = 8 << 20,
-        MaxWaitMs = 500,
-        ShortWaitMs = 20,
-        TimeoutMs = 30_000,
-        IdleUpdateUs = 50_000;
+    private const int MaxWaitMs = 500,
+        TimeoutMs = 30_000;
+
+    /// <summary>The limits of the interval at which idle partitions are marked as current, which is a millisecond per partition.</summary>
+    private const int MinIdleUpdateMs = 50,
+        MaxIdleUpdateMs = MaxWaitMs / 2;
     private const short FirstVersionWithTopicIds = 13;
 
     private readonly MirrorFetchers _owner;
     private readonly PeerConnection _connection;
     private readonly LoopTimer _timer;
     private readonly OutgoingFetchSession _session = new(groupsByTopic: false);
-    private readonly Dictionary<(Uuid TopicId, int Partition), MirroredPartition> _partitions = [];
-
-    // What the source's fetch session has, including partitions that were removed since the last request.
-    private readonly Dictionary<(Uuid TopicId, int Partition), (MirroredPartition Partition, SourcePosition Position)> _sent = [];
+    private readonly SourceSession<MirroredPartition> _requests;
     private BufferLease? _responseBuffer;
     private int _pendingAppends;
     private long _sentUs,
@@ -46,28 +38,23 @@ internal sealed class MirrorFetcher
     public MirrorFetcher(HostAndPort address, MirrorFetchers owner)
     {
         _owner = owner;
+        _requests = new(_session);
         _connection = new PeerConnection(owner.Source.Pool, address);
         _timer = new LoopTimer(owner.Loop, FetchNext);
     }
 
     public HostAndPort Address => _connection.Peer;
 
-    public int PartitionCount => _partitions.Count;
+    public int PartitionCount => _requests.Partitions.Count;
 
     /// <summary>Adds a partition, which the next request includes.</summary>
-    public void Add(MirroredPartition partition) => _partitions[partition.Key] = partition;
+    public void Add(MirroredPartition partition) => _requests.Add(partition);
 
     /// <summary>Removes a partition. The fetcher closes with its last partition.</summary>
     public void Remove(MirroredPartition partition)
     {
-        _partitions.Remove(partition.Key);
-        if (_sent.TryGetValue(partition.Key, out var sent))
-        {
-            // The response in flight must not be applied if the partition joins again with another position.
-            _sent[partition.Key] = (partition, sent.Position with { Offset = -1 });
-        }
-
-        if (_partitions.Count == 0)
+        _requests.Remove(partition);
+        if (PartitionCount == 0)
         {
             _timer.Cancel();
             _owner.OnClosed(this);
@@ -78,7 +65,7 @@ internal sealed class MirrorFetcher
     /// <summary>Sends the next request, unless one is in flight or no partition is ready.</summary>
     public void FetchNext()
     {
-        if (_isInFlight || _partitions.Count == 0)
+        if (_isInFlight || PartitionCount == 0)
         {
             return;
         }
@@ -87,11 +74,10 @@ internal sealed class MirrorFetcher
         {
             _timer.Set(Math.Min(throttleMs, MaxWaitMs));
         }
-        else if (_partitions.Values.Any(partition => partition.IsReady))
+        else if (_requests.BuildRequest(MaxWaitMs, _owner.ResponseBytes) is { } request)
         {
             _isInFlight = true;
             _sentUs = _owner.Loop.NowUs;
-            var request = BuildGapRequest() ?? BuildRequest();
             _connection.Send(new FetchCall(this, request) { MinVersion = FirstVersionWithTopicIds }, TimeoutMs);
         }
     }
@@ -108,82 +94,6 @@ internal sealed class MirrorFetcher
             _isInFlight = false;
             FetchNext();
         }
-    }
-
-    // In the session, other partitions could use up the response. Only a response of the session starts checks, so they cannot starve it.
-    private FetchRequest? BuildGapRequest()
-    {
-        foreach (var partition in _partitions.Values)
-        {
-            if (partition.Gap is { } gap)
-            {
-                var fetched = BuildPartitionRequest(partition, gap.MaxBytes);
-                return new FetchRequest
-                {
-                    MaxWaitMs = 0,
-                    MinBytes = 1,
-                    MaxBytes = gap.MaxBytes,
-                    SessionEpoch = OutgoingFetchSession.NoSessionEpoch,
-                    Topics = [new() { TopicId = partition.Key.TopicId, Partitions = [fetched] }],
-                };
-            }
-        }
-
-        return null;
-    }
-
-    private FetchRequest BuildRequest()
-    {
-        // The source does not repeat a high watermark within a session, so a partition that has joined again needs a new session.
-        if (!_session.IsIncremental || _sent.Any(sent => sent.Value.Position.Offset < 0 && _partitions.ContainsKey(sent.Key)))
-        {
-            _sent.Clear();
-            _session.Restart();
-        }
-
-        var request = new FetchRequest
-        {
-            MaxWaitMs = MaxWaitMs,
-            MinBytes = 1,
-            MaxBytes = _owner.ResponseBytes,
-        };
-        foreach (var (key, sent) in _sent)
-        {
-            if (sent.Position.Offset < 0 || !sent.Partition.IsReady)
-            {
-                _sent.Remove(key);
-                _session.Forget(request, key.TopicId, key.Partition);
-            }
-        }
-
-        foreach (var (key, partition) in _partitions)
-        {
-            if (!partition.IsReady)
-            {
-                request.MaxWaitMs = ShortWaitMs;
-            }
-            else if (!_sent.TryGetValue(key, out var sent) || sent.Position != partition.Position)
-            {
-                _sent[key] = (partition, partition.Position);
-                _session.Add(request, key.TopicId, BuildPartitionRequest(partition, MaxPartitionBytes));
-            }
-        }
-
-        _session.Complete(request);
-        return request;
-    }
-
-    private static FetchRequest.FetchPartition BuildPartitionRequest(MirroredPartition partition, int maxBytes)
-    {
-        var position = partition.Position;
-        return new FetchRequest.FetchPartition
-        {
-            Partition = partition.Key.Partition,
-            CurrentLeaderEpoch = position.LeaderEpoch,
-            FetchOffset = position.Offset,
-            LastFetchedEpoch = position.LastEpoch,
-            PartitionMaxBytes = maxBytes,
-        };
     }
 
     private void OnResponse(in Frame frame, short version, bool isInSession)
@@ -212,9 +122,9 @@ internal sealed class MirrorFetcher
         {
             while (cursor.NextPartition())
             {
-                if (_sent.TryGetValue((cursor.TopicId, cursor.Partition), out var sent) && IsAwaited(sent))
+                if (_requests.Accept((cursor.TopicId, cursor.Partition)) is { } partition)
                 {
-                    sent.Partition.OnResponse(cursor, frame.Lease.Piece(frame.Offset + cursor.RecordsAt, cursor.RecordsLength));
+                    partition.OnResponse(cursor, frame.Lease.Piece(frame.Offset + cursor.RecordsAt, cursor.RecordsLength));
                 }
             }
         }
@@ -222,18 +132,15 @@ internal sealed class MirrorFetcher
         // A source that applies a quota omits partitions even if they have new records.
         if (isInSession && !isThrottled && _owner.Loop.NowUs >= _idleUpdateUs)
         {
-            _idleUpdateUs = _owner.Loop.NowUs + IdleUpdateUs;
-            foreach (var sent in _sent.Values.Where(IsAwaited))
+            _idleUpdateUs = _owner.Loop.DueIn(Math.Clamp(PartitionCount, MinIdleUpdateMs, MaxIdleUpdateMs));
+            foreach (var partition in _requests.Awaited)
             {
-                sent.Partition.OnUnchanged();
+                partition.OnUnchanged();
             }
         }
 
         OnAppendDone();
     }
-
-    private static bool IsAwaited((MirroredPartition Partition, SourcePosition Position) sent) =>
-        sent.Position.Offset >= 0 && sent.Partition.IsReady;
 
     private void OnSessionError(ErrorCode error)
     {
@@ -259,7 +166,7 @@ internal sealed class MirrorFetcher
         RetryAll(_owner.Source.Access.Explain(_connection, failure));
     }
 
-    private void RetryAll(string reason) => _partitions.Values.ToList().ForEach(partition => partition.Retry(reason));
+    private void RetryAll(string reason) => _requests.Partitions.ToList().ForEach(partition => partition.Retry(reason));
 
     private sealed class FetchCall(MirrorFetcher fetcher, FetchRequest request) : PeerCall(request)
     {

@@ -20,7 +20,7 @@ namespace Barnabas.Broker.Mirroring.Fetching;
 /// A partition that this broker leads and fetches from the source. After every interruption, it fetches its last batch again, and continues
 /// only if the source still has that batch. Owned by the source's loop.
 /// </summary>
-internal sealed class MirroredPartition
+internal sealed class MirroredPartition : ISessionPartition
 {
     /// <summary>The error for a missing permission.</summary>
     public const string Unauthorized = "the mirror's principal needs the Read permission on the source topic";
@@ -84,19 +84,20 @@ internal sealed class MirroredPartition
         _followersTimer = new LoopTimer(owner.Loop, ContinueIfReplicated);
     }
 
-    /// <summary>The partition's key in the source.</summary>
+    /// <inheritdoc/>
     public (Uuid TopicId, int Partition) Key { get; }
 
     public string Topic => _replica.Partition.Topic;
 
     public bool IsStopped { get; private set; }
 
-    /// <summary>Whether the partition belongs in the next fetch request.</summary>
+    /// <inheritdoc/>
     public bool IsReady => _fetcher is not null && !_isBusy;
 
-    /// <summary>The check that must finish before the partition continues, or null.</summary>
+    /// <inheritdoc/>
     public GapCheck? Gap { get; private set; }
 
+    /// <inheritdoc/>
     public SourcePosition Position => Gap is { } gap ? new(gap.Offset, -1, _leaderEpoch) : new(_offset, _lastEpoch, _leaderEpoch);
 
     /// <summary>The source leader that has yet to pass a <see cref="SourceEndCheck"/>, or null.</summary>
