@@ -61,7 +61,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
         LowerEarliestDue(loop.NextDueUs);
     }
 
-    /// <summary>Ticks the loops that are due. Only the host's thread calls it.</summary>
+    /// <summary>Ticks the loops that are due. Thread-safe, because another I/O thread may run the custom clock's task.</summary>
     internal void TickDue()
     {
         if (Volatile.Read(ref _earliestUs) == long.MaxValue)
@@ -148,7 +148,7 @@ public sealed class LoopHost : ILoopHost, IDisposable
 
     /// <summary>
     /// Handles a callback of the custom clock's timer. .NET timers round down to whole milliseconds, so the callback can be early; the
-    /// timer is then set again for the remainder. Only the host's thread calls it.
+    /// timer is then set again for the remainder. It runs as a task of the host's thread.
     /// </summary>
     private void OnCustomTimer()
     {

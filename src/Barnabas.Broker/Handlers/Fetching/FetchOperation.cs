@@ -165,7 +165,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
             {
                 partition.FollowerState = null;
             }
-            else if ((partition.FollowerState ??= new FollowerFetchState()).Update(replica, position))
+            else if ((partition.FollowerState ??= new FollowerFetchState()).Update(replica, follower, position))
             {
                 _followerFetch.Add(partition.FollowerState);
             }

@@ -104,13 +104,16 @@ internal sealed class FetchPartitionReads
         }
     }
 
-    /// <summary>Returns whether an incremental response would omit a partition, even without size limits and throttles.</summary>
+    /// <summary>
+    /// Returns whether a partition has no position to apply, and an incremental response would omit it even without limits and throttles.
+    /// </summary>
     public bool IsIdle(FetchPartition partition) =>
         partition.Replica?.View is { } view
         && partition.WaitOffset >= view.GetOffset(_context.Limit)
         && view.HighWatermark == partition.SentHighWatermark
         && view.LogStartOffset == partition.SentLogStartOffset
         && Validate(partition, view) is (ErrorCode.None, null)
+        && (!IsFromReplica || partition.FollowerState!.IsRecorded(_context.Follower))
         && FindPreferredReadReplica(partition) is null;
 
     /// <summary>

@@ -28,11 +28,11 @@ public sealed class FollowerFetchState : LoopTask
     internal FollowerFetch? Fetch { get; set; }
 
     /// <summary>
-    /// Stores the position of a fetch. Returns true if the shard must validate it, because it has changed or was rejected before.
+    /// Stores the position of a fetch. Returns true if the shard must validate it, because it is new, was rejected or is not recorded.
     /// </summary>
-    public bool Update(Replica replica, in FollowerPosition position)
+    public bool Update(Replica replica, (int Id, long Epoch) follower, in FollowerPosition position)
     {
-        if (Replica == replica && Position == position && Error == ErrorCode.None && Diverging is null)
+        if (Replica == replica && Position == position && Error == ErrorCode.None && Diverging is null && IsRecorded(follower))
         {
             return false;
         }
@@ -41,6 +41,10 @@ public sealed class FollowerFetchState : LoopTask
         Position = position;
         return true;
     }
+
+    /// <summary>Returns whether the leader has this position for a follower. A request outside the session may have replaced it.</summary>
+    public bool IsRecorded((int Id, long Epoch) follower) =>
+        Replica!.Followers.HasRecorded(follower, Position.StartOffset, Position.EndOffset);
 
     /// <inheritdoc/>
     public override void Run()

@@ -100,7 +100,15 @@ internal sealed class FollowerProgress(Replica replica)
             return new FollowerFetchResult(ErrorCode.None, new EpochEntry(lastEpoch, followerStartOffset));
         }
 
-        GetOrAdd(followerId).OnFetch(followerEpoch, fetchOffset, followerStartOffset, view.LogEndOffset, replica.Shard.Loop.NowUs);
+        var follower = GetOrAdd(followerId);
+        var isEarlier = fetchOffset < follower.End || followerStartOffset < follower.Start || followerEpoch < follower.Epoch;
+        follower.OnFetch(followerEpoch, fetchOffset, followerStartOffset, view.LogEndOffset, replica.Shard.Loop.NowUs);
+        if (isEarlier)
+        {
+            // This may be a late request of an abandoned connection. The follower's current session must then apply its position again.
+            replica.Watches.Notify(concernsConsumers: false, wakesFollowers: false);
+        }
+
         replica.Touch();
         return new FollowerFetchResult(ErrorCode.None, null);
     }
@@ -132,6 +140,10 @@ internal sealed class FollowerProgress(Replica replica)
         Volatile.Write(ref _joining, [.. _joining.Where(other => other.Id != followerId), joining]);
         return true;
     }
+
+    /// <summary>Returns whether a follower's latest recorded fetch had this broker epoch and these offsets. Thread-safe.</summary>
+    public bool HasRecorded((int Id, long Epoch) follower, long startOffset, long endOffset) =>
+        Find(follower.Id) is { } found && found.Start == startOffset && found.End == endOffset && found.Epoch == follower.Epoch;
 
     /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
     public long GetStartOffset(int followerId) => Find(followerId)?.Start ?? -1;
@@ -277,7 +289,7 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>A follower that the leader has proposed for the ISR, with the epochs of that proposal.</summary>
     private readonly record struct JoiningFollower(int Id, long BrokerEpoch, int PartitionEpoch);
 
-    /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its start and end offsets.</summary>
+    /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its offsets and its epoch.</summary>
     private sealed class Follower(int id)
     {
         private long _end = -1,

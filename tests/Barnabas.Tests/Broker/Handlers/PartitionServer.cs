@@ -247,6 +247,13 @@ internal sealed class PartitionServer : IAsyncDisposable
     /// <summary>Registers node 2 with a new broker epoch.</summary>
     public void RestartFollower(long brokerEpoch) => _image = Apply([Records.Register(2, brokerEpoch)]);
 
+    /// <summary>Assigns a third replica of a partition to node 3.</summary>
+    public void AddFollower(int partition) => _image = Apply([Records.Change(TopicId, partition, change =>
+            {
+                change.Replicas = [1, 2, 3];
+                change.Directories = [new Uuid(3, 1), new Uuid(3, 2), new Uuid(3, 3)];
+            })]);
+
     /// <summary>Runs an action on a partition's shard.</summary>
     public Task OnShard(int partition, Action<Replica> action)
     {
