@@ -19,6 +19,15 @@ internal static class FeatureCatalog
     [
         Create("many", new ManyPartitionsWorkload("many", "50,000 partitions", 50_000)),
         Create(
+            "collections",
+            new Scenario(
+                "collections",
+                "Write to 100,000 partitions",
+                new("collections") { IsStarted = false, Peer = null },
+                CollectionPauses.Run
+            )
+        ),
+        Create(
             "coordinators",
             new Scenario("commits", "Offset commits of 1,000 groups", new("commits"), CommitLoad.Run) { Preparation = CommitLoad.Prepare },
             new Scenario("transactions", "Transactions of 32 producers", new("transactions"), TransactionLoad.Run)

@@ -1,0 +1,40 @@
+using System.Globalization;
+
+namespace Barnabas.Compare.Workloads;
+
+/// <summary>
+/// Measures garbage collection while every one of many partitions receives single records, which is its worst case. Stateless.
+/// </summary>
+internal static class CollectionPauses
+{
+    private const int Partitions = 100_000;
+
+    public static (Metric, double)[] Run(Contender contender)
+    {
+        var broker = contender.Broker;
+        var port = FreePorts.Take();
+        broker.Restart($"barnabas.http.listen=127.0.0.1:{port}");
+        var topics = TopicSet.WithPartitions("topic-", contender.Scaled(Partitions));
+        topics.Create(broker.Port);
+        var shape = new ProduceShape(ValueBytes: 100, RecordsPerBatch: 1, Math.Min(topics.Partitions, 1000));
+        var before = Read(port, "barnabas_gc_pause_seconds_total");
+        var usage = Loads.Produce(broker, topics, shape, ScratchTopics.CapacityBytes, contender.Seconds);
+        var memory = contender.MeasureMemory();
+        var pausedSeconds = Read(port, "barnabas_gc_pause_seconds_total") - before;
+        return
+        [
+            .. usage.Throughput,
+            (Metric.PauseShare, 100 * pausedSeconds / usage.CpuSeconds),
+            (Metric.LongestPause, 1000 * Read(port, "barnabas_gc_pause_max_seconds")),
+            .. memory,
+        ];
+    }
+
+    private static double Read(int port, string name)
+    {
+        var line = Array.Find(Http.Send(port, "metrics").Split('\n'), line => line.StartsWith($"{name} ", StringComparison.Ordinal));
+        return line is null
+            ? throw new NotSupportedException($"this version of Barnabas lacks the metric {name}.")
+            : double.Parse(line[name.Length..], CultureInfo.InvariantCulture);
+    }
+}
