@@ -240,7 +240,7 @@ public abstract class IoLoop : IDisposable
     /// </summary>
     private int PrepareToSleep()
     {
-        if (!_queue.IsEmpty)
+        if (!_queue.IsEmpty || _unwoken.Count > 0)
         {
             return 0;
         }
