@@ -141,9 +141,17 @@ internal sealed class FollowerProgress(Replica replica)
         return true;
     }
 
-    /// <summary>Returns whether a follower's latest recorded fetch had this broker epoch and these offsets. Thread-safe.</summary>
+    /// <summary>
+    /// Returns whether a follower's latest recorded fetch had this broker epoch and these offsets, or came from a later process, which may
+    /// have lost records. Thread-safe.
+    /// </summary>
     public bool HasRecorded((int Id, long Epoch) follower, long startOffset, long endOffset) =>
-        Find(follower.Id) is { } found && found.Start == startOffset && found.End == endOffset && found.Epoch == follower.Epoch;
+        Find(follower.Id) is { } found
+        && (
+            found.Epoch == follower.Epoch
+                ? found.Start == startOffset && found.End == endOffset
+                : follower.Epoch >= 0 && follower.Epoch < found.Epoch
+        );
 
     /// <summary>Returns a follower's log start offset, or -1 if unknown.</summary>
     public long GetStartOffset(int followerId) => Find(followerId)?.Start ?? -1;
@@ -293,7 +301,8 @@ internal sealed class FollowerProgress(Replica replica)
     private sealed class Follower(int id)
     {
         private long _end = -1,
-            _start = -1;
+            _start = -1,
+            _epoch = -1;
         private long _leaderEndOffset = long.MaxValue;
         private long _behindUs;
 
@@ -313,11 +322,11 @@ internal sealed class FollowerProgress(Replica replica)
         public long CaughtUpUs { get; private set; } = long.MinValue / 2;
 
         /// <summary>The follower's broker epoch, or -1.</summary>
-        public long Epoch { get; private set; } = -1;
+        public long Epoch => Volatile.Read(ref _epoch);
 
         public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
         {
-            Epoch = epoch;
+            Volatile.Write(ref _epoch, epoch);
             CaughtUpUs =
                 fetchOffset >= leaderEndOffset ? nowUs
                 : fetchOffset >= _leaderEndOffset ? Math.Max(CaughtUpUs, LastFetchUs)

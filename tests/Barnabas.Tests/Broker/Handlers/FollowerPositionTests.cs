@@ -71,6 +71,18 @@ public sealed class FollowerPositionTests : IAsyncDisposable
         Assert.Contains((2, 3L), proposal!.Isr);
     }
 
+    [Fact]
+    public void Idle_position_of_a_previous_process_is_not_restored()
+    {
+        var previous = new OutgoingFetchSession();
+        Poll(previous, (2, 2), (0, 1));
+
+        // The follower has lost its record in a restart, of which the leader's metadata does not know yet.
+        Poll(new OutgoingFetchSession(), (2, 3), (0, 0));
+        Poll(previous, (2, 2));
+        Assert.Equal(0, GetRecordedEnd(2));
+    }
+
     public ValueTask DisposeAsync()
     {
         _client.Dispose();
