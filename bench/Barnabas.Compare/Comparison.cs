@@ -18,6 +18,7 @@ internal sealed class Comparison(Options options) : IDisposable
         MaxSettleSteps = 40;
 
     private readonly string _folder = Path.Combine(options.Data, $"compare-{Environment.ProcessId}");
+    private readonly BarnabasBuild _build = BarnabasBuild.Read(options.Program);
     private readonly List<Contender> _running = [];
     private readonly List<MemoryLimit> _limits = [];
     private BrokerSetup? _setup;
@@ -110,11 +111,13 @@ internal sealed class Comparison(Options options) : IDisposable
         var result = new WorkloadResult
         {
             Machine = Linux.DescribeMachine(),
+            Barnabas = _build,
             Scale = options.Scale,
             Seconds = workload.IsTimed ? options.Seconds : null,
             Settings = options.Settings,
             Kafka = hasKafka ? BrokerProgram.GetKafkaVersion() : null,
-            HeapMiB = hasKafka ? GetHeapMiB(setup) : null,
+            HeapMiB = options.UsesKafka && workload.SetsPeerHeap ? options.GetHeapMiB(setup) : null,
+            WarmUpLimitSeconds = options.WarmUpSeconds,
         };
 
         // Kafka's heap and code do not fit in less than 1 GiB.
@@ -182,6 +185,13 @@ internal sealed class Comparison(Options options) : IDisposable
                 Console.Error.WriteLine($"          Kafka's warm-up with small requests: {warmUp}");
             }
 
+            // Otherwise, a contender that runs alone and first would have slower clients than the later ones.
+            if (usesJava && options.WarmUpSeconds > 0 && contender.Clients.WarmUp is null)
+            {
+                contender.Clients.WarmUp = WarmUp.RunClients(workload, contender, options.WarmUpSeconds);
+                Console.Error.WriteLine($"          The Java clients' warm-up: {contender.Clients.WarmUp}");
+            }
+
             CleanUp(workload, contender);
         }
     }
@@ -203,7 +213,7 @@ internal sealed class Comparison(Options options) : IDisposable
         contender.EndWorkload();
     }
 
-    // Waits until the previous run has no more effect: its data is written back, and the brokers are idle.
+    // Waits until the previous run has no more effect: its data is written back, and the brokers are idle or 2 s have passed.
     private void Settle()
     {
         Linux.SyncFileSystem(_folder);
@@ -219,13 +229,13 @@ internal sealed class Comparison(Options options) : IDisposable
         }
     }
 
-    private int GetHeapMiB(BrokerSetup setup) => setup.MemoryLimitBytes > 0 ? setup.HeapMiB : options.HeapMiB ?? setup.HeapMiB;
-
     private void StartBrokers(string name, BrokerSetup setup, long limitBytes)
     {
         var executable = (name == Contender.Baseline ? options.Baseline : options.Program) ?? BrokerProgram.BuiltProgram;
         var program =
-            name == Contender.Kafka && setup.IncludesKafka ? BrokerProgram.Kafka(GetHeapMiB(setup)) : BrokerProgram.Barnabas(executable);
+            name == Contender.Kafka && setup.IncludesKafka
+                ? BrokerProgram.Kafka(options.GetHeapMiB(setup))
+                : BrokerProgram.Barnabas(executable);
         if (limitBytes > 0)
         {
             _limits.Add(new MemoryLimit($"barnabas-compare-{Environment.ProcessId}-{name}", limitBytes));
@@ -237,7 +247,7 @@ internal sealed class Comparison(Options options) : IDisposable
             Program = executable,
             Clients = _clients ??= new JavaClients(_folder),
             Scale = options.Scale,
-            HeapMiB = GetHeapMiB(setup),
+            HeapMiB = options.GetHeapMiB(setup),
             MemoryLimitBytes = limitBytes,
         };
         _running.Add(contender);

@@ -23,7 +23,7 @@ internal sealed class Options
               --rounds N          the number of measured runs of each workload on each broker (default: 3 for most workloads)
               --seconds N         the measured time of a round (default: {DefaultSeconds}, times any scale below 1)
               --scale FACTOR      multiplies amounts of data, large numbers of partitions, and the Java clients' rates (default: 1)
-              --warm-up SECONDS   the limit for each warm-up of Kafka, which ends when its CPU time per record stops falling;
+              --warm-up SECONDS   the limit for each warm-up of Kafka and of the Java clients, which ends earlier when the JVM is warm;
                                   0 omits the warm-up of all brokers (default: 180)
               --kafka-heap MIB    the heap of each Kafka node without a memory limit (default: 1024 to 4096, by workload)
               --settings 'K=V ..' additional settings of all brokers
@@ -101,17 +101,25 @@ internal sealed class Options
 
         foreach (var workload in options.Publishes && options.From is null ? options.Workloads : [])
         {
-            var rounds = options.Rounds ?? workload.Rounds;
-            if (Publication.FindObstacle(workload, options.Scale, rounds, options.Seconds, options.Settings) is { } obstacle)
+            if (options.GetConditions(workload).FindObstacle(workload) is { } obstacle)
             {
-                throw new UsageException($"cannot publish {workload.Name}: {obstacle}");
+                throw new UsageException(obstacle);
             }
         }
 
-        return options.Publishes && !options.UsesKafka
-            ? throw new UsageException("--publish needs Kafka's figures, so it cannot be combined with --no-kafka")
-            : options;
+        return options;
     }
+
+    /// <summary>Returns the heap of each of the peer's JVMs.</summary>
+    public int GetHeapMiB(BrokerSetup setup) => setup.MemoryLimitBytes > 0 ? setup.HeapMiB : HeapMiB ?? setup.HeapMiB;
+
+    private RunConditions GetConditions(Workload workload) =>
+        new(Scale, Rounds ?? workload.Rounds, Seconds, GetHeapMiB(workload.Setup), Settings)
+        {
+            HasPeer = UsesKafka,
+            HasWarmUp = WarmUpSeconds > 0,
+            IsNative = Program is null || BarnabasBuild.IsNativeExecutable(Program),
+        };
 
     private void Apply(string name, Func<string> value) =>
         _ = name switch

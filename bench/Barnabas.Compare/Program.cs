@@ -46,12 +46,15 @@ try
 
     if (options.Publishes && exitCode == 0)
     {
-        new Publication(options.Checkout).Publish(results);
+        new Publication(options.Checkout).Publish(results).ForEach(Console.WriteLine);
         Console.WriteLine($"Updated {Publication.ResultsFile}, the tables and the charts.");
     }
     else if (options.Publishes && results.Workloads.Count > 0)
     {
-        Console.Error.WriteLine($"compare: nothing was published. To publish the rest: bench/compare --from {options.Output} --publish");
+        // The output file also has the results of earlier runs.
+        var command = $"bench/compare --from {options.Output} --only {string.Join(',', results.Workloads.Keys)} --publish";
+        var checkout = options.Checkout == BrokerProgram.RepositoryRoot ? "" : $" --checkout {options.Checkout}";
+        Console.Error.WriteLine($"compare: nothing was published. To publish the completed workloads: {command}{checkout}");
     }
 
     return exitCode;

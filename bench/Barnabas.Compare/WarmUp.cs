@@ -6,7 +6,7 @@ namespace Barnabas.Compare;
 /// <summary>The unmeasured runs of a workload on one contender. Immutable.</summary>
 /// <param name="Seconds">Their total duration.</param>
 /// <param name="IsCutShort">Whether the time limit ended them before the CPU time had stopped falling.</param>
-/// <param name="CompilerPercent">The just-in-time compiler's share of Kafka's CPU time in the last run.</param>
+/// <param name="CompilerPercent">The just-in-time compiler's share of the JVM's CPU time in the last run.</param>
 internal sealed record WarmUp(int Seconds, bool IsCutShort, double? CompilerPercent = null)
 {
     private const int FlatRuns = 2;
@@ -33,6 +33,23 @@ internal sealed record WarmUp(int Seconds, bool IsCutShort, double? CompilerPerc
             if (isWarm || watch.Elapsed.TotalSeconds >= limitSeconds)
             {
                 return new WarmUp((int)watch.Elapsed.TotalSeconds, !isWarm, compilerPercent);
+            }
+        }
+    }
+
+    /// <summary>Repeats a workload until the compiler of the running client JVM is nearly done, or until the limit.</summary>
+    public static WarmUp RunClients(Workload workload, Contender contender, double limitSeconds)
+    {
+        var (watch, jvm) = (Stopwatch.StartNew(), contender.Clients.Process);
+        var compiler = Linux.CreateThreadClock(jvm.Id, "Compiler");
+        while (true)
+        {
+            var (compiledBefore, usedBefore) = (compiler(), jvm.CpuSeconds());
+            workload.Run(contender);
+            var percent = Math.Round(100 * (compiler() - compiledBefore) / (jvm.CpuSeconds() - usedBefore));
+            if (percent <= MaxCompilerPercent || watch.Elapsed.TotalSeconds >= limitSeconds)
+            {
+                return new WarmUp((int)watch.Elapsed.TotalSeconds, percent > MaxCompilerPercent, percent);
             }
         }
     }

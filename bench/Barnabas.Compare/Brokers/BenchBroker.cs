@@ -39,6 +39,9 @@ internal sealed class BenchBroker : IDisposable
     /// <summary>The process that was started last.</summary>
     public ChildProcess Process => _process ?? throw new InvalidOperationException("the broker has not been started");
 
+    /// <summary>The time of the last start, on the clock of <see cref="Linux.NowNs"/>.</summary>
+    public long LaunchedNs { get; private set; }
+
     /// <summary>The last lines that the broker has printed.</summary>
     public string RecentOutput => _process?.RecentOutput ?? "";
 
@@ -94,6 +97,7 @@ internal sealed class BenchBroker : IDisposable
 
         // If the start fails, the field must not keep the disposed process.
         _process = null;
+        LaunchedNs = Linux.NowNs;
         _process = new ChildProcess([.. _program.Server, Properties], Folder);
     }
 

@@ -69,6 +69,14 @@ internal sealed class Contender(string name, BenchBroker[] nodes) : IDisposable
         }
     }
 
+    /// <summary>Selects the active controller for a fault, or else the other node that has been up longest and so is warmest.</summary>
+    public (BenchBroker Victim, BenchBroker Survivor) SelectVictim(bool isController)
+    {
+        var controller = ClusterState.FindController(Broker);
+        var victim = nodes.Where(node => (node.Id == controller) == isController).MinBy(node => node.LaunchedNs)!;
+        return (victim, nodes.First(node => node != victim));
+    }
+
     /// <summary>Returns the total CPU time of the running brokers, in seconds.</summary>
     public double CpuSeconds() => nodes.Where(node => node.IsRunning).Sum(node => node.Process.CpuSeconds());
 

@@ -15,6 +15,12 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
     /// <summary>Whether clients have been opened and not closed.</summary>
     public bool IsOpen { get; private set; }
 
+    /// <summary>The warm-up of the current JVM, or null if it has had none.</summary>
+    public WarmUp? WarmUp { get; set; }
+
+    /// <summary>The running JVM.</summary>
+    public ChildProcess Process => _process?.Process ?? throw new InvalidOperationException("the Java clients have not been started");
+
     /// <summary>Connects the clients. It returns when groups are stable, and each producer has written to each partition.</summary>
     public void Open(Contender contender, BrokerSetup setup, TopicSet topics, ClientShape shape)
     {
@@ -84,7 +90,7 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
     public void Dispose()
     {
         _process?.Dispose();
-        (IsOpen, _process) = (false, null);
+        (IsOpen, WarmUp, _process) = (false, null, null);
     }
 
     private double[] Call(string command) => (_process ??= Launch()).Call(command);
@@ -99,6 +105,8 @@ internal sealed class JavaClients(string folder, params string[] launcher) : IDi
             ChildProcess.Run([$"{java[0]}c", "-J-XX:TieredStopAtLevel=1", .. checks, "-cp", java[^1], "-d", ".", .. sources], folder);
         }
 
-        return new CommandProcess([.. launcher, .. java, "-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "Driver"], folder);
+        // The warm-up reads the CPU time of the compiler threads, so they must not end.
+        string[] flags = ["-Xms2g", "-Xmx2g", "-XX:+UseParallelGC", "-XX:-UseDynamicNumberOfCompilerThreads"];
+        return new CommandProcess([.. launcher, .. java, .. flags, "Driver"], folder);
     }
 }

@@ -1,8 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
-using Barnabas.Messages;
 using Barnabas.Protocol.Records;
 using static Barnabas.Protocol.Records.RecordBatchHeader;
 
@@ -29,7 +27,7 @@ internal sealed class BulkProducer : IDisposable
     public BulkProducer(int port, TopicSet topics, ProduceShape shape, int number)
     {
         (_client, _shape, _firstRequest) = (new LoadClient(port), shape, number);
-        var batch = CreateBatch(shape.IsIdempotent ? GetProducerId() : -1);
+        var batch = CreateBatch(shape.IsIdempotent ? _client.GetProducerId() : -1);
         _batchBytes = batch.Length;
         _requests =
         [
@@ -129,20 +127,5 @@ internal sealed class BulkProducer : IDisposable
 
         builder.End();
         return output.Written.ToArray();
-    }
-
-    private long GetProducerId()
-    {
-        for (var attempt = 0; ; attempt++)
-        {
-            var response = _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4);
-            if (response.ErrorCode != ErrorCode.CoordinatorLoadInProgress || attempt == 3000)
-            {
-                LoadClient.EnsureSuccess(response.ErrorCode);
-                return response.ProducerId;
-            }
-
-            Thread.Sleep(10);
-        }
     }
 }

@@ -109,6 +109,22 @@ internal sealed class LoadClient : IDisposable
     /// <summary>Checks that the broker responds.</summary>
     public void ApiVersions() => Call<ApiVersionsResponse>(new ApiVersionsRequest(), 0);
 
+    /// <summary>Returns a new ID for an idempotent producer.</summary>
+    public long GetProducerId()
+    {
+        for (var attempt = 0; ; attempt++)
+        {
+            var response = Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4);
+            if (response.ErrorCode != ErrorCode.CoordinatorLoadInProgress || attempt == 3000)
+            {
+                LoadClient.EnsureSuccess(response.ErrorCode);
+                return response.ProducerId;
+            }
+
+            Thread.Sleep(10);
+        }
+    }
+
     /// <summary>Waits until the coordinator of a group (0) or transactional ID (1) is available.</summary>
     public void WaitForCoordinator(sbyte keyType, string key)
     {

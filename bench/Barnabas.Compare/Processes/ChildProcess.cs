@@ -8,6 +8,7 @@ internal sealed class ChildProcess : IDisposable
     private const int MaxOutputLines = 12,
         MaxLineLength = 500,
         TerminateSignal = 15,
+        JvmTerminatedCode = 128 + TerminateSignal,
         ContinueSignal = 18,
         StopSignal = 19;
 
@@ -116,12 +117,23 @@ internal sealed class ChildProcess : IDisposable
 
     public void Resume() => Signal(ContinueSignal);
 
-    /// <summary>Shuts the process down cleanly, and waits for its exit.</summary>
+    /// <summary>Sends SIGTERM, and waits for the exit, whatever its code.</summary>
     public void Stop()
     {
         _mayExit = true;
         Signal(TerminateSignal);
         WaitForExit();
+    }
+
+    /// <summary>Stops the process, and fails unless its exit code is that of a clean shutdown.</summary>
+    public void StopCleanly()
+    {
+        Stop();
+        var isJvm = _process.StartInfo.ArgumentList.Prepend(_process.StartInfo.FileName).Any(word => Path.GetFileName(word) == "java");
+        if (_process.ExitCode != 0 && !(isJvm && _process.ExitCode == JvmTerminatedCode))
+        {
+            throw DescribeExit();
+        }
     }
 
     /// <summary>Closes the input, waits for the exit and for all output, and returns the exit code.</summary>

@@ -25,10 +25,16 @@ internal static class ConsoleReport
             }
         }
 
+        if (result.Barnabas is { } build)
+        {
+            Console.WriteLine($"{workload.Name, -22} Barnabas {build}");
+        }
+
         if (result.GcPausePercent is { } pauses)
         {
+            var warmUp = workload.DescribeWarmUp(result);
             Console.WriteLine(
-                $"{workload.Name, -22} Kafka {result.Kafka}: heap {result.HeapMiB} MiB; GC pauses {pauses}%; warm-up {result.WarmUp}"
+                $"{workload.Name, -22} Kafka {result.Kafka}: heap {result.HeapMiB} MiB; GC pauses {pauses}%; warm-up: {warmUp}"
             );
         }
     }

@@ -52,7 +52,7 @@ internal sealed record Metric(string Key, string Title, string Unit, bool? IsHig
     public static readonly Metric FieldSearch = new("field_mb_per_s", "Search for a JSON field", " MB/s", IsHigherBetter: true);
     public static readonly Metric Exit = new("exit_ms", "Time from start to exit", " ms");
     public static readonly Metric PauseShare = new("gc_percent", "Collection pauses, relative to CPU time", "%");
-    public static readonly Metric LongestPause = new("gc_max_ms", "Longest collection pause", " ms");
+    public static readonly Metric LongestPause = new("gc_max_ms", "Longest sampled collection pause", " ms");
     public static readonly Metric PeakMemory = new("peak_mib", "Peak resident memory", " MiB");
     public static readonly Metric Memory = new("resident_mib", "Resident memory", " MiB");
     public static readonly Metric PrivateMemory = new("private_mib", "Private memory", " MiB");

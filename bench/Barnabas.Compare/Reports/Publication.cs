@@ -16,24 +16,36 @@ internal sealed partial class Publication(string root)
     private string ResultsPath => Path.Combine(root, ResultsFile);
 
     /// <summary>Merges results into the stored ones, without any baseline, and rewrites the tables and charts.</summary>
-    /// <exception cref="InvalidOperationException">A workload lacks its peer's figures, or its run was reduced.</exception>
-    public void Publish(Results results)
+    /// <returns>A message for each affected section that keeps its text, because its results are incomplete.</returns>
+    /// <exception cref="InvalidOperationException">The conditions of a new result do not allow its publication.</exception>
+    public List<string> Publish(Results results)
     {
         var stored = File.Exists(ResultsPath) ? Results.Load(ResultsPath) : Results.Empty();
         foreach (var workload in Catalog.All.Where(workload => results.Workloads.ContainsKey(workload.Name)))
         {
-            var result = stored.Workloads[workload.Name] = results.Workloads[workload.Name];
+            var result = results.Workloads[workload.Name];
             result.Rounds.Remove(Contender.Baseline);
-            if (FindObstacle(workload, result) is { } obstacle)
+
+            // A published result is exempt, so that the pages can always be regenerated from the stored file.
+            if (!stored.Contains(workload.Name, result) && result.GetConditions().FindObstacle(workload) is { } obstacle)
             {
-                throw new InvalidOperationException($"cannot publish {workload.Name}: {obstacle}");
+                throw new InvalidOperationException(obstacle);
             }
+
+            stored.Workloads[workload.Name] = result;
         }
 
         var files = Render(stored);
         stored.Save(ResultsPath);
         Directory.CreateDirectory(Path.Combine(root, ChartFolder));
         files.ForEach(file => File.WriteAllText(Path.Combine(root, file.Path), file.Text));
+        return
+        [
+            .. from section in Catalog.Sections
+            let missing = stored.FindMissing(section.Workloads)
+            where missing.Length > 0 && section.Workloads.Any(workload => results.Workloads.ContainsKey(workload.Name))
+            select $"The section {section.Name} keeps its text until these workloads are published: {string.Join(',', missing)}",
+        ];
     }
 
     /// <summary>Returns the pages and charts that differ from the stored results.</summary>
@@ -43,19 +55,6 @@ internal sealed partial class Publication(string root)
             where !File.Exists(Path.Combine(root, file.Path)) || Read(file.Path) != file.Text
             select file.Path,
         ];
-
-    /// <summary>Returns why a run with these parameters cannot be published, or null if it can.</summary>
-    public static string? FindObstacle(Workload workload, double scale, int rounds, double? seconds, string? settings)
-    {
-        return scale < 1 || rounds < workload.Rounds || (workload.IsTimed && seconds < workload.MinSeconds) || settings is not null
-            ? $"it needs at least {workload.Rounds} rounds of {workload.MinSeconds} s, a scale of at least 1, and no --settings"
-            : null;
-    }
-
-    private static string? FindObstacle(Workload workload, WorkloadResult result) =>
-        workload.Setup.Peer is { } peer && !result.Rounds.ContainsKey(Contender.Kafka)
-            ? $"it ran without {peer}"
-            : FindObstacle(workload, result.Scale, result.CountRounds(), result.Seconds, result.Settings);
 
     private string Read(string path) => File.ReadAllText(Path.Combine(root, path)).ReplaceLineEndings("\n");
 
@@ -78,7 +77,7 @@ internal sealed partial class Publication(string root)
             ),
         ];
 
-    // A block without stored results keeps its text, which then states where its figures come from.
+    // A block without complete results keeps its text, which then states where its figures come from.
     private static string RenderBlock(Match block, Results results) =>
         Tables.Render(block.Groups["name"].Value, results) is { } text
             ? $"{block.Groups["begin"]}{text}\n{block.Groups["end"]}"

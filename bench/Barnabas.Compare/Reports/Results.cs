@@ -10,6 +10,9 @@ internal sealed class WorkloadResult
 {
     public required string Machine { get; init; }
 
+    /// <summary>The measured build, or null if it was not recorded.</summary>
+    public BarnabasBuild? Barnabas { get; init; }
+
     /// <summary>Kafka's version, or null if Kafka did not run.</summary>
     public string? Kafka { get; init; }
 
@@ -20,6 +23,9 @@ internal sealed class WorkloadResult
 
     /// <summary>The heap of each of the peer's JVMs.</summary>
     public int? HeapMiB { get; init; }
+
+    /// <summary>The value of --warm-up, or null if it was not recorded.</summary>
+    public double? WarmUpLimitSeconds { get; init; }
 
     /// <summary>The peer's warm-up with this workload, or null if it did not depend on the CPU time.</summary>
     public WarmUp? WarmUp { get; set; }
@@ -34,6 +40,14 @@ internal sealed class WorkloadResult
     public OrderedDictionary<string, OrderedDictionary<string, List<double>>> Rounds { get; init; } = [];
 
     public int CountRounds() => Rounds.GetValueOrDefault(Contender.Barnabas)?.Values.FirstOrDefault()?.Count ?? 0;
+
+    public RunConditions GetConditions() =>
+        new(Scale, CountRounds(), Seconds, HeapMiB, Settings)
+        {
+            HasPeer = Rounds.ContainsKey(Contender.Kafka),
+            HasWarmUp = WarmUpLimitSeconds > 0,
+            IsNative = Barnabas is { IsNative: true },
+        };
 
     /// <summary>Adds one round, with four significant digits.</summary>
     public void Add(string contender, (Metric Metric, double Value)[] values)
@@ -92,6 +106,13 @@ internal sealed partial class Results
     /// <summary>Returns the values of a metric, or null if it was not measured.</summary>
     public Samples? Find(string workload, string contender, Metric metric) =>
         Workloads.GetValueOrDefault(workload)?.Find(contender, metric);
+
+    /// <summary>Returns whether a workload has exactly this result.</summary>
+    public bool Contains(string workload, WorkloadResult result) =>
+        JsonSerializer.Serialize(Workloads.GetValueOrDefault(workload), Json) == JsonSerializer.Serialize(result, Json);
+
+    /// <summary>Returns the names of the workloads that have no result.</summary>
+    public string[] FindMissing(Workload[] workloads) => [.. workloads.Select(workload => workload.Name).Except(Workloads.Keys)];
 
     /// <summary>Replaces the file atomically. It lists the workloads in the catalog's order, with each metric on one line.</summary>
     public void Save(string path)

@@ -19,7 +19,7 @@ internal static class Tables
         ("Time until 10,000 partitions accept writes after a broker is killed", "failover", Metric.AfterKill),
     ];
 
-    /// <summary>Returns the text of a block, or null if the results have nothing for it.</summary>
+    /// <summary>Returns the text of a block, or null if the results lack one of its workloads.</summary>
     public static string? Render(string block, Results results) =>
         block switch
         {
@@ -27,9 +27,12 @@ internal static class Tables
             "conditions" => RenderConditions(results),
             "losses" => RenderLosses(results),
             _ => Catalog.Select(block) is { Length: > 0 } workloads
-                ? RenderFigures(Figure.Select(results, workloads))
+                ? RenderSection(results, workloads)
                 : throw new InvalidOperationException($"a page contains the unknown block '{block}'"),
         };
+
+    private static string? RenderSection(Results results, Workload[] workloads) =>
+        results.FindMissing(workloads) is [] ? RenderFigures(Figure.Select(results, workloads)) : null;
 
     private static string RenderHeadlines(Results results)
     {
@@ -37,7 +40,8 @@ internal static class Tables
         var rows = (
             from headline in Headlines
             from figure in Figure.Select(results, Catalog.Select(headline.Workload), headline.Metric)
-            select (headline.Label, Figure: figure)
+            let isCutShort = results.Workloads[headline.Workload].WarmUp is { IsCutShort: true }
+            select (Label: isCutShort ? $"{headline.Label} (Kafka's warm-up was cut short)" : headline.Label, Figure: figure)
         ).ToList();
         if (rows.Count > 0)
         {
@@ -96,21 +100,21 @@ internal static class Tables
 
     private static string RenderConditions(Results results)
     {
-        static string GetCells(WorkloadResult run)
+        static string GetCells(Workload workload, WorkloadResult run)
         {
-            var rounds = $"{run.CountRounds()} of {(run.Seconds is { } seconds ? $"{seconds} s" : "one pass")}";
-            var warmUp = run.WarmUp?.ToString() ?? (run.Kafka is null ? "" : "Fixed");
-            return $"{run.Machine} | {rounds} | {run.Scale} | {run.Kafka} | {run.HeapMiB:N0} | {warmUp} | {run.GcPausePercent}";
+            var rounds = $"{run.CountRounds()} of {(run.Seconds is { } seconds ? workload.DescribeRound(seconds) : "one pass")}";
+            return $"{run.Machine} | {run.Barnabas?.ToString() ?? "Not recorded"} | {rounds} | {run.Scale} | {run.Kafka} | "
+                + $"{run.HeapMiB:N0} | {workload.DescribeWarmUp(run)} | {run.GcPausePercent}";
         }
 
         return string.Join(
             '\n',
             [
-                "| Workloads | Machine | Rounds | Scale | Kafka | Heap, MiB | Peer's warm-up | GC pauses, % |",
-                "|---|---|---|--:|---|--:|---|--:|",
+                "| Workloads | Machine | Barnabas | Rounds | Scale | Kafka | Heap, MiB | Peer's warm-up | GC pauses, % |",
+                "|---|---|---|---|--:|---|--:|---|--:|",
                 .. from workload in Catalog.All
                 where results.Workloads.ContainsKey(workload.Name)
-                group $"`{workload.Name}`" by GetCells(results.Workloads[workload.Name]) into same
+                group $"`{workload.Name}`" by GetCells(workload, results.Workloads[workload.Name]) into same
                 select $"| {string.Join(", ", same)} | {same.Key} |",
             ]
         );

@@ -7,6 +7,9 @@ namespace Barnabas.Compare.Workloads;
 /// </summary>
 internal static class CollectionPauses
 {
+    /// <summary>Allows 32 kB for the files of each partition, and a default round of a million batches a second.</summary>
+    public const long DiskBytes = 8_000_000_000;
+
     private const int Partitions = 100_000;
 
     public static (Metric, double)[] Run(Contender contender)
@@ -17,8 +20,11 @@ internal static class CollectionPauses
         var topics = TopicSet.WithPartitions("topic-", contender.Scaled(Partitions));
         topics.Create(broker.Port);
         var shape = new ProduceShape(ValueBytes: 100, RecordsPerBatch: 1, Math.Min(topics.Partitions, 1000));
+
+        // The first write to a partition costs more than later ones.
+        Loads.Produce(broker, topics, shape, (long)topics.Partitions * shape.ValueBytes);
         var before = Read(port, "barnabas_gc_pause_seconds_total");
-        var usage = Loads.Produce(broker, topics, shape, ScratchTopics.CapacityBytes, contender.Seconds);
+        var usage = Loads.Produce(broker, topics, shape, bytes: long.MaxValue, contender.Seconds);
         var memory = contender.MeasureMemory();
         var pausedSeconds = Read(port, "barnabas_gc_pause_seconds_total") - before;
         return

@@ -22,10 +22,13 @@ internal static class FeatureCatalog
             "collections",
             new Scenario(
                 "collections",
-                "Write to 100,000 partitions",
+                "Write to 100,000 partitions (pre-encoded)",
                 new("collections") { IsStarted = false, Peer = null },
                 CollectionPauses.Run
             )
+            {
+                DiskBytes = CollectionPauses.DiskBytes,
+            }
         ),
         Create(
             "coordinators",

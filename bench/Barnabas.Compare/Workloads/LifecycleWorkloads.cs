@@ -10,15 +10,17 @@ internal sealed class StartWorkload(string name, string title)
     public override bool IsTimed => false;
 
     /// <inheritdoc/>
+    public override string DescribeWarmUp(WorkloadResult run) => "None (new JVM)";
+
+    /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender)
     {
         var broker = contender.Broker;
         var startMs = broker.Start().TotalMilliseconds;
         Thread.Sleep(contender.Scaled(IdleMs));
-        var memoryMiB = broker.Process.ResidentMiB();
-        var privateMiB = broker.Process.PrivateMiB();
+        var memory = contender.MeasureMemory();
         broker.Reset();
-        return [(Metric.Start, startMs), (Metric.Memory, memoryMiB), (Metric.PrivateMemory, privateMiB)];
+        return [(Metric.Start, startMs), .. memory];
     }
 }
 
@@ -29,8 +31,6 @@ internal sealed class StartWorkload(string name, string title)
 internal sealed class ManyPartitionsWorkload(string name, string title, int partitions)
     : Workload(name, title, new BrokerSetup(name) { IsStarted = false, Peer = null })
 {
-    private const int PartitionsPerTopic = 100;
-
     /// <inheritdoc/>
     public override bool IsTimed => false;
 
@@ -44,20 +44,20 @@ internal sealed class ManyPartitionsWorkload(string name, string title, int part
     public override (Metric, double)[] Run(Contender contender)
     {
         var broker = contender.Broker;
-        var topics = new TopicSet(Name, contender.Scaled(partitions / PartitionsPerTopic), PartitionsPerTopic);
-        var shape = new ProduceShape(ValueBytes: 100, RecordsPerBatch: 1, PartitionsPerTopic);
+        var topics = TopicSet.WithPartitions(Name, contender.Scaled(partitions));
+        var shape = new ProduceShape(ValueBytes: 100, RecordsPerBatch: 1, topics.PartitionsPerTopic);
         broker.Start();
         var createSeconds = Wait.Time(() => topics.Create(broker.Port));
         Loads.Produce(broker, topics, shape, (long)topics.Partitions * shape.ValueBytes);
-        var memoryMiB = broker.Process.ResidentMiB();
-        var stopSeconds = Wait.Time(broker.Process.Stop);
+        var memory = contender.MeasureMemory();
+        var stopSeconds = Wait.Time(broker.Process.StopCleanly);
         var restartSeconds = broker.Start().TotalSeconds + Wait.Time(() => topics.WaitUntilServed(broker.Port));
         Loads.Consume(broker, topics, shape.ValueBytes, topics.Partitions, consumers: 1);
         broker.Reset();
         return
         [
             (Metric.Creation, topics.Partitions / createSeconds),
-            (Metric.Memory, memoryMiB),
+            .. memory,
             (Metric.Stop, stopSeconds),
             (Metric.Restart, restartSeconds),
         ];

@@ -12,11 +12,18 @@ internal sealed class Scenario(string name, string title, BrokerSetup setup, Fun
     /// <summary>Whether a round is a fixed amount of work, whatever the selected duration.</summary>
     public bool IsOnePass { get; init; }
 
+    /// <summary>The disk space that one broker needs at scale 1, or null for the usual estimate.</summary>
+    public long? DiskBytes { get; init; }
+
     /// <inheritdoc/>
     public override bool IsTimed => !IsOnePass;
 
     /// <inheritdoc/>
     public override bool NeedsWarmUp => Setup.IsStarted;
+
+    /// <inheritdoc/>
+    public override long GetDiskBytes(double scale, long memoryLimitBytes) =>
+        (long?)(DiskBytes * scale) ?? base.GetDiskBytes(scale, memoryLimitBytes);
 
     /// <inheritdoc/>
     public override void Prepare(Contender contender) => Preparation?.Invoke(contender);

@@ -32,6 +32,15 @@ internal abstract class Workload(string name, string title, BrokerSetup setup)
     /// <summary>The shortest round that may be published.</summary>
     public virtual int MinSeconds => Catalog.GetSection(this).UsesJavaClients ? Options.DefaultSeconds : 5;
 
+    /// <summary>Whether the peer runs with <see cref="Contender.HeapMiB"/>.</summary>
+    public virtual bool SetsPeerHeap => setup.IncludesKafka;
+
+    /// <summary>Describes what a timed round measures, given the value of --seconds.</summary>
+    public virtual string DescribeRound(double seconds) => $"{seconds} s";
+
+    /// <summary>Describes the warm-up of the measured peer.</summary>
+    public virtual string DescribeWarmUp(WorkloadResult run) => run.WarmUp?.ToString() ?? (run.Kafka is null ? "" : "Fixed");
+
     /// <summary>Estimates the disk space that one broker needs.</summary>
     public virtual long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * ScratchTopics.CapacityBytes * 1.8);
 

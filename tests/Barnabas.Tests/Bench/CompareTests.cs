@@ -10,6 +10,12 @@ namespace Barnabas.Tests.Bench;
 /// <summary>Runs the program behind bench/compare with tiny workloads. No test asserts a speed.</summary>
 public sealed class CompareTests : IDisposable
 {
+    private const string Manual = "docs/reference/benchmarks.md";
+    private const string Conditions = """
+        "machine": "Test", "kafka": "4.0", "scale": 1, "seconds": 20, "heapMiB": 2048, "warmUpLimitSeconds": 180,
+        "barnabas": {"version": "1.2.3", "commit": "abcd1234", "isNative": true}
+        """;
+
     private static readonly string Compare = Checkout.At(
         $"bench/Barnabas.Compare/bin/{new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name}/net10.0/Barnabas.Compare.dll"
     );
@@ -29,29 +35,25 @@ public sealed class CompareTests : IDisposable
     [PeerFact(Need.Unix)]
     public void Publishing_merges_a_partial_run_and_an_edited_table_fails_the_check()
     {
-        var checkout = _folder.At("checkout");
-        foreach (var file in new[] { "README.md", "docs/reference/benchmarks.md" })
-        {
-            Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(checkout, file))!);
-            File.Copy(Checkout.At(file), Path.Combine(checkout, file));
-        }
-
-        Directory.CreateDirectory(Path.Combine(checkout, "bench"));
+        var checkout = CopyCheckout();
         File.WriteAllText(
             Path.Combine(checkout, "bench/results.json"),
-            """{"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}}}"""
+            """
+            {"workloads": {"small": {"machine": "Old", "scale": 1, "rounds": {}}, "fanout": {"machine": "Old", "scale": 1, "rounds": {}},
+              "read-wide": {"machine": "Old", "scale": 1, "rounds": {}}}}
+            """
         );
         File.WriteAllText(
             _folder.At("part.json"),
             """
-            {"workloads": {"read": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
+            {"workloads": {"read": {CONDITIONS, "rounds": {
               "barnabas": {"cpu_s_per_gb": [9, 1234.5, 7]}, "kafka": {"cpu_s_per_gb": [27]}, "baseline": {"cpu_s_per_gb": [1]}}},
-              "start": {"machine": "Test", "kafka": "4.0", "scale": 1, "rounds": {
+              "start": {CONDITIONS, "rounds": {
                 "barnabas": {"start_ms": [9, 9, 9]}, "kafka": {"start_ms": [27]}}},
-              "openmessaging": {"machine": "Test", "kafka": "4.0", "scale": 1, "seconds": 20, "heapMiB": 2048,
+              "openmessaging": {CONDITIONS,
                 "warmUp": {"seconds": 180, "isCutShort": true}, "rounds": {
                 "barnabas": {"p99_ms": [800, 800, 800]}, "kafka": {"p99_ms": [2]}}}}}
-            """.ReplaceLineEndings("\r\n"),
+            """.Replace("CONDITIONS", Conditions).ReplaceLineEndings("\r\n"),
             System.Text.Encoding.UTF8
         );
         Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish").Succeeded();
@@ -59,7 +61,10 @@ public sealed class CompareTests : IDisposable
         var (readme, stored) = (Path.Combine(checkout, "README.md"), File.ReadAllText(Path.Combine(checkout, "bench/results.json")));
         Assert.Contains("first response | 9 ms | 27 ms |", File.ReadAllText(readme));
         Assert.Contains("| 9 s (7–1,230) | 27 s | 3 |", File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md")));
-        Assert.Matches(@"(?s)2,048 MiB.*overstate.*\| 800 ms \| 2 ms \|.*first response.*loses.*`openmessaging`", File.ReadAllText(readme));
+        Assert.Matches(
+            @"(?s)2,048 MiB.*overstate.*cut short\) \| 800 ms \| 2 ms \|.*first response.*loses.*`openmessaging`",
+            File.ReadAllText(readme)
+        );
         Assert.Matches(
             @"(?s)compare: losses -->[^<]*`openmessaging`.*\| 3 of 20 s \|[^\n]*180 s, cut short",
             File.ReadAllText(Path.Combine(checkout, "docs/reference/benchmarks.md"))
@@ -76,6 +81,74 @@ public sealed class CompareTests : IDisposable
         var check = Run("--checkout", checkout, "--check");
         Assert.Equal(1, check.ExitCode);
         Assert.StartsWith("compare: README.md differs from bench/results.json", check.Errors);
+    }
+
+    [PeerFact(Need.Unix)]
+    public void Section_keeps_its_text_until_all_its_workloads_are_published()
+    {
+        var checkout = CopyCheckout();
+        var manual = Path.Combine(checkout, Manual);
+        File.WriteAllText(manual, "<!-- bench/compare: shares -->\nEarlier figures\n<!-- end -->");
+        Assert.Matches("section shares keeps its text .*: share-16", Publish(checkout, Conditions, "share-1").Succeeded().Text);
+        Assert.Contains("Earlier figures", File.ReadAllText(manual));
+
+        Assert.DoesNotContain("keeps its text", Publish(checkout, Conditions, "share-16").Succeeded().Text);
+        Assert.Matches("(?s)`share-1`.*`share-16`", File.ReadAllText(manual));
+    }
+
+    [PeerFact(Need.Unix)]
+    public void Conditions_name_the_build_and_what_a_round_measures()
+    {
+        var checkout = CopyCheckout();
+        Publish(checkout, Conditions, "start", "mirror-copy", "mariadb", "quota-produce").Succeeded();
+        var manual = File.ReadAllText(Path.Combine(checkout, Manual));
+        Assert.Matches(@"`start` \| Test \| 1.2.3, checkout abcd1234 .* None \(new JVM\)", manual);
+        Assert.Matches("`mariadb`, `mirror-copy` .* 3 of one pass, then 20 s for latency", manual);
+        Assert.Matches("`quota-produce` .* 3 of 66 s", manual);
+    }
+
+    [PeerFact(Need.Unix)]
+    public void Stored_results_can_be_published_again()
+    {
+        var checkout = CopyCheckout();
+        var stored = Path.Combine(checkout, "bench/results.json");
+        File.Copy(Checkout.At("bench/results.json"), stored);
+        Run("--checkout", checkout, "--from", stored, "--publish").Succeeded();
+        Assert.Equal(File.ReadAllText(Checkout.At(Manual)), File.ReadAllText(Path.Combine(checkout, Manual)));
+    }
+
+    [PeerTheory(Need.Unix)]
+    [InlineData("small", ": 1,", ": 2,", "--scale 1")]
+    [InlineData("small", "180", "0", "a --warm-up above 0")]
+    [InlineData("small", "2048", "2047", "a --kafka-heap of at least 2048 MiB")]
+    [InlineData("mirror-copy", "2048", "2047", "a --kafka-heap of at least 2048 MiB")]
+    [InlineData("small", "true", "false", "the native Barnabas executable")]
+    public void Result_with_other_conditions_is_not_published(string workload, string valid, string invalid, string need)
+    {
+        var checkout = CopyCheckout();
+        var result = Publish(checkout, Conditions.Replace(valid, invalid), workload);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains($"cannot publish {workload}: it needs {need}", result.Errors);
+        Assert.False(File.Exists(Path.Combine(checkout, "bench/results.json")));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Workload_without_a_peer_needs_the_native_program_but_not_Kafka()
+    {
+        var managed = Path.Combine(AppContext.BaseDirectory, "barnabas");
+        var result = Run([.. Measuring, "--checkout", CopyCheckout(), "--program", managed, "--only", "many", "--publish"]);
+        Assert.Equal(2, result.ExitCode);
+        Assert.Contains("cannot publish many: it needs the native Barnabas executable", result.Errors);
+    }
+
+    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    public void Crash_during_a_measured_shutdown_fails_the_run()
+    {
+        var program = WriteScript($"trap 'kill -9 $!; wait; exit 143' TERM\n'{ProgramTests.Program}' \"$@\" &\nwait");
+        var result = Run([.. Measuring, .. Smallest, "--program", program, "--only", "many"]);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("many failed: barnabas: script exited with code 143", result.Errors);
+        AssertNothingRemains();
     }
 
     [PeerFact(Need.Linux), Trait("Category", "Slow")]
@@ -159,9 +232,7 @@ public sealed class CompareTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Broker_that_does_not_start_is_reported_with_its_output()
     {
-        var program = _folder.At("busy");
-        const string Script = "#!/bin/sh\necho the port is in use\nexit 1";
-        Command.Run("sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", program, Script]).Succeeded();
+        var program = WriteScript("echo the port is in use\nexit 1");
         var result = Run([.. Measuring, "--program", program, "--only", "small", "--scale", "0.001"]);
         Assert.Equal(1, result.ExitCode);
         Assert.Matches(@"small failed: barnabas: the broker did not start on port \d+.*\nthe port is in use", result.Errors);
@@ -176,6 +247,10 @@ public sealed class CompareTests : IDisposable
     [InlineData("--seconds 0", "--seconds must be a number from 0.01 to 600")]
     [InlineData("--settings linger", "--settings must be KEY=VALUE pairs")]
     [InlineData("--rounds 2 --publish", "cannot publish openmessaging: it needs at least 3 rounds of 20 s")]
+    [InlineData("--scale 2 --publish", "cannot publish openmessaging: it needs --scale 1")]
+    [InlineData("--warm-up 0 --publish", "cannot publish openmessaging: it needs a --warm-up above 0")]
+    [InlineData("--kafka-heap 2048 --publish", "cannot publish failover: it needs a --kafka-heap of at least 3072 MiB")]
+    [InlineData("--no-kafka --publish", "cannot publish openmessaging: it needs the figures of Kafka")]
     [InlineData("--only cluster --no-kafka", "KAFKA_HOME is not set")]
     [InlineData("--only small", "KAFKA_HOME is not set")]
     public void Invalid_command_line_is_rejected(string arguments, string message)
@@ -187,6 +262,31 @@ public sealed class CompareTests : IDisposable
 
     private static CommandResult Run(params string[] arguments) =>
         Command.Run("dotnet", [Compare, .. arguments], limit: TimeSpan.FromMinutes(5));
+
+    /// <summary>Returns a checkout that has the pages, but no stored results.</summary>
+    private string CopyCheckout()
+    {
+        var checkout = _folder.At("checkout");
+        Directory.CreateDirectory(Path.Combine(checkout, "bench"));
+        Directory.CreateDirectory(Path.Combine(checkout, "docs/reference"));
+        Array.ForEach(["README.md", Manual], file => File.Copy(Checkout.At(file), Path.Combine(checkout, file)));
+        return checkout;
+    }
+
+    private CommandResult Publish(string checkout, string conditions, params string[] workloads)
+    {
+        const string Rounds = """{"barnabas": {"p99_ms": [1, 1, 1]}, "kafka": {"p99_ms": [2, 2, 2]}}""";
+        var results = workloads.Select(name => $$""" "{{name}}": { {{conditions}}, "rounds": {{Rounds}} }""");
+        File.WriteAllText(_folder.At("part.json"), $$"""{"workloads": { {{string.Join(',', results)}} } }""");
+        return Run("--checkout", checkout, "--from", _folder.At("part.json"), "--publish");
+    }
+
+    private string WriteScript(string body)
+    {
+        var path = _folder.At("script");
+        Command.Run("sh", ["-c", "echo \"$1\" >\"$0\" && chmod +x \"$0\"", path, $"#!/bin/sh\n{body}"]).Succeeded();
+        return path;
+    }
 
     private void AssertNothingRemains()
     {

@@ -31,6 +31,12 @@ internal sealed class CaptureWorkload(string name, string title, bool isPostgres
     public override bool IsTimed => !isOneTransaction;
 
     /// <inheritdoc/>
+    public override bool SetsPeerHeap => !isOneTransaction;
+
+    /// <inheritdoc/>
+    public override string DescribeRound(double seconds) => $"one pass, then {seconds} s for latency";
+
+    /// <inheritdoc/>
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * 14e9);
 
     /// <inheritdoc/>

@@ -20,6 +20,12 @@ internal sealed class MirrorWorkload(string name, string title, Func<Contender, 
         )[0];
 
     /// <inheritdoc/>
+    public override bool SetsPeerHeap => true;
+
+    /// <inheritdoc/>
+    public override string DescribeRound(double seconds) => $"one pass, then {seconds} s for latency";
+
+    /// <inheritdoc/>
     public override long GetDiskBytes(double scale, long memoryLimitBytes) => (long)(scale * 10e9);
 
     /// <inheritdoc/>

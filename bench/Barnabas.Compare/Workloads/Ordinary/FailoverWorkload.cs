@@ -61,9 +61,7 @@ internal sealed class FailoverWorkload(string name, string title, BrokerSetup se
     private static (double WriteSeconds, double IsrSeconds) Fail(Contender contender, bool isController, Func<ChildProcess, double> fault)
     {
         Wait.For(contender.Seconds / 4);
-        var controller = ClusterState.FindController(contender.Broker);
-        var victim = contender.Nodes.First(node => (node.Id == controller) == isController);
-        var survivor = contender.Nodes.First(node => node != victim);
+        var (victim, survivor) = contender.SelectVictim(isController);
         var writeSeconds = fault(victim.Process);
         victim.Process.Kill();
         ClusterState.WaitUntilOutOfSync(survivor, victim);
@@ -84,7 +82,7 @@ internal sealed class FailoverWorkload(string name, string title, BrokerSetup se
     // The leaders move at some time between the signal and the exit, so the writes repeat, and the slowest counts.
     private static double ShutDown(Contender contender, ChildProcess node, List<(Metric, double)> values)
     {
-        var (stopping, longestSeconds) = (Loads.Start(() => Wait.Time(node.Stop)), 0.0);
+        var (stopping, longestSeconds) = (Loads.Start(() => Wait.Time(node.StopCleanly)), 0.0);
         for (var hasExited = false; !hasExited; )
         {
             hasExited = stopping.IsCompleted;

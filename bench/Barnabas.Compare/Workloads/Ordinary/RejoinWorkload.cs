@@ -30,11 +30,12 @@ internal sealed class RejoinWorkload(string name, string title, BrokerSetup setu
                 return before.Throughput;
             }
 
-            contender.Nodes[^1].Process.Stop();
+            var (victim, survivor) = contender.SelectVictim(isController: false);
+            victim.Process.StopCleanly();
             Produce(MissedRecords);
-            contender.Nodes[^1].Start();
+            victim.Start();
             var rate = Produce(MeasuredRecords).RecordsPerSecond;
-            ClusterState.WaitForFullIsr(contender.Broker);
+            ClusterState.WaitForFullIsr(survivor);
             return [(Metric.Rate, rate), (Metric.RelativeRate, rate / before.RecordsPerSecond)];
         });
 }

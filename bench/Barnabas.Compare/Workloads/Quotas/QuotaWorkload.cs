@@ -29,6 +29,9 @@ internal sealed class QuotaWorkload(string name, string title, Quota quota, Func
     public override bool NeedsWarmUp => false;
 
     /// <inheritdoc/>
+    public override string DescribeRound(double seconds) => $"{seconds * MeasuredFactor:0.#} s";
+
+    /// <inheritdoc/>
     public override (Metric, double)[] Run(Contender contender) => WithNewTopic<(Metric, double)[]>(contender, partitions: 1, topic =>
         {
             using var admin = new LoadClient(contender.Port);

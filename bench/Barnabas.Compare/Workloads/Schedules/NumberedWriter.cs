@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
-using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
@@ -38,17 +37,7 @@ internal sealed class NumberedWriter : IDisposable
         (_client, _topic, _value, _sequences) = (new LoadClient(port), topic, new byte[valueBytes], new int[partitions]);
         _builder = new RecordBatchBuilder(_batch);
         new Random(1).NextBytes(_value);
-        InitProducerIdResponse response;
-        while (
-            (response = _client.Call<InitProducerIdResponse>(new InitProducerIdRequest { TransactionalId = null }, 4)).ErrorCode
-            == ErrorCode.CoordinatorLoadInProgress
-        )
-        {
-            Thread.Sleep(10);
-        }
-
-        LoadClient.EnsureSuccess(response.ErrorCode);
-        _producerId = response.ProducerId;
+        _producerId = _client.GetProducerId();
     }
 
     /// <summary>Adds a record without a key and without headers.</summary>

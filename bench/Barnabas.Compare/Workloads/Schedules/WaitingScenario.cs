@@ -30,7 +30,7 @@ internal static class WaitingScenario
 
         // The kill comes first, because recovery has the most work while the log has not been flushed.
         var killed = Restart(contender, 1, () => contender.Broker.Process.Kill());
-        var stopped = Restart(contender, 2, contender.Broker.Process.Stop);
+        var stopped = Restart(contender, 2, contender.Broker.Process.StopCleanly);
         return
         [
             (Metric.ReleaseAfterKill, killed.Seconds),

@@ -19,6 +19,9 @@ internal sealed class CommandWorkload(string name, string command, string kafkaC
     public override int Rounds => 11;
 
     /// <inheritdoc/>
+    public override string DescribeWarmUp(WorkloadResult run) => "None (new JVM)";
+
+    /// <inheritdoc/>
     public override void RequirePeer() => BrokerProgram.RequireJar("kafka-tools");
 
     /// <inheritdoc/>
