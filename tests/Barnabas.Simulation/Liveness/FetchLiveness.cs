@@ -102,11 +102,15 @@ internal sealed class FetchLiveness
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_minBytes")]
     private static extern ref int GetMinBytes(FetchPartitionReads reads);
 
+    // It is zero until the throttle has applied a rate to a lagging replica.
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_rate")]
+    private static extern ref long GetRate(ReplicationThrottle throttle);
+
     private bool CanComplete(FetchOperation operation)
     {
         // No event marks the end of a throttle, so such a fetch relies on its timeout.
         var reads = PrivateField<FetchOperation, FetchPartitionReads>.Get(operation);
-        if (PrivateField<FetchPartitionReads, ReplicationThrottle?>.Get(reads) is not null)
+        if (PrivateField<FetchPartitionReads, ReplicationThrottle?>.Get(reads) is { } throttle && GetRate(throttle) > 0)
         {
             return false;
         }
