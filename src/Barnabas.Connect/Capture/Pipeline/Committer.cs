@@ -16,8 +16,8 @@ internal sealed class Committer(
 )
 {
     private readonly PipelineLimits _limits = activation.Limits;
+    private readonly CommitPacer _pacer = new();
     private SourcePosition _committed = position;
-    private long _committedMs = long.MinValue / 2;
     private long _openedMs;
     private bool _isOpen;
     private string[]? _storedErrors;
@@ -41,7 +41,7 @@ internal sealed class Committer(
     public bool HasAdvanced => !ReferenceEquals(_committed, Position) && !_committed.Contains(Position);
 
     /// <summary>The time until a commit between two database transactions is allowed. Safe on any thread.</summary>
-    public long DelayMs => Volatile.Read(ref _committedMs) + _limits.CommitIntervalMs - Environment.TickCount64;
+    public long DelayMs => Math.Max(_pacer.StartedMs + _limits.CommitIntervalMs, _pacer.PauseEndsMs) - Environment.TickCount64;
 
     /// <summary>True if the open transaction is so large or old that it must be committed within a database transaction.</summary>
     public bool MustSplit =>
@@ -49,7 +49,9 @@ internal sealed class Committer(
 
     /// <summary>True if a commit is due between two database transactions.</summary>
     public bool IsDue =>
-        (Environment.TickCount64 - _committedMs) is var ageMs
+        Environment.TickCount64 is var nowMs
+        && nowMs >= _pacer.PauseEndsMs
+        && (nowMs - _pacer.StartedMs) is var ageMs
         && (
             HasWork
                 ? ageMs >= _limits.CommitIntervalMs
@@ -74,7 +76,7 @@ internal sealed class Committer(
 
     public async Task CommitAsync()
     {
-        Volatile.Write(ref _committedMs, Environment.TickCount64);
+        _pacer.Start(Environment.TickCount64);
         var text = Position.ToString();
         var added = publisher.TakeTotals();
         var progress = tables.GetProgress();
@@ -112,6 +114,7 @@ internal sealed class Committer(
         await publisher.Tails.WriteAsync(writer);
         await writer.CommitAsync();
 
+        _pacer.End(Environment.TickCount64);
         _committed = Position;
         _isOpen = false;
         ChangeTimestampUs = 0;

@@ -20,8 +20,8 @@ internal sealed class MirrorCommitter(
     private readonly HashSet<CopiedPartition> _changed = [];
     private readonly Dictionary<string, byte[]?> _entries = [];
     private readonly List<TaskCompletionSource> _waiting = [];
-    private long _committedMs = long.MinValue / 2,
-        _statusMs = long.MinValue / 2;
+    private readonly CommitPacer _pacer = new();
+    private long _statusMs = long.MinValue / 2;
     private bool _isStatusOutdated = true;
 
     /// <summary>Whether records or state wait for a commit.</summary>
@@ -34,9 +34,9 @@ internal sealed class MirrorCommitter(
         var intervalMs = pipeline.Settings.CommitIntervalMs;
         var dueMs =
             copier.HasRecords || _entries.Count + _waiting.Count > 0
-                ? _committedMs + (hasBacklog ? Math.Max(intervalMs, BacklogIntervalMs) : intervalMs)
+                ? _pacer.StartedMs + (hasBacklog ? Math.Max(intervalMs, BacklogIntervalMs) : intervalMs)
                 : _statusMs + (HasWork || _isStatusOutdated ? limits.IdleIntervalMs : limits.StatusIntervalMs);
-        return dueMs - Environment.TickCount64;
+        return (hasBacklog ? Math.Max(dueMs, _pacer.PauseEndsMs) : dueMs) - Environment.TickCount64;
     }
 
     /// <summary>Includes the position of a partition in the next commit.</summary>
@@ -67,7 +67,7 @@ internal sealed class MirrorCommitter(
     /// <exception cref="TargetTopicException">A target topic was replaced, or has lost records.</exception>
     public async Task CommitAsync()
     {
-        _committedMs = Environment.TickCount64;
+        _pacer.Start(Environment.TickCount64);
         foreach (var (key, value) in _entries)
         {
             writer.SetState(key, value);
@@ -82,7 +82,7 @@ internal sealed class MirrorCommitter(
         }
 
         var totals = copier.TakeTotals() with { Commits = 1 };
-        var measured = _committedMs - _statusMs >= pipeline.Limits.IdleIntervalMs ? Measure() : null;
+        var measured = _pacer.StartedMs - _statusMs >= pipeline.Limits.IdleIntervalMs ? Measure() : null;
         if (measured is not null)
         {
             writer.SetState(
@@ -98,13 +98,14 @@ internal sealed class MirrorCommitter(
         }
 
         await writer.CommitAsync();
+        _pacer.End(Environment.TickCount64);
         foreach (var partition in _changed)
         {
             partition.OnCommitted();
         }
 
         pipeline.Update(Advance);
-        (_statusMs, _isStatusOutdated) = measured is null ? (_statusMs, true) : (_committedMs, false);
+        (_statusMs, _isStatusOutdated) = measured is null ? (_statusMs, true) : (_pacer.StartedMs, false);
         _waiting.ForEach(committed => committed.TrySetResult());
         _waiting.Clear();
         _entries.Clear();
