@@ -136,6 +136,30 @@ public sealed class RequestKeyTests
     }
 
     [Fact]
+    public async Task Follower_evicts_the_fetch_session_of_a_consumer_but_not_of_a_follower()
+    {
+        await using var broker = await ConfiguredBroker.Start("max.incremental.fetch.session.cache.slots=1");
+        broker.Create("t");
+        broker.Produce("t");
+        var consumer = Fetch(broker, sessionEpoch: 0).SessionId;
+        Assert.NotEqual(0, Fetch(broker, sessionEpoch: 0, replicaId: 7).SessionId);
+        Assert.Equal(ErrorCode.FetchSessionIdNotFound, Fetch(broker, sessionEpoch: 1, sessionId: consumer).ErrorCode);
+        Assert.Equal(0, Fetch(broker, sessionEpoch: 0).SessionId);
+        Assert.Equal(0, Fetch(broker, sessionEpoch: 0, replicaId: 8).SessionId);
+    }
+
+    [Fact]
+    public async Task Unauthorized_follower_evicts_no_fetch_session()
+    {
+        await using var broker = await ConfiguredBroker.Start(
+            "max.incremental.fetch.session.cache.slots=1 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+        );
+        var consumer = Fetch(broker, sessionEpoch: 0).SessionId;
+        Assert.Equal(0, Fetch(broker, sessionEpoch: 0, replicaId: 7).SessionId);
+        Assert.Equal(ErrorCode.None, Fetch(broker, sessionEpoch: 1, sessionId: consumer).ErrorCode);
+    }
+
+    [Fact]
     [ConfigKey("max.request.partition.size.limit")]
     public async Task DescribeTopicPartitions_page_size_is_limited()
     {
@@ -222,10 +246,10 @@ public sealed class RequestKeyTests
         Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
     }
 
-    private static FetchResponse Fetch(ConfiguredBroker broker, int sessionEpoch)
+    private static FetchResponse Fetch(ConfiguredBroker broker, int sessionEpoch, int sessionId = 0, int replicaId = -1)
     {
         var request = PartitionServer.Fetch(maxWaitMs: 0, (0, 0));
-        request.SessionEpoch = sessionEpoch;
+        (request.SessionEpoch, request.SessionId, request.ReplicaId) = (sessionEpoch, sessionId, replicaId);
         return broker.Client.Call<FetchResponse>(request, 12);
     }
 

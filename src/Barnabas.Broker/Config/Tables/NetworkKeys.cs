@@ -58,7 +58,7 @@ internal static class NetworkKeys
         fetch.max.bytes | int | 57671680 | read-only | [1024,...]
             The maximum size of a fetch response.
         max.incremental.fetch.session.cache.slots | int | 1000 | read-only | [0,...]
-            The maximum number of incremental fetch sessions.
+            The maximum number of incremental fetch sessions. At the limit, a follower evicts a consumer's session.
         fetch.purgatory.purge.interval.requests | int | 1000 | read-only
             The number of requests between purges of completed fetches from the purgatory.
         producer.purgatory.purge.interval.requests | int | 1000 | read-only

@@ -4,9 +4,11 @@ using Barnabas.Broker.ColdReading;
 using Barnabas.Broker.Handlers.Partitions;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Replication;
+using Barnabas.Broker.Security.Authorization;
 using Barnabas.Broker.Traffic;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Replication.ReplicaSelection;
+using Barnabas.Cluster.Security.Authorization;
 using Barnabas.Log;
 using Barnabas.Messages;
 using Barnabas.Messages.Views;
@@ -68,8 +70,9 @@ internal sealed class FetchHandler(
 
         // A response larger than the quota's burst size would be throttled forever.
         var maxBytes = Math.Min(Math.Min(view.MaxBytes, maxResponseBytes), request.Allowance?.Fetched?.MaxBurst ?? int.MaxValue);
-        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, CreateContext(request, view));
-        var error = ResolveSession(view, work);
+        var context = CreateContext(request, view);
+        work.Begin(request, view.MaxWaitMs, Math.Min(view.MinBytes, maxBytes), maxBytes, context);
+        var error = ResolveSession(view, work, context.Permissions);
         if (error != ErrorCode.None)
         {
             work.Reject(error);
@@ -117,7 +120,7 @@ internal sealed class FetchHandler(
         return new FetchContext(limit, Follower: default, readsFollowers, location, brokers, permissions);
     }
 
-    private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work)
+    private ErrorCode ResolveSession(in FetchRequestView view, FetchOperation work, Permissions? permissions)
     {
         if (view.SessionEpoch is FinalEpoch or InitialEpoch)
         {
@@ -126,7 +129,9 @@ internal sealed class FetchHandler(
                 sessions.Remove(view.SessionId);
             }
 
-            var created = view.SessionEpoch == InitialEpoch && view.TopicCount > 0 ? sessions.TryCreate(view.Version >= 13) : null;
+            var isFollower = view.ReplicaId >= 0 && permissions?.IsAllowed(AclOperationCode.ClusterAction) != false;
+            var created =
+                view.SessionEpoch == InitialEpoch && view.TopicCount > 0 ? sessions.TryCreate(view.Version >= 13, isFollower) : null;
             work.UseSession(created, isIncremental: false);
             ApplyRequestedPartitions(view, work, created);
             return ErrorCode.None;

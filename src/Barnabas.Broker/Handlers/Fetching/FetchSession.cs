@@ -30,6 +30,9 @@ internal sealed class FetchSession(int id, bool usesTopicIds)
     /// <summary>Whether the session's requests identify topics by ID (version 13 and later).</summary>
     public bool UsesTopicIds { get; } = usesTopicIds;
 
+    /// <summary>Whether an authorized follower has created the session.</summary>
+    public bool IsFollower { get; init; }
+
     /// <summary>The epoch that the next request must carry.</summary>
     public int Epoch { get; private set; } = 1;
 

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness randomness)
 {
-    // As in Kafka, a session that was used within this time is not evicted.
+    // As in Kafka, a session that was used within this time is not evicted, except that a follower evicts a consumer (KIP-227).
     private const long EvictionAgeUs = 120_000_000;
     private readonly Lock _lock = new();
     private readonly Dictionary<int, FetchSession> _sessions = [];
@@ -41,11 +41,11 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
     /// <summary>
     /// Creates a session that the caller holds exclusively. Returns null if the cache is full and no session can be evicted.
     /// </summary>
-    public FetchSession? TryCreate(bool usesTopicIds)
+    public FetchSession? TryCreate(bool usesTopicIds, bool isFollower)
     {
         lock (_lock)
         {
-            if (_sessions.Count >= maxSlots && !TryEvict())
+            if (_sessions.Count >= maxSlots && !TryEvict(isFollower))
             {
                 return null;
             }
@@ -55,7 +55,7 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
             {
                 id = (int)(randomness.NextUInt64() & int.MaxValue);
             } while (id == 0 || _sessions.ContainsKey(id));
-            var session = new FetchSession(id, usesTopicIds) { LastUsedUs = clock.MonotonicUs };
+            var session = new FetchSession(id, usesTopicIds) { IsFollower = isFollower, LastUsedUs = clock.MonotonicUs };
             session.TryEnter();
             _sessions.Add(id, session);
             return session;
@@ -73,18 +73,20 @@ internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness r
         session?.Close();
     }
 
-    private bool TryEvict()
+    private bool TryEvict(bool isForFollower)
     {
+        var nowUs = clock.MonotonicUs;
         FetchSession? oldest = null;
         foreach (var session in _sessions.Values)
         {
-            if (oldest is null || session.LastUsedUs < oldest.LastUsedUs)
+            var isEvictable = nowUs - session.LastUsedUs > EvictionAgeUs || (isForFollower && !session.IsFollower);
+            if (isEvictable && (oldest is null || session.LastUsedUs < oldest.LastUsedUs))
             {
                 oldest = session;
             }
         }
 
-        if (oldest is null || clock.MonotonicUs - oldest.LastUsedUs <= EvictionAgeUs)
+        if (oldest is null)
         {
             return false;
         }
