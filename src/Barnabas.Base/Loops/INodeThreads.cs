@@ -3,6 +3,9 @@ namespace Barnabas.Base.Loops;
 /// <summary>Provides the threads for a node's loops: those of the process, or the simulator's scheduler. Any thread may use it.</summary>
 public interface INodeThreads
 {
+    /// <summary>The number of loops of <see cref="Reading"/> that can wait for the disk at the same time.</summary>
+    const int ReadingThreads = 6;
+
     /// <summary>The hosts for connections and shards, which must not block.</summary>
     IReadOnlyList<ILoopHost> Io { get; }
 

@@ -102,7 +102,7 @@ internal sealed class BrokerStage
             OnAttempt = new TopicCreationWarnings(dependencies.Log, () => metadata.Live.Broker).Record,
         };
         var coldLoops = CreateRequestLoops("fetch-cold", 4, _broker.Threads.Reading);
-        var readAheadLoops = CreateRequestLoops("read-ahead", 2, _broker.Threads.Reading);
+        var readAheadLoops = CreateRequestLoops("read-ahead", INodeThreads.ReadingThreads - coldLoops.Length, _broker.Threads.Reading);
         _backgroundReader = new BackgroundReader(new ColdReads(coldLoops, readAheadLoops, clock, dependencies.MemoryBytes));
 
         Coordinators = new BrokerCoordinators(

@@ -148,7 +148,6 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     private sealed class SharedThreads
     {
         private const int BackgroundThreads = 3,
-            ReadingThreads = 6,
             CleaningThreads = 2;
 
         public SharedThreads(TransportKind kind, int ioThreads, Action<string, long>? onSlowTurn)
@@ -163,7 +162,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
             Control = NewLoop(kind, "control");
             Background = new BackgroundPool(BackgroundThreads);
-            Reading = new BackgroundPool(ReadingThreads, "reader");
+            Reading = new BackgroundPool(INodeThreads.ReadingThreads, "reader");
             Cleaning = new BackgroundPool(CleaningThreads, "cleaner", isLowPriority: true);
             foreach (var thread in Io.Append(Control))
             {
