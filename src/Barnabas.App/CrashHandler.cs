@@ -18,7 +18,7 @@ internal static class CrashHandler
         MemoryLimit.ReduceThreadReservations();
 
         // The client's threads do not survive a failed allocation, and the command would wait for them forever.
-        OutOfMemoryGuard.Install("The command was not completed. Raise the memory limit, for example with ulimit -v");
+        OutOfMemoryGuard.Install("The command was not completed. Raise that limit, for example with ulimit -v for memory");
         AppDomain.CurrentDomain.UnhandledException += (_, thrown) => Environment.Exit(Report((Exception)thrown.ExceptionObject));
         try
         {

@@ -21,7 +21,7 @@ internal static unsafe partial class OutOfMemoryGuard
     /// <param name="advice">The second half of the message. The default is for a broker.</param>
     public static void Install(
         string advice =
-            "The broker exits; no acknowledged data is lost, and the next start recovers. Give it more memory, "
+            "The broker exits; no acknowledged data is lost, and the next start recovers. Raise that limit, "
             + "or reduce the number of groups, producers and partitions"
     )
     {
