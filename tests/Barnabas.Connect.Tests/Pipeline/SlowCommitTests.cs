@@ -1,4 +1,5 @@
 using Barnabas.Broker.Faults;
+using Barnabas.Connect.Capture.Rows;
 using Barnabas.Connect.Runtime;
 using Barnabas.Connect.Tests.Copying;
 using Barnabas.Messages;
@@ -13,25 +14,27 @@ public sealed class SlowCommitTests
     private static readonly RequestFault SlowCommit = new() { Delay = TimeSpan.FromMilliseconds(300) };
 
     [Theory, InlineData(0), InlineData(1)]
-    public async Task Capture_commits_several_database_transactions_at_once(int capturedRows)
+    public async Task Capture_with_slow_commits_batches_database_transactions(int capturedRows)
     {
         var database = new ScriptedDatabase("a");
         await using var rig = await PipelineRig.StartAsync();
         var capture = await rig.RunCaughtUp(database);
-        var commits = capture.Status.Commits;
         rig.Broker.Faults.Add(ApiKey.EndTxn, SlowCommit, int.MaxValue);
+
+        // The first transaction outlasts the intervals, so that a commit starts before the others are read.
+        database.Commit(new Step(ChangeKind.Ddl, "", Call: _ => Thread.Sleep(50)));
         for (var id = 1; id <= Backlog; id++)
         {
             database.Commit(ScriptedDatabase.Inserts("a", id, capturedRows));
         }
 
         await capture.UntilCaughtUp(database);
-        Assert.InRange(capture.Status.Commits - commits, 1, Backlog / 2);
+        Assert.InRange(int.MaxValue - rig.Broker.Faults.Pending, 1, Backlog / 2);
         Assert.Equal(Enumerable.Range(1, Backlog * capturedRows), (await rig.ReadAsync()).Select(record => record.Id));
     }
 
     [Fact]
-    public async Task Mirror_commits_several_partitions_at_once()
+    public async Task Mirror_with_slow_commits_batches_partitions()
     {
         await using var rig = await MirrorRig.StartAsync();
         rig.Limits = rig.Limits with { IdleIntervalMs = int.MaxValue, StatusIntervalMs = int.MaxValue };
@@ -44,7 +47,7 @@ public sealed class SlowCommitTests
         rig.West.Broker.Faults.Add(ApiKey.EndTxn, SlowCommit, int.MaxValue);
         var mirror = rig.Run();
         await mirror.UntilCopied(Backlog);
-        Assert.InRange(mirror.Status.Totals.Commits, 1, Backlog / 2);
+        Assert.InRange(int.MaxValue - rig.West.Broker.Faults.Pending, 1, Backlog / 2);
     }
 
     [Theory, InlineData(0, 0), InlineData(300, 300), InlineData(30_000, 1000)]

@@ -10,8 +10,10 @@ public sealed class ColdCursorsTests
     [Fact]
     public void Least_recently_used_cursor_is_forgotten_at_the_limit()
     {
-        var blocks = Enumerable.Range(0, 129).Select(ReadNewSegment).ToList();
-        Assert.Equal([int.MaxValue, .. Enumerable.Repeat(400, 128)], blocks.Select(_cursors.GetDistance));
+        var blocks = Enumerable.Range(0, 128).Select(ReadNewSegment).ToList();
+        _cursors.Advance(blocks[0].Origin, 100, 200, nowUs: 128);
+        blocks.Add(ReadNewSegment(nowUs: 129));
+        Assert.Equal([300, int.MaxValue, .. Enumerable.Repeat(400, 127)], blocks.Select(_cursors.GetDistance));
     }
 
     [Fact]
