@@ -8,7 +8,8 @@ namespace Barnabas.Protocol.Fetching;
 /// fetcher decides what has changed, so the session does no work for an idle partition. Owned by the fetcher's loop.
 /// </summary>
 /// <param name="groupsByTopic">
-/// Whether a request lists each topic once. Otherwise, fetched partitions keep their order, and each forgotten one has a separate entry.
+/// Whether an incremental request lists each topic once. Otherwise, fetched partitions keep their order, and each forgotten one has a
+/// separate entry.
 /// </param>
 public sealed class OutgoingFetchSession(bool groupsByTopic = true)
 {
@@ -30,7 +31,9 @@ public sealed class OutgoingFetchSession(bool groupsByTopic = true)
     /// <summary>Adds a new or changed partition to a request. Only versions without topic IDs need the topic's name.</summary>
     public void Add(FetchRequest request, Uuid topicId, FetchRequest.FetchPartition partition, string topicName = "")
     {
-        if (!_fetched.TryGetValue((topicId, topicName), out var topic) || (!groupsByTopic && topic != request.Topics[^1]))
+        // The broker fills the response to a full request in order, so the fetcher lists the partitions that it has just received last.
+        var keepsOrder = !groupsByTopic || !IsIncremental;
+        if (!_fetched.TryGetValue((topicId, topicName), out var topic) || (keepsOrder && topic != request.Topics[^1]))
         {
             topic = new FetchRequest.FetchTopic { TopicId = topicId, Topic = topicName };
             _fetched[(topicId, topicName)] = topic;

@@ -135,10 +135,12 @@ public sealed class RequestKeyTests
         Assert.Equal(0, Fetch(broker, sessionEpoch: 0).SessionId);
     }
 
-    [Fact]
-    public async Task Follower_evicts_the_fetch_session_of_a_consumer_but_not_of_a_follower()
+    [Theory]
+    [InlineData("")]
+    [InlineData("super.users=User:ANONYMOUS authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")]
+    public async Task Follower_evicts_the_fetch_session_of_a_consumer_but_not_of_a_follower(string settings)
     {
-        await using var broker = await ConfiguredBroker.Start("max.incremental.fetch.session.cache.slots=1");
+        await using var broker = await ConfiguredBroker.Start($"max.incremental.fetch.session.cache.slots=1 {settings}");
         broker.Create("t");
         broker.Produce("t");
         var consumer = Fetch(broker, sessionEpoch: 0).SessionId;

@@ -24,11 +24,13 @@ public sealed class OutgoingFetchSessionTests
     }
 
     [Theory]
-    [InlineData(true, "a013 b2", "a013 b2")]
-    [InlineData(false, "a01 b2 a3", "a0 a1 b2 a3")]
-    public void Each_request_lists_only_its_changes(bool groupsByTopic, string fetched, string forgotten)
+    [InlineData(true, 0, "a01 b2 a3", "a013 b2")]
+    [InlineData(true, 7, "a013 b2", "a013 b2")]
+    [InlineData(false, 7, "a01 b2 a3", "a0 a1 b2 a3")]
+    public void Each_request_lists_only_its_changes(bool groupsByTopic, int sessionId, string fetched, string forgotten)
     {
         var session = new OutgoingFetchSession(groupsByTopic);
+        session.OnResponse(sessionId);
         string[] topics = ["a", "a", "b", "a"];
         for (var round = 0; round < 2; round++)
         {

@@ -8,7 +8,7 @@ namespace Barnabas.Broker.Handlers.Fetching;
 /// </summary>
 internal sealed class FetchSessionCache(int maxSlots, IClock clock, Randomness randomness)
 {
-    // As in Kafka, a session that was used within this time is not evicted, except that a follower evicts a consumer (KIP-227).
+    // As in Kafka, a session that was used within this time is not evicted, except that a follower may evict a consumer's (KIP-227).
     private const long EvictionAgeUs = 120_000_000;
     private readonly Lock _lock = new();
     private readonly Dictionary<int, FetchSession> _sessions = [];

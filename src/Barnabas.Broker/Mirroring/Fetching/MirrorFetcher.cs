@@ -122,7 +122,7 @@ internal sealed class MirrorFetcher
         {
             while (cursor.NextPartition())
             {
-                if (_requests.Accept((cursor.TopicId, cursor.Partition)) is { } partition)
+                if (_requests.Accept((cursor.TopicId, cursor.Partition), cursor.RecordsLength > 0) is { } partition)
                 {
                     partition.OnResponse(cursor, frame.Lease.Piece(frame.Offset + cursor.RecordsAt, cursor.RecordsLength));
                 }

@@ -25,6 +25,10 @@ internal sealed class SourceSession<TPartition>(OutgoingFetchSession session)
     private readonly Queue<PartitionKey> _active = [];
     private readonly HashSet<PartitionKey> _activeKeys = [];
 
+    // The order in which the partitions have last returned records.
+    private readonly Dictionary<PartitionKey, long> _orders = [];
+    private long _lastOrder;
+
     public IReadOnlyCollection<TPartition> Partitions => _partitions.Values;
 
     /// <summary>The partitions to which a response applies, whether or not it lists them.</summary>
@@ -41,6 +45,7 @@ internal sealed class SourceSession<TPartition>(OutgoingFetchSession session)
     public void Remove(TPartition partition)
     {
         _partitions.Remove(partition.Key);
+        _orders.Remove(partition.Key);
         if (_sent.ContainsKey(partition.Key))
         {
             _sent[partition.Key] = (partition, null);
@@ -49,11 +54,16 @@ internal sealed class SourceSession<TPartition>(OutgoingFetchSession session)
     }
 
     /// <summary>Records that a response lists a partition. Returns the partition, or null if the response does not apply to it.</summary>
-    public TPartition? Accept(PartitionKey key)
+    public TPartition? Accept(PartitionKey key, bool hasRecords = false)
     {
         if (!_sent.TryGetValue(key, out var sent) || !IsAwaited(sent))
         {
             return null;
+        }
+
+        if (hasRecords)
+        {
+            _orders[key] = ++_lastOrder;
         }
 
         Activate(key);
@@ -141,10 +151,10 @@ internal sealed class SourceSession<TPartition>(OutgoingFetchSession session)
         session.Restart();
         _sent.Clear();
 
-        // The partitions of the last response must not move to the front, where they could fill every response.
+        // Partitions that have just returned records come last, because they could otherwise fill every response.
         _active.Clear();
         _activeKeys.Clear();
-        foreach (var key in _partitions.Keys)
+        foreach (var key in _partitions.Keys.OrderBy(key => _orders.GetValueOrDefault(key)))
         {
             Activate(key);
         }

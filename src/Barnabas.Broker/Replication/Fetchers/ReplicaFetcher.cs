@@ -65,6 +65,7 @@ internal sealed class ReplicaFetcher
     private BufferLease? _responseBuffer;
     private int _pendingAppends;
     private long _sentUs;
+    private long _lastOrder;
 
     // When to warn next. Null while the leader responds or no partition is fetched.
     private long? _nextWarningUs;
@@ -209,7 +210,7 @@ internal sealed class ReplicaFetcher
             // Without a fetch session, every request lists all partitions.
             _forgotten.Clear();
             _updated.Clear();
-            _updated.AddRange(_partitions.Values);
+            _updated.AddRange(_partitions.Values.OrderBy(followed => followed.Order));
             _updated.ForEach(followed => followed.IsInSession = false);
         }
 
@@ -364,6 +365,7 @@ internal sealed class ReplicaFetcher
         _dependencies.Throttle.RecordBytes(followed.Replica, _dependencies.NodeId, response.RecordsLength, _shared.Loop.NowUs);
         followed.IsBusy = followed.HoldsResponse = true;
         followed.SkippedOffsets = null;
+        followed.Order = response.RecordsLength > 0 ? ++_lastOrder : followed.Order;
         _pendingAppends++;
         var task = followed.Task;
         task.Requested = followed.Requested;
@@ -564,7 +566,8 @@ internal sealed class ReplicaFetcher
 
     private void EndSession()
     {
-        _session.Reset();
+        // An abandoned session would keep its slot, and the new one could evict a consumer's session.
+        _session.Restart();
         _forgotten.Clear();
     }
 

@@ -39,7 +39,7 @@ internal sealed class Fetcher
     private readonly LoopTimer _retryTimer;
     private ClusterView _view = ClusterView.Empty;
     private long _visitCount,
-        _addedCount;
+        _nextOrder;
     private long _bufferedBytes,
         _expectedBytes;
     private bool _isClosed,
@@ -81,7 +81,7 @@ internal sealed class Fetcher
         }
 
         _assigned[assigned.TopicPartition] = assigned;
-        assigned.Order = _addedCount++;
+        assigned.Order = _nextOrder++;
         assigned.Changed = MarkChanged;
         MarkChanged(assigned);
     }
@@ -445,6 +445,7 @@ internal sealed class Fetcher
             return;
         }
 
+        assigned.Order = _nextOrder++;
         call.Frame!.Retain();
         _bufferedBytes += result.Length;
         var fetched = new CompletedFetch(run, call.Frame, result.RecordsPosition, result.Length, result.Aborted)

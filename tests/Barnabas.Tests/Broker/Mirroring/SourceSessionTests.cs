@@ -69,6 +69,18 @@ public sealed class SourceSessionTests
     }
 
     [Fact]
+    public void Full_request_lists_the_partitions_that_have_returned_records_last()
+    {
+        var partitions = Start(3);
+        foreach (var (served, expected) in (ReadOnlySpan<(int, string)>)[(0, "1@0 2@0 0@0"), (1, "2@0 0@0 1@0")])
+        {
+            partitions.ForEach(partition => _session.Accept(partition.Key, hasRecords: partition == partitions[served]));
+            _outgoing.OnResponse(id: 0);
+            Assert.Equal(expected, Fetch());
+        }
+    }
+
+    [Fact]
     public void Gap_check_keeps_the_changes_of_other_partitions()
     {
         var partitions = Start(3);
