@@ -8,8 +8,8 @@ namespace Barnabas.Protocol.Fetching;
 /// fetcher decides what has changed, so the session does no work for an idle partition. Owned by the fetcher's loop.
 /// </summary>
 /// <param name="groupsByTopic">
-/// Whether an incremental request lists each topic once. Otherwise, fetched partitions keep their order, and each forgotten one has a
-/// separate entry.
+/// Whether an incremental request lists each topic once. If false, fetched partitions keep their order, and each forgotten one has a
+/// separate entry. A full request always keeps the order of its fetched partitions.
 /// </param>
 public sealed class OutgoingFetchSession(bool groupsByTopic = true)
 {
@@ -31,7 +31,7 @@ public sealed class OutgoingFetchSession(bool groupsByTopic = true)
     /// <summary>Adds a new or changed partition to a request. Only versions without topic IDs need the topic's name.</summary>
     public void Add(FetchRequest request, Uuid topicId, FetchRequest.FetchPartition partition, string topicName = "")
     {
-        // The broker fills the response to a full request in order, so the fetcher lists the partitions that it has just received last.
+        // The broker fills the response to a full request in order, so grouping by topic would undo the fetcher's rotation.
         var keepsOrder = !groupsByTopic || !IsIncremental;
         if (!_fetched.TryGetValue((topicId, topicName), out var topic) || (keepsOrder && topic != request.Topics[^1]))
         {
@@ -81,13 +81,6 @@ public sealed class OutgoingFetchSession(bool groupsByTopic = true)
         _epoch = id == 0 ? 0 : (_epoch % int.MaxValue) + 1;
     }
 
-    /// <summary>Lets the next request close the broker's session and create a new one.</summary>
+    /// <summary>Lets the next request close the broker's session, which would otherwise keep its slot, and create a new one.</summary>
     public void Restart() => _epoch = 0;
-
-    /// <summary>Discards the session without notifying the broker, so that the next request is a full fetch.</summary>
-    public void Reset()
-    {
-        _id = 0;
-        _epoch = 0;
-    }
 }

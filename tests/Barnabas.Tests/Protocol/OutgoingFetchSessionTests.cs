@@ -19,7 +19,7 @@ public sealed class OutgoingFetchSessionTests
         AssertNext(session, 7, 0);
         session.OnResponse(8);
         AssertNext(session, 8, 1);
-        session.Reset();
+        session.OnResponse(0);
         AssertNext(session, 0, 0);
     }
 

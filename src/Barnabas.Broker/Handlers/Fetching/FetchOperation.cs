@@ -284,15 +284,19 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
         _coldReadTask.Post();
     }
 
-    // The client has exceeded its quota, so it receives an empty response with the throttle time. As in Kafka, a session that this request
-    // created is discarded, because the client received none of its partitions.
-    private void RespondThrottled()
+    // A session that this request has created is discarded if the client receives none of its partitions.
+    private void DiscardNewSession()
     {
         if (_session is { } created && _reads.IncludesAllPartitions)
         {
             _sessions.Remove(created.Id);
         }
+    }
 
+    // The client has exceeded its quota, so it receives an empty response with the throttle time.
+    private void RespondThrottled()
+    {
+        DiscardNewSession();
         _request.IsThrottledFetch = true;
         FetchResponseEncoder.WriteError(_request, ErrorCode.None, _reads.IncludesAllPartitions ? 0 : _session!.Id);
         Finish(hasResponse: true);
@@ -323,6 +327,10 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     private void Finish(bool hasResponse)
     {
         var request = _request;
+        if (!hasResponse)
+        {
+            DiscardNewSession();
+        }
 
         // Completing the request may start the session's next fetch, so release everything first.
         _reads.Release();

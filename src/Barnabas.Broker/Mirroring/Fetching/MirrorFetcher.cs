@@ -146,7 +146,7 @@ internal sealed class MirrorFetcher
     {
         if (OutgoingFetchSession.IsSessionLost(error) && _session.IsIncremental)
         {
-            _session.Reset();
+            _session.Restart();
             _isInFlight = false;
             FetchNext();
         }

@@ -54,7 +54,7 @@ internal sealed class SourceSession<TPartition>(OutgoingFetchSession session)
     }
 
     /// <summary>Records that a response lists a partition. Returns the partition, or null if the response does not apply to it.</summary>
-    public TPartition? Accept(PartitionKey key, bool hasRecords = false)
+    public TPartition? Accept(PartitionKey key, bool hasRecords)
     {
         if (!_sent.TryGetValue(key, out var sent) || !IsAwaited(sent))
         {

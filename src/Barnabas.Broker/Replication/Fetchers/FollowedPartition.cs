@@ -38,7 +38,7 @@ internal sealed class FollowedPartition
     /// <summary>Whether the partition is in the leader's fetch session.</summary>
     public bool IsInSession { get; set; }
 
-    /// <summary>The partition's place in a full request. It moves to the end when it returns records.</summary>
+    /// <summary>The partition's place in a full request. A partition moves to the end when it returns records.</summary>
     public long Order { get; set; }
 
     /// <summary>False once the partition was removed, or replaced for another leader epoch.</summary>

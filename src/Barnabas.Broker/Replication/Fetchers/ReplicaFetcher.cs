@@ -566,7 +566,6 @@ internal sealed class ReplicaFetcher
 
     private void EndSession()
     {
-        // An abandoned session would keep its slot, and the new one could evict a consumer's session.
         _session.Restart();
         _forgotten.Clear();
     }

@@ -107,7 +107,7 @@ internal sealed class AssignedPartition(TopicPartition partition)
     /// <summary>Called by the setter of every property that affects fetching. Null until the partition is added to a fetcher.</summary>
     public Action<AssignedPartition>? Changed { get; set; }
 
-    /// <summary>The partition's place in a request. It moves to the end when it returns records, so that it starves no other.</summary>
+    /// <summary>The partition's place in a request. A partition moves to the end when it returns records.</summary>
     public long Order { get; set; }
 
     /// <summary>Whether the partition waits for a visit by the fetcher.</summary>

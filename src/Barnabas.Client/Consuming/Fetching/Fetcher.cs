@@ -388,7 +388,7 @@ internal sealed class Fetcher
 
     private void HandleRequestError(Source source, FetchCall call)
     {
-        source.Session.Reset();
+        source.Session.Restart();
         if (call.Failure is { IsExpected: true })
         {
             return;

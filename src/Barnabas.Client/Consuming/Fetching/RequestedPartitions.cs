@@ -69,7 +69,7 @@ internal sealed class RequestedPartitions
         // Start a new session if there is none, or if a topic was recreated: a session cannot change the ID of a topic.
         if (!session.IsIncremental || _changed.Exists(entry => entry.IsRecreated))
         {
-            session.Reset();
+            session.Restart();
             _sentById.Clear();
             _changed.Clear();
             _changed.AddRange(_entries.Values);

@@ -3,6 +3,7 @@ using Barnabas.Broker.Platform;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Messages;
 using Barnabas.Protocol.Fetching;
+using Barnabas.Shared;
 using Barnabas.Tests.Broker.Network;
 using static Barnabas.Tests.Broker.Handlers.PartitionServer;
 
@@ -170,6 +171,16 @@ public sealed class IdlePartitionTests : IAsyncDisposable
             Open(Consumer);
             return new WeakReference(_server.Sessions.Find(_sessionId)!.Changes);
         }
+    }
+
+    [Fact]
+    public void Session_is_discarded_if_its_client_disconnects_before_the_first_response()
+    {
+        _replicaId = Consumer;
+        Send(Fetch(LongerThanTheTest, (0, 0)));
+        Polling.Until(() => _server.Sessions.Count == 1);
+        _reader.Dispose();
+        Polling.Until(() => _server.Sessions.Count == 0);
     }
 
     public ValueTask DisposeAsync()

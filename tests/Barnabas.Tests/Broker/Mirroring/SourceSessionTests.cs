@@ -19,7 +19,7 @@ public sealed class SourceSessionTests
         partitions.ForEach(partition => partition.Visits = 0);
         for (var offset = 1; offset <= 10; offset++)
         {
-            _session.Accept(partitions[500].Key)!.Offset = offset;
+            _session.Accept(partitions[500].Key, hasRecords: false)!.Offset = offset;
             Assert.Equal($"500@{offset}", Fetch());
         }
 
@@ -33,10 +33,10 @@ public sealed class SourceSessionTests
     public void Busy_partition_is_requested_again_when_it_is_ready()
     {
         var partitions = Start(2);
-        _session.Accept(partitions[0].Key)!.IsReady = false;
+        _session.Accept(partitions[0].Key, hasRecords: false)!.IsReady = false;
         Assert.Equal("-0", Fetch());
         Assert.Equal("", Fetch());
-        _session.Accept(partitions[1].Key)!.IsReady = false;
+        _session.Accept(partitions[1].Key, hasRecords: false)!.IsReady = false;
         Assert.Null(Fetch());
         partitions[0].IsReady = true;
         Assert.Equal("0@0 -1", Fetch());
@@ -56,7 +56,7 @@ public sealed class SourceSessionTests
         var partition = Start(2)[1];
         _session.Remove(partition);
         _session.Add(partition);
-        Assert.Null(_session.Accept(partition.Key));
+        Assert.Null(_session.Accept(partition.Key, hasRecords: false));
         Assert.Equal("0@0 1@0", Fetch());
     }
 
@@ -64,7 +64,7 @@ public sealed class SourceSessionTests
     public void Lost_session_lists_all_partitions()
     {
         Start(2);
-        _outgoing.Reset();
+        _outgoing.Restart();
         Assert.Equal("0@0 1@0", Fetch());
     }
 
@@ -84,8 +84,8 @@ public sealed class SourceSessionTests
     public void Gap_check_keeps_the_changes_of_other_partitions()
     {
         var partitions = Start(3);
-        _session.Accept(partitions[0].Key)!.Offset = 5;
-        _session.Accept(partitions[1].Key)!.Gap = new GapCheck(default, 1, 1);
+        _session.Accept(partitions[0].Key, hasRecords: false)!.Offset = 5;
+        _session.Accept(partitions[1].Key, hasRecords: false)!.Gap = new GapCheck(default, 1, 1);
         Assert.Equal("1@0", Fetch());
         partitions[1].Gap = null;
         Assert.Equal("0@5", Fetch());
