@@ -1,4 +1,3 @@
-using System.Globalization;
 using Barnabas.Base;
 using Barnabas.Broker;
 using Barnabas.Broker.Faults;
@@ -342,7 +341,8 @@ public sealed class FaultTests : IAsyncLifetime
     public async Task Timestamp_with_an_offset_is_stored_as_the_same_instant()
     {
         await using var producer = Producers.To(_broker.Port);
-        var time = new DateTimeOffset(2026, 3, 1, 5, 30, 0, TimeSpan.FromHours(5.5));
+        var instant = DateTimeOffset.UtcNow.AddDays(-1);
+        var time = instant.ToOffset(TimeSpan.FromHours(5.5));
         await producer.SendAsync(
             new ProduceRecord<string?, string?>(Topic, "k", "v")
             {
@@ -353,7 +353,7 @@ public sealed class FaultTests : IAsyncLifetime
         );
         var record = Assert.Single(TopicReader.ReadAll(_broker.Port, Topic));
         Assert.Equal(
-            DateTimeOffset.Parse("2026-03-01T00:00:00Z", CultureInfo.InvariantCulture).ToUnixTimeMilliseconds(),
+            instant.ToUnixTimeMilliseconds(),
             record.TimestampMs
         );
         Assert.Equal("a=1;a=null;é=;", record.Headers);

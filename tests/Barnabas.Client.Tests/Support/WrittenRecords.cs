@@ -9,6 +9,9 @@ namespace Barnabas.Client.Tests.Support;
 /// <summary>Writes records without using the client under test.</summary>
 internal static class WrittenRecords
 {
+    /// <summary>The timestamp of every record. It is recent, so that the default retention time does not delete the records.</summary>
+    public static long TimestampMs { get; } = DateTimeOffset.UtcNow.AddDays(-1).ToUnixTimeMilliseconds();
+
     /// <summary>Appends one batch with these values, and returns its base offset.</summary>
     public static long Write(int port, string topic, int partition, params IEnumerable<string> values) =>
         Write(port, topic, partition, new BatchOptions(), values);
@@ -30,7 +33,7 @@ internal static class WrittenRecords
         foreach (var value in values)
         {
             batch.Append(
-                1_700_000_000_000,
+                TimestampMs,
                 System.Text.Encoding.UTF8.GetBytes(hasOwnKeys ? value : "k"),
                 System.Text.Encoding.UTF8.GetBytes(value)
             );

@@ -151,8 +151,9 @@ internal sealed class AckingProducer
         WriteInteger(0, 4); // checksum
         WriteInteger(0, 2); // attributes
         WriteInteger(0, 4); // last offset delta
-        WriteInteger(1_700_000_000_000, 8);
-        WriteInteger(1_700_000_000_000, 8);
+        var nowMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        WriteInteger(nowMs, 8); // base timestamp
+        WriteInteger(nowMs, 8); // maximum timestamp
         WriteInteger(-1, 8); // producer id
         WriteInteger(-1, 2);
         WriteInteger(-1, 4);

@@ -123,6 +123,8 @@ public sealed class TestConsole : IAsyncLifetime, IAsyncDisposable
             "barnabas.console.listen=0",
             "offsets.topic.num.partitions=1",
             "transaction.state.log.num.partitions=1",
+            // Tests write records with old timestamps, which a retention check would delete.
+            "log.initial.task.delay.ms=86400000",
         ];
         var config = ConfigLoader.Load(
             new ConfigInputs

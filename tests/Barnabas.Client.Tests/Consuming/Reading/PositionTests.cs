@@ -48,9 +48,9 @@ public sealed class PositionTests(BrokersFixture brokers)
         WrittenRecords.Write(brokers.Port(kind), topic, 0, "old");
         var topicPartition = new TopicPartition(topic, 0);
         await using var consumer = Assign(kind, topic);
-        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(1_700_000_000_001));
+        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(WrittenRecords.TimestampMs + 1));
         Assert.Equal(1, consumer.GetPosition(topicPartition));
-        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(1_699_999_999_999));
+        await consumer.SeekAsync(topicPartition, DateTimeOffset.FromUnixTimeMilliseconds(WrittenRecords.TimestampMs - 1));
         Assert.Equal(["old"], await Reader.Take(consumer, 1));
         Assert.Equal((0, 1), (await consumer.GetBeginningOffsetAsync(topicPartition), await consumer.GetEndOffsetAsync(topicPartition)));
     }

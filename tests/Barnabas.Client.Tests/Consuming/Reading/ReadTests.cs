@@ -24,7 +24,7 @@ public sealed class ReadTests(BrokersFixture brokers)
         var read = new List<string>();
         await foreach (var record in consumer.ReadAsync())
         {
-            Assert.Equal((topic, "k", 1_700_000_000_000), (record.Topic, record.Key, record.TimestampMs));
+            Assert.Equal((topic, "k", WrittenRecords.TimestampMs), (record.Topic, record.Key, record.TimestampMs));
             read.Add(record.Value);
             if (read.Count == 9)
             {

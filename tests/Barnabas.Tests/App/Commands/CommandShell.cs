@@ -32,8 +32,14 @@ public sealed class CommandShell : IAsyncLifetime
         Broker = await EmbeddedBroker.StartAsync(
             new EmbeddedBrokerOptions
             {
-                // Allows a test to create a hanging transaction that no coordinator knows.
-                Config = new Dictionary<string, string> { ["transaction.partition.verification.enable"] = "false" },
+                Config = new Dictionary<string, string>
+                {
+                    // Allows a test to create a hanging transaction that no coordinator knows.
+                    ["transaction.partition.verification.enable"] = "false",
+
+                    // Tests write records with old timestamps, which a retention check would delete.
+                    ["log.initial.task.delay.ms"] = "86400000",
+                },
             }
         );
 

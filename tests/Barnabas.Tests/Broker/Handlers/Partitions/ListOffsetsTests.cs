@@ -15,7 +15,7 @@ public sealed class ListOffsetsTests : IAsyncLifetime
 
     public async ValueTask InitializeAsync()
     {
-        _node = await TestNode.Start();
+        _node = await TestNode.Start("log.retention.ms=-1");
         _node.CreateTopic("t", partitions: 3);
         _client = _node.Connect();
     }

@@ -336,7 +336,7 @@ public static class AuthorizationReplay
         using var writer = new ByteWriter();
         using var builder = new RecordBatchBuilder(writer);
         builder.Begin(new BatchOptions());
-        builder.Append(1_700_000_000_000, default, "v"u8);
+        builder.Append(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), default, "v"u8);
         builder.End();
         return writer.Written.ToArray();
     }
