@@ -16,6 +16,9 @@ internal sealed class FollowerProgress(Replica replica)
     // again.
     private const long MaxSilenceUs = 1_000_000;
 
+    // A follower that keeps up was caught up two fetches ago at most. Producers must not wait for one that works through a backlog.
+    private const long MaxNearlyInSyncUs = 2 * MaxSilenceUs;
+
     // Copy-on-write, so that any thread may read them.
     private Follower[] _followers = [];
     private JoiningFollower[] _joining = [];
@@ -243,7 +246,7 @@ internal sealed class FollowerProgress(Replica replica)
                 follower.End < least
                 && Array.IndexOf(isr, follower.Id) < 0
                 && nowUs - follower.LastFetchUs < MaxSilenceUs
-                && nowUs - follower.CaughtUpUs < replica.Shard.MaxLagMs * 1000
+                && nowUs - follower.CaughtUpUs < Math.Min(MaxNearlyInSyncUs, replica.Shard.MaxLagMs * 1000)
             )
             {
                 least = follower.End;
