@@ -19,6 +19,7 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
     private const int LevelTcp = 6;
     private const int OptionNoDelay = 1;
     private const int OptionCork = 3;
+    private const int MaxCorkedBytes = 64 * 1024;
 
     private ITransportEvents? _events;
     private uint _armed;
@@ -121,7 +122,8 @@ internal sealed unsafe class EpollSocket(int descriptor, IPEndPoint remote, Loop
         }
 
         // sendfile has no flag that holds back its last packet, so the peer would wake up for each part of a response.
-        SetCorked(_isCorked || more);
+        // A large part wakes the peer anyway, and costs more CPU time if the socket is corked.
+        SetCorked(_isCorked || (more && length <= MaxCorkedBytes));
         var at = position;
         var count = SystemCalls.SendFile(descriptor, kernelFile.Descriptor, &at, (nuint)length);
         if (count < 0 && !IsTemporary())
