@@ -297,7 +297,8 @@ internal sealed class Comparison(Options options) : IDisposable
             var free = new DriveInfo(_folder).AvailableFreeSpace / MiB;
             var space = free < 1024 ? $" (only {free} MiB are free in {options.Data})" : "";
             var suspect = contender.Nodes.FirstOrDefault(node => !node.IsRunning) ?? contender.Broker;
-            var output = suspect.RecentOutput is { Length: > 0 } lines ? $". Its last output:\n{lines}" : "";
+            var lines = suspect.RecentOutput;
+            var output = error.Message.Contains(lines, StringComparison.Ordinal) ? "" : $". Its last output:\n{lines}";
             throw new InvalidOperationException($"{contender.Name}: {error.Message}{space}{output}", error);
         }
     }

@@ -16,6 +16,9 @@ internal sealed class ChildProcess : IDisposable
 
     private readonly Process _process;
     private readonly Queue<string> _output = new();
+
+    // The first error that has left the queue, and the next line, in which a JVM names the exception. Later errors are often its effects.
+    private readonly List<string> _firstError = [];
     private volatile bool _mayExit;
 
     /// <param name="command">The program and its arguments.</param>
@@ -57,14 +60,14 @@ internal sealed class ChildProcess : IDisposable
 
     public StreamWriter Input => _process.StandardInput;
 
-    /// <summary>The last lines that the process has printed.</summary>
+    /// <summary>The first error and the last lines that the process has printed.</summary>
     public string RecentOutput
     {
         get
         {
             lock (_output)
             {
-                return string.Join('\n', _output);
+                return string.Join('\n', _firstError.Concat(_output));
             }
         }
     }
@@ -202,7 +205,11 @@ internal sealed class ChildProcess : IDisposable
             _output.Enqueue(line[..Math.Min(line.Length, MaxLineLength)]);
             if (_output.Count > MaxOutputLines)
             {
-                _output.Dequeue();
+                var oldest = _output.Dequeue();
+                if (_firstError.Count == 1 || (_firstError.Count == 0 && oldest.Contains("ERROR ", StringComparison.Ordinal)))
+                {
+                    _firstError.Add(oldest);
+                }
             }
         }
     }

@@ -16,7 +16,7 @@ internal static class Tables
         ("Records per second from one producer with default settings", "cluster-defaults", Metric.Rate),
         ("CPU time per GB: producing in large batches", "cluster-bulk", Metric.Cpu),
         ("CPU time per GB: producing and replicating over TLS", "cluster-tls-produce", Metric.Cpu),
-        ("Time until 10,000 partitions accept writes after a broker is killed", "failover", Metric.AfterKill),
+        ("Time until 1,000 partitions accept writes after a broker is killed", "failover", Metric.AfterKill),
     ];
 
     /// <summary>Returns the text of a block, or null if the results lack one of its workloads.</summary>

@@ -152,6 +152,18 @@ public sealed class CompareTests : IDisposable
     }
 
     [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    public void Failure_shows_the_first_error_and_the_last_output_once()
+    {
+        var program = WriteScript(
+            $"[ \"$1\" = start ] || exec '{ProgramTests.Program}' \"$@\"\n"
+                + "echo ERROR first; echo the cause; seq -f 'ERROR effect %g' 99; exit 1"
+        );
+        var errors = Run([.. Measuring, .. Smallest, "--program", program, "--only", "small"]).Errors;
+        Assert.Contains("ERROR first\nthe cause\n", errors);
+        Assert.Single(errors.Split('\n'), line => line.StartsWith("ERROR effect 99", StringComparison.Ordinal));
+    }
+
+    [PeerFact(Need.Linux), Trait("Category", "Slow")]
     public void Run_measures_both_programs_in_every_round_and_leaves_nothing_behind()
     {
         string[] workloads = ["start", "idempotent", "lz4", "read", "steady", "topics-8", "many"];

@@ -68,7 +68,8 @@ internal static class OrdinaryCatalog
             Section.Cluster,
             "faults",
             [
-                new FailoverWorkload("failover", "Lose a node of 10,000 partitions", Alone with { HeapMiB = 3072 }, 10_000),
+                new FailoverWorkload("failover", "Lose a node of 1,000 partitions", Alone, 1000),
+                new FailoverWorkload("failover-10000", "Lose a node of 10,000 partitions", Alone with { Peer = null }, 10_000),
                 new FailoverWorkload("hang", "A node of 60 partitions hangs", Alone, 60) { Hangs = true },
                 new RejoinWorkload("rejoin", "Produce while a node catches up on 3 GB", Alone, Bulk),
             ]
