@@ -51,13 +51,4 @@ internal static class FrameBlocks
         lease.Release();
         return bigger;
     }
-
-    /// <summary>Returns the memory of all unused buffers to the operating system.</summary>
-    public static void Trim()
-    {
-        foreach (var pool in Pools)
-        {
-            pool.Trim();
-        }
-    }
 }

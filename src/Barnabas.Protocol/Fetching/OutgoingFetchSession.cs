@@ -7,11 +7,7 @@ namespace Barnabas.Protocol.Fetching;
 /// The fetcher's side of an incremental fetch session (KIP-227). It tracks the ID and epoch, and writes the changes into requests. The
 /// fetcher decides what has changed, so the session does no work for an idle partition. Owned by the fetcher's loop.
 /// </summary>
-/// <param name="groupsByTopic">
-/// Whether an incremental request lists each topic once. If false, fetched partitions keep their order, and each forgotten one has a
-/// separate entry. A full request always keeps the order of its fetched partitions.
-/// </param>
-public sealed class OutgoingFetchSession(bool groupsByTopic = true)
+public sealed class OutgoingFetchSession
 {
     /// <summary>The epoch of a request outside of any session.</summary>
     public const int NoSessionEpoch = -1;
@@ -32,8 +28,7 @@ public sealed class OutgoingFetchSession(bool groupsByTopic = true)
     public void Add(FetchRequest request, Uuid topicId, FetchRequest.FetchPartition partition, string topicName = "")
     {
         // The broker fills the response to a full request in order, so grouping by topic would undo the fetcher's rotation.
-        var keepsOrder = !groupsByTopic || !IsIncremental;
-        if (!_fetched.TryGetValue((topicId, topicName), out var topic) || (keepsOrder && topic != request.Topics[^1]))
+        if (!_fetched.TryGetValue((topicId, topicName), out var topic) || (!IsIncremental && topic != request.Topics[^1]))
         {
             topic = new FetchRequest.FetchTopic { TopicId = topicId, Topic = topicName };
             _fetched[(topicId, topicName)] = topic;
@@ -46,7 +41,7 @@ public sealed class OutgoingFetchSession(bool groupsByTopic = true)
     /// <summary>Lets a request remove a partition from the session.</summary>
     public void Forget(FetchRequest request, Uuid topicId, int partition, string topicName = "")
     {
-        if (!groupsByTopic || !_forgotten.TryGetValue((topicId, topicName), out var topic))
+        if (!_forgotten.TryGetValue((topicId, topicName), out var topic))
         {
             topic = new FetchRequest.ForgottenTopic { TopicId = topicId, Topic = topicName };
             _forgotten[(topicId, topicName)] = topic;

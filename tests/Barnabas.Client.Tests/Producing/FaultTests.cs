@@ -352,10 +352,7 @@ public sealed class FaultTests : IAsyncLifetime
             }
         );
         var record = Assert.Single(TopicReader.ReadAll(_broker.Port, Topic));
-        Assert.Equal(
-            instant.ToUnixTimeMilliseconds(),
-            record.TimestampMs
-        );
+        Assert.Equal(instant.ToUnixTimeMilliseconds(), record.TimestampMs);
         Assert.Equal("a=1;a=null;é=;", record.Headers);
     }
 

@@ -24,12 +24,11 @@ public sealed class OutgoingFetchSessionTests
     }
 
     [Theory]
-    [InlineData(true, 0, "a01 b2 a3", "a013 b2")]
-    [InlineData(true, 7, "a013 b2", "a013 b2")]
-    [InlineData(false, 7, "a01 b2 a3", "a0 a1 b2 a3")]
-    public void Each_request_lists_only_its_changes(bool groupsByTopic, int sessionId, string fetched, string forgotten)
+    [InlineData(0, "a01 b2 a3")]
+    [InlineData(7, "a013 b2")]
+    public void Each_request_lists_only_its_changes(int sessionId, string fetched)
     {
-        var session = new OutgoingFetchSession(groupsByTopic);
+        var session = new OutgoingFetchSession();
         session.OnResponse(sessionId);
         string[] topics = ["a", "a", "b", "a"];
         for (var round = 0; round < 2; round++)
@@ -46,7 +45,7 @@ public sealed class OutgoingFetchSessionTests
                 fetched.Split(' '),
                 request.Topics.Select(topic => topic.Topic + string.Concat(topic.Partitions.Select(each => each.Partition)))
             );
-            Assert.Equal(forgotten.Split(' '), request.ForgottenTopicsData.Select(topic => topic.Topic + string.Concat(topic.Partitions)));
+            Assert.Equal(["a013", "b2"], request.ForgottenTopicsData.Select(topic => topic.Topic + string.Concat(topic.Partitions)));
         }
     }
 

@@ -27,7 +27,7 @@ internal sealed class MirrorFetcher
     private readonly MirrorFetchers _owner;
     private readonly PeerConnection _connection;
     private readonly LoopTimer _timer;
-    private readonly OutgoingFetchSession _session = new(groupsByTopic: false);
+    private readonly OutgoingFetchSession _session = new();
     private readonly SourceSession<MirroredPartition> _requests;
     private BufferLease? _responseBuffer;
     private int _pendingAppends;

@@ -3,8 +3,24 @@ using Barnabas.Client.Tests.Support;
 
 namespace Barnabas.Client.Tests.Consuming.Reading;
 
-public sealed class FetchOrderTests
+[Collection(BrokersCollection.Name)]
+public sealed class FetchOrderTests(BrokersFixture brokers)
 {
+    [Theory, OnBarnabas, OnKafka]
+    public async Task Partitions_of_interleaved_topics_are_all_fetched(BrokerKind kind)
+    {
+        var (first, second) = (brokers.NewTopic(kind, partitions: 2), brokers.NewTopic(kind, partitions: 2));
+        TopicPartition[] partitions = [new(first, 0), new(second, 0), new(first, 1), new(second, 1)];
+        foreach (var (index, partition) in partitions.Index())
+        {
+            WrittenRecords.Write(brokers.Port(kind), partition.Topic, partition.Partition, $"{index}");
+        }
+
+        await using var consumer = Consumers.Create(brokers.Port(kind));
+        consumer.Assign(partitions);
+        Assert.Equal(["0", "1", "2", "3"], (await Reader.Take(consumer, 4)).Order());
+    }
+
     [Fact]
     public async Task Backlog_does_not_starve_other_partitions_without_a_fetch_session()
     {

@@ -108,6 +108,26 @@ public sealed class MirrorFetchTests : MirrorSites
     }
 
     [Fact]
+    public async Task Backlog_does_not_starve_other_topics_if_the_source_grants_no_fetch_session()
+    {
+        const int Backlog = 500;
+        await using var source = await StartAsync("max.incremental.fetch.session.cache.slots=0");
+        foreach (var topic in (string[])["a", "b"])
+        {
+            await source.CreateTopicAsync(topic: topic);
+            for (var i = 0; i < Backlog; i++)
+            {
+                Assert.Equal(ErrorCode.None, source.Produce(source.CreateBatch(new(), "k=" + new string('x', 1000)), topic).ErrorCode);
+            }
+        }
+
+        // At this rate, a response holds one batch, and each backlog lasts for more than two minutes.
+        await West.SetMirrorAsync($"bootstrap.servers={source.Nodes.BootstrapServers} topics=a|b max.bytes.per.second=4000");
+        var status = await West.AwaitStatusAsync(each => each.Topics.Count(topic => topic.Partitions is [{ HighWatermark: >= 4 }]) == 2);
+        Assert.All(status.Topics, topic => Assert.True(topic.Partitions[0].HighWatermark < Backlog));
+    }
+
+    [Fact]
     public async Task Schedule_topic_keeps_its_settings_and_a_target_that_is_not_mirrored_is_named()
     {
         await East.CreateTopicAsync(topic: "due");
