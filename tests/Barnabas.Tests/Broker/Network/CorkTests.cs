@@ -15,7 +15,7 @@ public sealed class CorkTests
     [PeerTheory(Need.Linux), InlineData(false), InlineData(true)]
     public async Task Socket_is_uncorked_when_the_response_ends(bool endsWithBytes)
     {
-        using var response = new FileResponse(sliceBytes: 100_000, slices: 2, endsWithBytes);
+        using var response = new FileResponse(sliceBytes: 50_000, slices: 2, endsWithBytes);
         await using var server = response.Serve();
         using var client = server.Connect();
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
@@ -25,9 +25,20 @@ public sealed class CorkTests
     }
 
     [PeerFact(Need.Linux)]
+    public async Task Large_slice_does_not_cork_the_socket()
+    {
+        using var response = new FileResponse(sliceBytes: 100_000, slices: 1, endsWithBytes: true);
+        await using var server = response.Serve();
+        using var client = server.Connect();
+        client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
+        Assert.NotNull(client.Receive());
+        Assert.False(response.WasCorkedAtFirst);
+    }
+
+    [PeerFact(Need.Linux)]
     public async Task Socket_is_uncorked_when_the_response_blocks()
     {
-        using var response = new FileResponse(sliceBytes: 1 << 20, slices: 64, endsWithBytes: true);
+        using var response = new FileResponse(sliceBytes: 50_000, slices: 1400, endsWithBytes: true);
         await using var server = response.Serve();
         using var client = server.Connect(receiveBufferBytes: 4096);
         client.Send(TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
@@ -49,10 +60,13 @@ public sealed class CorkTests
 
         public bool WasCorked => _wasCorked;
 
+        public bool? WasCorkedAtFirst { get; private set; }
+
         public int Descriptor
         {
             get
             {
+                WasCorkedAtFirst ??= IsCorked();
                 _wasCorked |= IsCorked();
                 return (int)_file.SafeFileHandle.DangerousGetHandle();
             }
