@@ -110,6 +110,7 @@ internal sealed class FetchOperation : FetchWait, ICancelListener
     {
         // A follower's new positions have not been applied, so the next fetch must visit them even if they look idle.
         _session?.SetContext(default);
+        DiscardNewSession();
         FetchResponseEncoder.WriteError(_request, view, error);
         Finish(hasResponse: true);
     }

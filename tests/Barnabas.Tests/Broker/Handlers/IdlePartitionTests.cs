@@ -183,6 +183,17 @@ public sealed class IdlePartitionTests : IAsyncDisposable
         Polling.Until(() => _server.Sessions.Count == 0);
     }
 
+    [Fact]
+    public void Session_is_discarded_if_its_first_request_is_rejected()
+    {
+        _replicaId = Consumer;
+        var request = Fetch(0, (0, 0));
+        request.IsolationLevel = 2;
+        Send(request);
+        Assert.Equal(0, _reader.ReceiveMessage<FetchResponse>(Version).SessionId);
+        Assert.Equal(0, _server.Sessions.Count);
+    }
+
     public ValueTask DisposeAsync()
     {
         _reader.Dispose();
