@@ -16,7 +16,7 @@ internal sealed class FollowerProgress(Replica replica)
     // again.
     private const long MaxSilenceUs = 1_000_000;
 
-    // A follower that keeps up was caught up two fetches ago at most. Producers must not wait for one that works through a backlog.
+    // Producers must not wait for a whole backlog, so a follower that has fallen behind counts as nearly in sync only for this long.
     private const long MaxNearlyInSyncUs = 2 * MaxSilenceUs;
 
     // Copy-on-write, so that any thread may read them.
@@ -238,18 +238,14 @@ internal sealed class FollowerProgress(Replica replica)
     // fetches.
     private long GetNearlyInSyncEnd(long end, int[] isr)
     {
-        var least = end;
+        var (least, recheckUs) = (end, 0L);
         var nowUs = replica.Shard.Loop.NowUs;
         foreach (var follower in _followers)
         {
-            if (
-                follower.End < least
-                && Array.IndexOf(isr, follower.Id) < 0
-                && nowUs - follower.LastFetchUs < MaxSilenceUs
-                && nowUs - follower.CaughtUpUs < Math.Min(MaxNearlyInSyncUs, replica.Shard.MaxLagMs * 1000)
-            )
+            var untilUs = follower.GetNearlyInSyncUntilUs(replica.Shard.MaxLagMs * 1000);
+            if (follower.End < least && Array.IndexOf(isr, follower.Id) < 0 && nowUs < untilUs)
             {
-                least = follower.End;
+                (least, recheckUs) = (follower.End, untilUs);
             }
         }
 
@@ -257,7 +253,7 @@ internal sealed class FollowerProgress(Replica replica)
         {
             // Recheck later, in case the follower has died and nothing else touches the partition.
             _waiting ??= new ActionTimer(replica.Touch);
-            replica.Shard.Loop.Timers.Set(_waiting, nowUs + MaxSilenceUs);
+            replica.Shard.Loop.Timers.Set(_waiting, recheckUs);
         }
 
         return least;
@@ -309,6 +305,9 @@ internal sealed class FollowerProgress(Replica replica)
         private long _leaderEndOffset = long.MaxValue;
         private long _behindUs;
 
+        // Whether the last fetch reached the end offset that the leader had at the previous fetch of the same process.
+        private bool _keepsUp;
+
         public int Id => id;
 
         public long End => Volatile.Read(ref _end);
@@ -329,6 +328,7 @@ internal sealed class FollowerProgress(Replica replica)
 
         public void OnFetch(long epoch, long fetchOffset, long start, long leaderEndOffset, long nowUs)
         {
+            _keepsUp = epoch == _epoch && fetchOffset >= _leaderEndOffset;
             Volatile.Write(ref _epoch, epoch);
             CaughtUpUs =
                 fetchOffset >= leaderEndOffset ? nowUs
@@ -339,6 +339,9 @@ internal sealed class FollowerProgress(Replica replica)
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
+
+        public long GetNearlyInSyncUntilUs(long maxLagUs) =>
+            Math.Min(LastFetchUs + MaxSilenceUs, CaughtUpUs + (_keepsUp ? maxLagUs : Math.Min(maxLagUs, MaxNearlyInSyncUs)));
 
         public bool IsLagging(long leaderEndOffset, long nowUs, long maxLagUs)
         {

@@ -213,28 +213,6 @@ public sealed class ReplicaTests
     }
 
     [Fact]
-    public void Producers_do_not_wait_for_the_backlog_of_a_follower_that_returns_soon()
-    {
-        using var fixture = new ReplicaFixture(isr: [1, 2]);
-        fixture.Fetch(2, 0);
-        fixture.UpdateState(s => s with { PartitionEpoch = 2, Isr = [1] });
-        fixture.Advance(2_000);
-        fixture.Append();
-        fixture.Append();
-        fixture.Fetch(2, 1, lastEpoch: 5);
-        Assert.Equal(ErrorCode.None, fixture.Append().Result);
-
-        // The follower reaches the log end of its previous fetch, so the high watermark waits to let it join.
-        fixture.Advance(900);
-        fixture.Fetch(2, 2, lastEpoch: 5);
-        fixture.Advance(900);
-        var produced = fixture.Append();
-        Assert.Null(produced.Result);
-        fixture.Fetch(2, 4, lastEpoch: 5);
-        Assert.Equal(ErrorCode.None, produced.Result);
-    }
-
-    [Fact]
     public void Isr_proposal_adds_caught_up_followers_and_removes_lagging_followers()
     {
         using var fixture = new ReplicaFixture(isr: [1, 2]);

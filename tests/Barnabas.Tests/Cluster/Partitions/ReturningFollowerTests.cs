@@ -1,0 +1,60 @@
+using Barnabas.Base;
+
+namespace Barnabas.Tests.Cluster.Partitions;
+
+/// <summary>Checks when producers wait for a follower that left the ISR five seconds ago, and has missed two records.</summary>
+public sealed class ReturningFollowerTests : IDisposable
+{
+    private readonly ReplicaFixture _fixture = new(isr: [1, 2]);
+
+    public ReturningFollowerTests()
+    {
+        Fetch(0);
+        _fixture.UpdateState(state => state with { PartitionEpoch = 2, Isr = [1] });
+        _fixture.Advance(5_000);
+        _fixture.Append();
+        _fixture.Append();
+    }
+
+    [Fact]
+    public void Producers_do_not_wait_for_a_restarted_follower()
+    {
+        Fetch(0, brokerEpoch: 8);
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+    }
+
+    [Fact]
+    public void Producers_do_not_wait_for_a_backlog_of_several_fetches()
+    {
+        Fetch(0);
+        Fetch(1);
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+    }
+
+    [Fact]
+    public void Follower_that_needs_one_fetch_joins_although_producers_keep_writing()
+    {
+        Fetch(0);
+        Assert.Null(_fixture.Append().Result);
+        Fetch(2);
+        var isProposed = false;
+        _fixture.Turn(() => isProposed = _fixture.Replica.Followers.TryPropose(2));
+        Assert.True(isProposed);
+    }
+
+    [Fact]
+    public void Wait_ends_one_second_after_the_last_fetch()
+    {
+        Fetch(0);
+        _fixture.Advance(900);
+        var produced = _fixture.Append();
+        Assert.Null(produced.Result);
+        _fixture.Advance(100);
+        Assert.Equal(ErrorCode.None, produced.Result);
+    }
+
+    public void Dispose() => _fixture.Dispose();
+
+    private void Fetch(long offset, long brokerEpoch = 7) =>
+        _fixture.Turn(() => _fixture.Replica.Followers.OnFetch(2, 5, offset, offset == 0 ? -1 : 5, 0, brokerEpoch));
+}
