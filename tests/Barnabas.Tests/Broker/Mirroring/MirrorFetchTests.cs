@@ -122,7 +122,7 @@ public sealed class MirrorFetchTests : MirrorSites
         }
 
         // At this rate, a response holds one batch, and each backlog lasts for more than two minutes.
-        await West.SetMirrorAsync($"bootstrap.servers={source.Nodes.BootstrapServers} topics=a|b max.bytes.per.second=4000");
+        await West.SetMirrorAsync($"bootstrap.servers={source.Nodes.BootstrapServers} topics=a|b connections=1 max.bytes.per.second=4000");
         var status = await West.AwaitStatusAsync(each => each.Topics.Count(topic => topic.Partitions is [{ HighWatermark: >= 4 }]) == 2);
         Assert.All(status.Topics, topic => Assert.True(topic.Partitions[0].HighWatermark < Backlog));
     }
