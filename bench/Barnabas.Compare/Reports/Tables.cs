@@ -17,6 +17,7 @@ internal static class Tables
         ("CPU time per GB: producing in large batches", "cluster-bulk", Metric.Cpu),
         ("CPU time per GB: producing and replicating over TLS", "cluster-tls-produce", Metric.Cpu),
         ("Time until 1,000 partitions accept writes after a broker is killed", "failover", Metric.AfterKill),
+        ("Time until 10,000 partitions accept writes after a broker is killed", "failover-10000", Metric.AfterKill),
     ];
 
     /// <summary>Returns the text of a block, or null if the results lack one of its workloads.</summary>
@@ -73,9 +74,9 @@ internal static class Tables
 
     private static string Describe(List<WorkloadResult> runs)
     {
-        string List(Func<WorkloadResult, string?> select) => string.Join(" or ", runs.Select(select).Distinct());
-        return $"All processes share one machine ({List(run => run.Machine)}). Kafka {List(run => run.Kafka)} has a heap of "
-            + $"{List(run => $"{run.HeapMiB:N0}")} MiB per node.";
+        string List(Func<WorkloadResult, string?> select) => string.Join(" or ", runs.Select(select).OfType<string>().Distinct());
+        var kafka = List(run => run.Kafka is null ? null : $"Kafka {run.Kafka} has a heap of {run.HeapMiB:N0} MiB per node");
+        return $"All processes share one machine ({List(run => run.Machine)}).{(kafka.Length == 0 ? "" : $" {kafka}.")}";
     }
 
     private static string RenderMedians(string title, IEnumerable<(string Label, Figure Figure)> rows) =>
@@ -85,8 +86,8 @@ internal static class Tables
                 $"| {title} | Barnabas | Kafka |",
                 "|---|--:|--:|",
                 .. from row in rows
-                where row.Figure.Kafka is not null
-                select $"| {row.Label} | {row.Figure.Metric.Format(row.Figure.Barnabas)} | {row.Figure.Metric.Format(row.Figure.Kafka!)} |",
+                let kafka = row.Figure.Kafka is { } rounds ? row.Figure.Metric.Format(rounds) : "Not measured"
+                select $"| {row.Label} | {row.Figure.Metric.Format(row.Figure.Barnabas)} | {kafka} |",
             ]
         );
 
