@@ -10,8 +10,8 @@ namespace Barnabas.Broker.Replication;
 
 /// <summary>
 /// Sends AlterPartition requests to expand and shrink the ISRs of the partitions that this node leads. One request is in flight at a time,
-/// for all partitions. A partition is checked when a follower catches up, when its replicas change, and when a broker returns, because
-/// these events can come in any order. Owned by its loop; any thread may notify it.
+/// for all partitions. A partition is checked when a follower catches up, when its replicas change, and when a broker leaves or
+/// returns, because these events can come in any order. Owned by its loop; any thread may notify it.
 /// </summary>
 internal sealed class IsrProposals(
     int nodeId,
@@ -53,14 +53,15 @@ internal sealed class IsrProposals(
             })
         );
 
-    /// <summary>Checks all partitions when a broker becomes active, because it may now join an ISR.</summary>
+    /// <summary>
+    /// Checks all partitions when another broker becomes active, and may join an ISR, or inactive, and must not delay a high watermark.
+    /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {
-        bool IsNew(BrokerImage broker) =>
-            broker.IsActive
-            && broker.Id != nodeId
-            && !(delta.Before.Brokers.Find(broker.Id) is { IsActive: true } before && before.Epoch == broker.Epoch);
-        if (!ReferenceEquals(delta.Before.Brokers, delta.After.Brokers) && delta.After.Brokers.Values.Any(IsNew))
+        static long? GetActiveEpoch(BrokerImage? broker) => broker is { IsActive: true } ? broker.Epoch : null;
+        bool HasChanged(BrokerImage broker) =>
+            broker.Id != nodeId && GetActiveEpoch(broker) != GetActiveEpoch(delta.Before.Brokers.Find(broker.Id));
+        if (!ReferenceEquals(delta.Before.Brokers, delta.After.Brokers) && delta.After.Brokers.Values.Any(HasChanged))
         {
             loop.Post(new ActionTask(RequestCheckOfAll));
         }

@@ -47,6 +47,27 @@ public sealed class FollowerTests
         Assert.Contains(WholeClusterChecker.FollowerTruncated, _world.Faults.Kinds.Keys);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void High_watermark_does_not_wait_for_a_stopped_follower_outside_the_ISR(bool isClean)
+    {
+        var replica = _leader.Node!.Find(_world.TopicId, 0)!;
+
+        // The other brokers report a broker at once only if they fetch from it.
+        var follower = _world.Hosts.Single(host => host.Node!.Find(_world.TopicId, 1)?.State.IsLeader == true);
+        Assert.NotSame(_leader, follower);
+        follower.Stop(isClean ? StopKind.Clean : StopKind.ProcessCrash);
+        _world.RunUntil(() => !replica.State.Isr.Contains(follower.Id), "the follower has left the ISR");
+        var firstEnd = replica.View.LogEndOffset;
+        for (var step = 0; step < 10; step++)
+        {
+            var end = replica.View.LogEndOffset;
+            _world.RunFor(200);
+            Assert.InRange(replica.View.HighWatermark, end, long.MaxValue);
+        }
+
+        Assert.True(replica.View.HighWatermark > firstEnd);
+    }
+
     [Fact]
     public void New_partition_does_not_wait_for_the_timeout_of_a_parked_fetch()
     {

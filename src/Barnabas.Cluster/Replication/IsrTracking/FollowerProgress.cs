@@ -166,7 +166,7 @@ internal sealed class FollowerProgress(Replica replica)
         Find(followerId) is { } follower && follower.End is var end && offset >= follower.Start && offset <= end ? end : -1;
 
     /// <summary>
-    /// Returns the lowest log end offset among the leader, the ISR, and the followers that are joining it or nearly caught up.
+    /// Returns the lowest log end offset among the leader, the ISR, and the followers that are joining it or nearly in sync.
     /// </summary>
     public long GetCommittedEnd(int leaderId, long leaderEnd, int[] isr)
     {
@@ -186,7 +186,8 @@ internal sealed class FollowerProgress(Replica replica)
 
     /// <summary>
     /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. From then on, the high
-    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. Call on the shard.
+    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. It stops waiting for nearly in-sync followers that
+    /// <paramref name="mayJoin"/> rejects. Call on the shard.
     /// </summary>
     public IsrProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
     {
@@ -197,9 +198,19 @@ internal sealed class FollowerProgress(Replica replica)
         }
 
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
-        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0 && mayJoin(each.Id, each.Epoch)))
+        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0))
         {
-            TryPropose(follower.Id);
+            if (mayJoin(follower.Id, follower.Epoch))
+            {
+                TryPropose(follower.Id);
+                continue;
+            }
+
+            follower.ResetLag();
+            if (_waiting is { IsSet: true })
+            {
+                replica.Touch();
+            }
         }
 
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
@@ -234,7 +245,7 @@ internal sealed class FollowerProgress(Replica replica)
         return lagging ?? [];
     }
 
-    // Holds the high watermark back for nearly caught-up followers, which would never join the ISR if it advanced before each of their
+    // Holds the high watermark back for nearly in-sync followers, which would never join the ISR if it advanced before each of their
     // fetches.
     private long GetNearlyInSyncEnd(long end, int[] isr)
     {
@@ -242,8 +253,13 @@ internal sealed class FollowerProgress(Replica replica)
         var nowUs = replica.Shard.Loop.NowUs;
         foreach (var follower in _followers)
         {
+            if (follower.End >= least || Array.IndexOf(isr, follower.Id) >= 0)
+            {
+                continue;
+            }
+
             var untilUs = follower.GetNearlyInSyncUntilUs(replica.Shard.MaxLagMs * 1000);
-            if (follower.End < least && Array.IndexOf(isr, follower.Id) < 0 && nowUs < untilUs)
+            if (nowUs < untilUs)
             {
                 (least, recheckUs) = (follower.End, untilUs);
             }
@@ -299,6 +315,8 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its offsets and its epoch.</summary>
     private sealed class Follower(int id)
     {
+        private const long NeverUs = long.MinValue / 2;
+
         private long _end = -1,
             _start = -1,
             _epoch = -1;
@@ -321,7 +339,7 @@ internal sealed class FollowerProgress(Replica replica)
         /// When the follower was last caught up. If a fetch reaches the end offset that the leader had at the previous fetch, this is the
         /// time of the previous fetch.
         /// </summary>
-        public long CaughtUpUs { get; private set; } = long.MinValue / 2;
+        public long CaughtUpUs { get; private set; } = NeverUs;
 
         /// <summary>The follower's broker epoch, or -1.</summary>
         public long Epoch => Volatile.Read(ref _epoch);
@@ -339,6 +357,9 @@ internal sealed class FollowerProgress(Replica replica)
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
+
+        /// <summary>Discards the earlier fetches as evidence that the follower keeps up or lags.</summary>
+        public void ResetLag() => (CaughtUpUs, _leaderEndOffset, _behindUs) = (NeverUs, long.MaxValue, 0);
 
         public long GetNearlyInSyncUntilUs(long maxLagUs) =>
             Math.Min(LastFetchUs + MaxSilenceUs, CaughtUpUs + (_keepsUp ? maxLagUs : Math.Min(maxLagUs, MaxNearlyInSyncUs)));

@@ -69,10 +69,17 @@ internal sealed class ReplicaFixture : IDisposable
         return produced;
     }
 
-    public FollowerFetchResult Fetch(int follower, long offset, int lastEpoch = -1, int leaderEpoch = 5, long start = 0)
+    public FollowerFetchResult Fetch(
+        int follower,
+        long offset,
+        int lastEpoch = -1,
+        int leaderEpoch = 5,
+        long start = 0,
+        long brokerEpoch = -1
+    )
     {
         FollowerFetchResult response = default;
-        Turn(() => response = Replica.Followers.OnFetch(follower, leaderEpoch, offset, lastEpoch, start));
+        Turn(() => response = Replica.Followers.OnFetch(follower, leaderEpoch, offset, lastEpoch, start, brokerEpoch));
         return response;
     }
 

@@ -53,8 +53,49 @@ public sealed class ReturningFollowerTests : IDisposable
         Assert.Equal(ErrorCode.None, produced.Result);
     }
 
+    [Fact]
+    public void Follower_that_has_just_fallen_behind_is_awaited_for_two_seconds()
+    {
+        Fetch(2);
+        while (_fixture.Replica.View.LogEndOffset < 7)
+        {
+            _fixture.Append();
+        }
+
+        for (var offset = 3; offset < 6; offset++)
+        {
+            _fixture.Advance(600);
+            Fetch(offset);
+        }
+
+        Assert.Equal(5, _fixture.Replica.View.HighWatermark);
+        _fixture.Advance(200);
+        Assert.Equal(7, _fixture.Replica.View.HighWatermark);
+    }
+
+    [Fact]
+    public void Wait_ends_when_the_broker_is_fenced()
+    {
+        Fetch(0);
+        var produced = _fixture.Append();
+        Assert.Null(produced.Result);
+        Fence();
+        Assert.Equal(ErrorCode.None, produced.Result);
+    }
+
+    [Fact]
+    public void Follower_that_was_fenced_is_awaited_only_once_it_keeps_up_again()
+    {
+        Fence();
+        Fetch(0);
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+        Fetch(2);
+        Assert.Null(_fixture.Append().Result);
+    }
+
     public void Dispose() => _fixture.Dispose();
 
-    private void Fetch(long offset, long brokerEpoch = 7) =>
-        _fixture.Turn(() => _fixture.Replica.Followers.OnFetch(2, 5, offset, offset == 0 ? -1 : 5, 0, brokerEpoch));
+    private void Fence() => _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr((_, _) => false)));
+
+    private void Fetch(long offset, long brokerEpoch = 7) => _fixture.Fetch(2, offset, offset == 0 ? -1 : 5, brokerEpoch: brokerEpoch);
 }
