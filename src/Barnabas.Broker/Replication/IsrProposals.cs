@@ -54,7 +54,8 @@ internal sealed class IsrProposals(
         );
 
     /// <summary>
-    /// Checks all partitions when another broker becomes active, and may join an ISR, or inactive, and must not delay a high watermark.
+    /// Checks all partitions when another broker becomes active or inactive. An active broker may join an ISR. An inactive broker must
+    /// not delay a high watermark.
     /// </summary>
     public void OnMetadata(MetadataDelta delta)
     {

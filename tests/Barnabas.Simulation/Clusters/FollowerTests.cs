@@ -52,7 +52,7 @@ public sealed class FollowerTests
     {
         var replica = _leader.Node!.Find(_world.TopicId, 0)!;
 
-        // The other brokers report a broker at once only if they fetch from it.
+        // A dead broker is fenced immediately only if other brokers fetch from it.
         var follower = _world.Hosts.Single(host => host.Node!.Find(_world.TopicId, 1)?.State.IsLeader == true);
         Assert.NotSame(_leader, follower);
         follower.Stop(isClean ? StopKind.Clean : StopKind.ProcessCrash);
