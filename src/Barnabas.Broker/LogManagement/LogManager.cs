@@ -23,6 +23,7 @@ namespace Barnabas.Broker.LogManagement;
 /// <summary>The dependencies of a broker's partition logs.</summary>
 /// <param name="Directories">The data directories.</param>
 /// <param name="Config">The current configuration.</param>
+/// <param name="Metadata">The current metadata.</param>
 /// <param name="Threads">Runs the loops.</param>
 /// <param name="Clock">The broker's clock.</param>
 /// <param name="Randomness">Generates the names of renamed partition directories.</param>
@@ -35,6 +36,7 @@ namespace Barnabas.Broker.LogManagement;
 internal sealed record LogManagerDependencies(
     NodeDirectories Directories,
     LiveConfig Config,
+    MetadataPublisher Metadata,
     INodeThreads Threads,
     IClock Clock,
     Randomness Randomness,
@@ -205,6 +207,7 @@ internal sealed class LogManager : IMetadataSubscriber
         for (var i = 0; i < ShardSet.Count; i++)
         {
             shards[i].MaxLagMs = _dependencies.Config.Broker.Logs.MaxReplicaLagTimeMs;
+            shards[i].IsEligibleForIsr = (brokerId, brokerEpoch) => _dependencies.Metadata.Image.IsActive(brokerId, brokerEpoch);
         }
 
         return new ReplicaDirectory(files, health, shards);

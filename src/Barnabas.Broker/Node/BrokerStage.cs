@@ -67,6 +67,7 @@ internal sealed class BrokerStage
             new LogManagerDependencies(
                 metadata.Directories,
                 metadata.Live,
+                metadata.Driver.Publisher,
                 threads,
                 clock,
                 random.Split(),

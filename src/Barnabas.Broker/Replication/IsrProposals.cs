@@ -10,8 +10,8 @@ namespace Barnabas.Broker.Replication;
 
 /// <summary>
 /// Sends AlterPartition requests to expand and shrink the ISRs of the partitions that this node leads. One request is in flight at a time,
-/// for all partitions. A partition is checked when a follower catches up, when its replicas change, and when a broker leaves or
-/// returns, because these events can come in any order. Owned by its loop; any thread may notify it.
+/// for all partitions. A partition is checked when a follower catches up, when its replicas change, and when a broker returns, because
+/// these events can come in any order. Owned by its loop; any thread may notify it.
 /// </summary>
 internal sealed class IsrProposals(
     int nodeId,
@@ -53,16 +53,11 @@ internal sealed class IsrProposals(
             })
         );
 
-    /// <summary>
-    /// Checks all partitions when another broker becomes active or inactive. An active broker may join an ISR. An inactive broker must
-    /// not delay a high watermark.
-    /// </summary>
+    /// <summary>Checks all partitions when a broker becomes active, because it may now join an ISR.</summary>
     public void OnMetadata(MetadataDelta delta)
     {
-        static long? GetActiveEpoch(BrokerImage? broker) => broker is { IsActive: true } ? broker.Epoch : null;
-        bool HasChanged(BrokerImage broker) =>
-            broker.Id != nodeId && GetActiveEpoch(broker) != GetActiveEpoch(delta.Before.Brokers.Find(broker.Id));
-        if (!ReferenceEquals(delta.Before.Brokers, delta.After.Brokers) && delta.After.Brokers.Values.Any(HasChanged))
+        bool IsNew(BrokerImage broker) => broker.IsActive && broker.Id != nodeId && !delta.Before.IsActive(broker.Id, broker.Epoch);
+        if (!ReferenceEquals(delta.Before.Brokers, delta.After.Brokers) && delta.After.Brokers.Values.Any(IsNew))
         {
             loop.Post(new ActionTask(RequestCheckOfAll));
         }
@@ -110,10 +105,6 @@ internal sealed class IsrProposals(
         SendNext();
     }
 
-    // The controller would reject an inactive broker, and the high watermark would wait for that broker until the rejection.
-    private bool MayJoin(int broker, long epoch) =>
-        metadata.Image.Brokers.Find(broker) is { IsActive: true } found && (epoch < 0 || epoch == found.Epoch);
-
     private void SendNext()
     {
         if (_isInFlight || _isStopped || _toCheck.Count == 0)
@@ -131,7 +122,7 @@ internal sealed class IsrProposals(
             replica.Shard.Loop.Post(
                 new ActionTask(() =>
                 {
-                    var proposal = replica.ProposeIsr(MayJoin);
+                    var proposal = replica.ProposeIsr();
                     loop.Post(
                         new ActionTask(() =>
                         {

@@ -38,4 +38,8 @@ public sealed record MetadataImage
 
     /// <summary>Whether the broker is registered, unfenced and not in controlled shutdown.</summary>
     public bool IsActive(int brokerId) => Brokers.Find(brokerId) is { IsActive: true };
+
+    /// <summary>Whether the broker is active and has this broker epoch. A negative epoch matches any.</summary>
+    public bool IsActive(int brokerId, long brokerEpoch) =>
+        Brokers.Find(brokerId) is { IsActive: true } broker && (brokerEpoch < 0 || brokerEpoch == broker.Epoch);
 }

@@ -51,6 +51,12 @@ public sealed class PartitionShard
     /// <summary><c>replica.lag.time.max.ms</c>. Set once, before the first replica is created.</summary>
     public long MaxLagMs { get; set; } = 30_000;
 
+    /// <summary>
+    /// Returns whether the controller would add a broker ID with a broker epoch, or -1 if unknown, to an ISR. A leader neither proposes
+    /// any other follower nor treats it as nearly in sync. Set once, before the first replica is created.
+    /// </summary>
+    public Func<int, long, bool> IsEligibleForIsr { get; set; } = (_, _) => true;
+
     public Loop Loop { get; }
 
     internal void OnTouched(Replica replica)

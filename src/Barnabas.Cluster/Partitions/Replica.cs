@@ -373,13 +373,10 @@ public sealed class Replica
     }
 
     /// <summary>Returns the ISR change to propose, or null if none is needed or this node does not lead. Call on the shard.</summary>
-    /// <param name="mayJoin">
-    /// Returns false for a broker ID and broker epoch that the controller would reject. Such a follower is no longer nearly in sync.
-    /// </param>
-    public IsrProposal? ProposeIsr(Func<int, long, bool> mayJoin)
+    public IsrProposal? ProposeIsr()
     {
         Shard.Loop.CheckOwned();
-        return Followers.Propose(_nodeId, mayJoin);
+        return Followers.Propose(_nodeId);
     }
 
     /// <summary>Called on the shard when the controller has rejected the proposed ISR.</summary>

@@ -19,6 +19,9 @@ internal sealed class FollowerProgress(Replica replica)
     // Producers must not wait for a whole backlog, so a follower that has fallen behind counts as nearly in sync only for this long.
     private const long MaxNearlyInSyncUs = 2 * MaxSilenceUs;
 
+    // No event reaches a partition when a broker outside its ISR is fenced, so a wait for that broker is reconsidered this often.
+    private const long RecheckUs = 100_000;
+
     // Copy-on-write, so that any thread may read them.
     private Follower[] _followers = [];
     private JoiningFollower[] _joining = [];
@@ -186,10 +189,9 @@ internal sealed class FollowerProgress(Replica replica)
 
     /// <summary>
     /// Returns the ISR with caught-up followers added and lagging followers removed, or null if it is unchanged. From then on, the high
-    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. It stops waiting for nearly in-sync followers that
-    /// <paramref name="mayJoin"/> rejects. Call on the shard.
+    /// watermark waits for the added followers, as in <see cref="TryPropose"/>. Call on the shard.
     /// </summary>
-    public IsrProposal? Propose(int leaderId, Func<int, long, bool> mayJoin)
+    public IsrProposal? Propose(int leaderId)
     {
         var state = replica.State;
         if (!state.IsLeader || replica.Failure is not null)
@@ -198,19 +200,9 @@ internal sealed class FollowerProgress(Replica replica)
         }
 
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
-        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0))
+        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0 && IsEligible(each)))
         {
-            if (mayJoin(follower.Id, follower.Epoch))
-            {
-                TryPropose(follower.Id);
-                continue;
-            }
-
-            follower.ResetLag();
-            if (_waiting is { IsSet: true })
-            {
-                replica.Touch();
-            }
+            TryPropose(follower.Id);
         }
 
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
@@ -259,7 +251,7 @@ internal sealed class FollowerProgress(Replica replica)
             }
 
             var untilUs = follower.GetNearlyInSyncUntilUs(replica.Shard.MaxLagMs * 1000);
-            if (nowUs < untilUs)
+            if (nowUs < untilUs && IsEligible(follower))
             {
                 (least, recheckUs) = (follower.End, untilUs);
             }
@@ -269,11 +261,13 @@ internal sealed class FollowerProgress(Replica replica)
         {
             // Recheck later, in case the follower has died and nothing else touches the partition.
             _waiting ??= new ActionTimer(replica.Touch);
-            replica.Shard.Loop.Timers.Set(_waiting, recheckUs);
+            replica.Shard.Loop.Timers.Set(_waiting, Math.Min(recheckUs, nowUs + RecheckUs));
         }
 
         return least;
     }
+
+    private bool IsEligible(Follower follower) => replica.Shard.IsEligibleForIsr(follower.Id, follower.Epoch);
 
     private Follower GetOrAdd(int followerId)
     {
@@ -315,8 +309,6 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its offsets and its epoch.</summary>
     private sealed class Follower(int id)
     {
-        private const long NeverUs = long.MinValue / 2;
-
         private long _end = -1,
             _start = -1,
             _epoch = -1;
@@ -339,7 +331,7 @@ internal sealed class FollowerProgress(Replica replica)
         /// When the follower was last caught up. If a fetch reaches the end offset that the leader had at the previous fetch, this is the
         /// time of the previous fetch.
         /// </summary>
-        public long CaughtUpUs { get; private set; } = NeverUs;
+        public long CaughtUpUs { get; private set; } = long.MinValue / 2;
 
         /// <summary>The follower's broker epoch, or -1.</summary>
         public long Epoch => Volatile.Read(ref _epoch);
@@ -357,9 +349,6 @@ internal sealed class FollowerProgress(Replica replica)
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
-
-        /// <summary>Discards the earlier fetches as evidence that the follower keeps up or lags.</summary>
-        public void ResetLag() => (CaughtUpUs, _leaderEndOffset, _behindUs) = (NeverUs, long.MaxValue, 0);
 
         public long GetNearlyInSyncUntilUs(long maxLagUs) =>
             Math.Min(LastFetchUs + MaxSilenceUs, CaughtUpUs + (_keepsUp ? maxLagUs : Math.Min(maxLagUs, MaxNearlyInSyncUs)));

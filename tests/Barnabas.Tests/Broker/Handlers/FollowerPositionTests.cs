@@ -67,7 +67,7 @@ public sealed class FollowerPositionTests : IAsyncDisposable
         _server.RestartFollower(brokerEpoch: 3);
         Poll(session, (2, 3));
         IsrProposal? proposal = null;
-        await _server.OnShard(0, replica => proposal = replica.ProposeIsr((_, _) => true));
+        await _server.OnShard(0, replica => proposal = replica.ProposeIsr());
         Assert.Contains((2, 3L), proposal!.Isr);
     }
 

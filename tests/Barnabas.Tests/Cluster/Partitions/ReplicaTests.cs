@@ -229,7 +229,7 @@ public sealed class ReplicaTests
         IEnumerable<int>? Proposed()
         {
             IsrProposal? proposal = null;
-            fixture.Turn(() => proposal = fixture.Replica.ProposeIsr((_, _) => true));
+            fixture.Turn(() => proposal = fixture.Replica.ProposeIsr());
             return proposal?.Isr.Select(member => member.Id);
         }
     }

@@ -6,9 +6,11 @@ namespace Barnabas.Tests.Cluster.Partitions;
 public sealed class ReturningFollowerTests : IDisposable
 {
     private readonly ReplicaFixture _fixture = new(isr: [1, 2]);
+    private bool _isFenced;
 
     public ReturningFollowerTests()
     {
+        _fixture.Replica.Shard.IsEligibleForIsr = (_, _) => !_isFenced;
         Fetch(0);
         _fixture.UpdateState(state => state with { PartitionEpoch = 2, Isr = [1] });
         _fixture.Advance(5_000);
@@ -79,23 +81,28 @@ public sealed class ReturningFollowerTests : IDisposable
         Fetch(0);
         var produced = _fixture.Append();
         Assert.Null(produced.Result);
-        Fence();
+        _isFenced = true;
+        _fixture.Advance(100);
         Assert.Equal(ErrorCode.None, produced.Result);
     }
 
     [Fact]
-    public void Follower_that_was_fenced_is_awaited_only_once_it_keeps_up_again()
+    public void Fenced_follower_that_keeps_up_is_neither_awaited_nor_proposed_until_it_is_unfenced()
     {
-        Fence();
-        Fetch(0);
-        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+        _isFenced = true;
         Fetch(2);
+        _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+        Fetch(3);
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+
+        _isFenced = false;
+        Fetch(4);
         Assert.Null(_fixture.Append().Result);
+        _fixture.Turn(() => Assert.NotNull(_fixture.Replica.ProposeIsr()));
     }
 
     public void Dispose() => _fixture.Dispose();
-
-    private void Fence() => _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr((_, _) => false)));
 
     private void Fetch(long offset, long brokerEpoch = 7) => _fixture.Fetch(2, offset, offset == 0 ? -1 : 5, brokerEpoch: brokerEpoch);
 }

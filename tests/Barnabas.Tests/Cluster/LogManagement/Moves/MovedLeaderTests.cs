@@ -36,11 +36,12 @@ public sealed class MovedLeaderTests : IDisposable
     public void Undecided_proposal_is_repeated_for_a_stopped_follower_until_it_is_rejected()
     {
         MoveDuring(ProposeFollower);
+        OnLeader(leader => leader.Shard.IsEligibleForIsr = (_, _) => false);
         IsrProposal? proposal = null;
-        OnLeader(leader => proposal = leader.ProposeIsr((_, _) => false));
+        OnLeader(leader => proposal = leader.ProposeIsr());
         Assert.Equal([(1, -1), (2, 17)], proposal?.Isr);
         OnLeader(leader => leader.EndProposal());
-        OnLeader(leader => proposal = leader.ProposeIsr((_, _) => false));
+        OnLeader(leader => proposal = leader.ProposeIsr());
         Assert.Equal((null, 2), (proposal, _fixture.Find()!.View.HighWatermark));
     }
 
@@ -118,10 +119,10 @@ public sealed class MovedLeaderTests : IDisposable
     public void Repeated_proposal_cannot_add_a_follower_without_a_broker_epoch_that_has_lost_records()
     {
         OnLeader(leader => leader.Followers.OnFetch(2, leader.State.LeaderEpoch, 1, 0, 0));
-        OnLeader(leader => leader.ProposeIsr((_, _) => true));
+        OnLeader(leader => leader.ProposeIsr());
         OnLeader(leader => leader.Followers.OnFetch(2, leader.State.LeaderEpoch, 0, -1, 0));
         IsrProposal? proposal = null;
-        OnLeader(leader => proposal = leader.ProposeIsr((_, _) => true));
+        OnLeader(leader => proposal = leader.ProposeIsr());
         Assert.Equal([(1, -1), (2, long.MaxValue)], proposal?.Isr);
     }
 
@@ -154,7 +155,7 @@ public sealed class MovedLeaderTests : IDisposable
     private void ProposeFollower()
     {
         OnLeader(leader => leader.Followers.OnFetch(2, leader.State.LeaderEpoch, 1, 0, 0, followerEpoch: 17));
-        OnLeader(leader => leader.ProposeIsr((_, _) => true));
+        OnLeader(leader => leader.ProposeIsr());
         _fixture.Fill(1);
         Assert.Equal(1, _fixture.Find()!.View.HighWatermark);
     }
