@@ -21,8 +21,12 @@ internal sealed class ColdBlockCache
 
     private const int MaxSpareBlocks = 8;
 
+    // Consumers that are less than this far apart are in step.
+    private const int InStepBytes = 2 * BlockBytes;
+
     private readonly List<ColdBlock> _blocks = [];
     private readonly ColdCursors _cursors = new();
+    private readonly int _normalBlocks;
     private readonly int _maxBlocks;
     private readonly IClock _clock;
     private readonly Loop _loop;
@@ -31,11 +35,13 @@ internal sealed class ColdBlockCache
     private bool _isExpiring;
     private bool _isClosed;
 
-    /// <param name="maxBlocks">The limit for all blocks. At most half of them hold read-ahead.</param>
+    /// <param name="normalBlocks">The number of blocks at which reuse starts. At most half as many hold read-ahead.</param>
+    /// <param name="maxBlocks">The limit to which the cache grows instead of reusing a block that a consumer has yet to reach.</param>
     /// <param name="loop">Runs the timer that frees idle blocks.</param>
     /// <param name="clock">The broker's clock.</param>
-    public ColdBlockCache(int maxBlocks, Loop loop, IClock clock)
+    public ColdBlockCache(int normalBlocks, int maxBlocks, Loop loop, IClock clock)
     {
+        _normalBlocks = normalBlocks;
         _maxBlocks = maxBlocks;
         _loop = loop;
         _clock = clock;
@@ -92,7 +98,13 @@ internal sealed class ColdBlockCache
     {
         lock (_blocks)
         {
+            // A consumer that waits for the disk lets those behind it catch up. Otherwise, they drift apart and each reads the disk.
             var added = new List<ColdBlock>();
+            if (_cursors.HasActive(origin, start - MaxSharingBytes, start - InStepBytes, _clock.MonotonicUs))
+            {
+                return added;
+            }
+
             for (var position = start; position < end; )
             {
                 if (Find(origin, position) is { } present)
@@ -139,7 +151,15 @@ internal sealed class ColdBlockCache
         }
     }
 
-    private bool MayReadAhead => _unreadBlocks < _maxBlocks / 2;
+    private bool MayReadAhead => _unreadBlocks < _normalBlocks / 2;
+
+    // Consumers that are farther apart justify neither more memory nor a wait for the disk.
+    private int MaxSharingBytes => _maxBlocks * BlockBytes;
+
+    // Unread blocks are not evicted. Otherwise, a consumer of many partitions would evict its own read-ahead before it gets there.
+    private IEnumerable<ColdBlock> EvictableBlocks => _blocks.Where(block => block is { References: 0, IsUnread: false });
+
+    private bool IsAwaited(ColdBlock block) => _cursors.GetDistance(block) < MaxSharingBytes;
 
     private ColdBlock? Find(in SliceOrigin origin, int position)
     {
@@ -154,21 +174,22 @@ internal sealed class ColdBlockCache
         return null;
     }
 
-    // Unread blocks are not evicted. Otherwise, a consumer of many partitions would evict its own read-ahead before it gets there.
     // Evicting by age would leave nothing for a consumer that is more than the cache's size behind another, so it would never catch up.
-    private ColdBlock? SelectVictim() =>
-        _blocks.Where(block => block is { References: 0, IsUnread: false }).MaxBy(block => (_cursors.GetDistance(block), -block.UsedUs));
+    private ColdBlock? SelectVictim() => EvictableBlocks.MaxBy(block => (_cursors.GetDistance(block), -block.UsedUs));
 
     private ColdBlock? TryAdd(in SliceOrigin origin, int start, int maxEnd)
     {
-        if (_blocks.Count == _maxBlocks)
+        if (_blocks.Count >= _normalBlocks)
         {
             if (SelectVictim() is not { } victim)
             {
                 return null;
             }
 
-            Remove(victim);
+            if (_blocks.Count == _maxBlocks || !IsAwaited(victim))
+            {
+                Remove(victim);
+            }
         }
 
         var added = new ColdBlock(this, origin, start, (int)Math.Min(maxEnd, ((start / BlockBytes) + 1L) * BlockBytes));
@@ -206,6 +227,7 @@ internal sealed class ColdBlockCache
     {
         lock (_blocks)
         {
+            EvictableBlocks.Where(block => !IsAwaited(block)).Take(_blocks.Count - _normalBlocks).ToList().ForEach(Remove);
             FreeBlocks(usedBeforeUs: _clock.MonotonicUs - (IdleMs * 1000L));
             _isExpiring = _blocks.Count > 0;
             if (_isExpiring)

@@ -9,6 +9,7 @@ namespace Barnabas.Broker.ColdReading;
 internal sealed class ColdCursors
 {
     private const int MaxCursors = 128;
+    private const long ActiveUs = 1_000_000;
 
     // The least recently used cursor is first.
     private readonly List<(SliceOrigin Origin, int Position, long UsedUs)> _cursors = [];
@@ -28,6 +29,20 @@ internal sealed class ColdCursors
     /// <summary>Returns how many bytes the nearest consumer reads before it needs a block, or the maximum value if none will.</summary>
     public int GetDistance(ColdBlock block) =>
         FindNearest(block.Origin, block.End - 1) is >= 0 and var index ? Math.Max(0, block.Start - _cursors[index].Position) : int.MaxValue;
+
+    /// <summary>Returns whether a consumer has read in the last second, and is now within an inclusive range of positions.</summary>
+    public bool HasActive(in SliceOrigin origin, int minPosition, int maxPosition, long nowUs)
+    {
+        foreach (var (segment, position, usedUs) in _cursors)
+        {
+            if (segment.IsSameSegment(origin) && position >= minPosition && position <= maxPosition && nowUs - usedUs < ActiveUs)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Forgets the consumers that have stopped.</summary>
     public void Expire(long usedBeforeUs) => _cursors.RemoveAll(cursor => cursor.UsedUs <= usedBeforeUs);

@@ -15,7 +15,7 @@ namespace Barnabas.Broker.ColdReading;
 /// <param name="loops">Loops that may block. Their number limits how many fetches wait for the disk concurrently.</param>
 /// <param name="readAheadLoops">Other such loops, so that a fetch whose blocks are loaded does not queue behind read-ahead.</param>
 /// <param name="clock">The broker's clock.</param>
-/// <param name="memoryBytes">The memory of the host or container.</param>
+/// <param name="memoryBytes">The memory of the host, or three quarters of a container's limit.</param>
 internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock clock, long memoryBytes)
 {
     /// <summary>
@@ -33,7 +33,9 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
     private const long RepeatWindowUs = MemoryDivisor * WindowSeconds * 1_000_000L;
 
     private const int MinBlocks = 16,
-        MaxBlocks = 128,
+        MaxNormalBlocks = 128,
+        MaxBlocks = 256,
+        SharingMemoryDivisor = 5,
         ChunkBytes = 128 << 10;
 
     private readonly RateLimiter _cacheRateLimiter = new(
@@ -45,9 +47,14 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
         _readAheadLoops = new(readAheadLoops);
     private long _cachedUntilUs = RateLimiter.InitialState;
 
-    /// <summary>The memory for responses and read-ahead: one sixteenth of the host's memory, but from 16 to 128 MiB.</summary>
+    /// <summary>The memory for responses, read-ahead, and the records between consumers that are close to each other.</summary>
     public ColdBlockCache Blocks { get; } =
-        new((int)Math.Clamp(memoryBytes / MemoryDivisor / ColdBlockCache.BlockBytes, MinBlocks, MaxBlocks), loops[0], clock);
+        new(
+            CountBlocks(memoryBytes / MemoryDivisor, MaxNormalBlocks),
+            CountBlocks(memoryBytes / SharingMemoryDivisor, MaxBlocks),
+            loops[0],
+            clock
+        );
 
     /// <summary>Runs a task on one of the loops.</summary>
     public void Post(LoopTask work) => _fetchLoops.Post(work);
@@ -87,6 +94,8 @@ internal sealed class ColdReads(Loop[] loops, Loop[] readAheadLoops, IClock cloc
 
         return blocks;
     }
+
+    private static int CountBlocks(long bytes, int limit) => (int)Math.Clamp(bytes / ColdBlockCache.BlockBytes, MinBlocks, limit);
 
     private static void ReadAhead(SegmentLease lease, int nextBatchPosition, List<ColdBlock> blocks)
     {

@@ -68,6 +68,46 @@ public sealed class ColdReadsTests : IDisposable
         Assert.InRange(positions[0] - positions[1], -MiB, MiB);
     }
 
+    [Theory]
+    [InlineData(1, 0, true), InlineData(5, 0, false), InlineData(5, 1_100, true), InlineData(MinBlocks + 1, 0, true)]
+    public void Read_ahead_pauses_only_for_an_active_consumer_that_can_catch_up(int lagMiB, int silenceMs, bool readsAhead)
+    {
+        var file = new ColdFile(bytes: 100 * MiB);
+        Assert.True(Fetch(file, 49 * MiB, MiB) && Fetch(file, (50 - lagMiB) * MiB, MiB));
+        _host.Pump();
+        _host.Advance(silenceMs);
+        var before = file.UncachedBytes;
+        Assert.True(Fetch(file, 50 * MiB, MiB));
+        _host.Pump();
+        Assert.Equal(readsAhead ? MiB : 0, file.UncachedBytes - before);
+    }
+
+    [Fact]
+    public void Cache_grows_to_a_fifth_of_the_memory_only_while_a_consumer_is_close_behind()
+    {
+        _reads = CreateReads(memoryBytes: 200 * MiB);
+        var (first, second) = (new ColdFile(bytes: 1000 * MiB), new ColdFile(bytes: 1000 * MiB));
+        Consume(first, 100, 150);
+        Consume(first, 0, 1);
+        Consume(first, 150, 200);
+        Assert.Equal(MinBlocks, _reads.Blocks.Count.Total);
+
+        foreach (var file in (ColdFile[])[first, second])
+        {
+            Consume(file, 200, 201);
+            Consume(file, 200, 230);
+        }
+
+        Assert.Equal(40, _reads.Blocks.Count.Total);
+
+        // The blocks are not idle when the timer fires, but every nearby consumer has passed them.
+        _host.Advance(ColdBlockCache.IdleMs - 100);
+        Consume(first, 201, 230);
+        Consume(second, 201, 230);
+        _host.Advance(200);
+        Assert.InRange(_reads.Blocks.Count.Total, 1, MinBlocks);
+    }
+
     [Fact]
     public void Fetch_queues_neither_behind_read_ahead_nor_behind_a_fetch_that_waits_for_the_disk()
     {
@@ -206,6 +246,16 @@ public sealed class ColdReadsTests : IDisposable
 
     private ColdReads CreateReads(long memoryBytes) =>
         new([new Loop("cold", _host, _host)], [new Loop("ahead", _host, _host)], _host, memoryBytes);
+
+    /// <summary>Passes a range of a file through the block cache, without reading it.</summary>
+    private void Consume(ColdFile file, int startMiB, int endMiB)
+    {
+        for (var position = startMiB * MiB; position < endMiB * MiB; position += MiB)
+        {
+            _reads.Blocks.TryAcquire(file.Origin, position, position + MiB)!.ForEach(block => block.Release());
+            _host.Pump();
+        }
+    }
 
     /// <summary>Reads a slice, checks its bytes and releases them. Returns whether the read bypassed the page cache.</summary>
     private bool Fetch(ColdFile file, int position, int length)
