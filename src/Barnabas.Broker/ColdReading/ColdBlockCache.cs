@@ -153,8 +153,8 @@ internal sealed class ColdBlockCache
 
     private bool MayReadAhead => _unreadBlocks < _normalBlocks / 2;
 
-    // Consumers that are farther apart justify neither more memory nor a wait for the disk.
-    private int MaxSharingBytes => _maxBlocks * BlockBytes;
+    // Consumers justify more memory and a wait for the disk only if the cache holds at least a quarter of their gap in every segment.
+    private int MaxSharingBytes => _maxBlocks * BlockBytes / Math.Max(4, _cursors.SegmentCount) * 4;
 
     // Unread blocks are not evicted. Otherwise, a consumer of many partitions would evict its own read-ahead before it gets there.
     private IEnumerable<ColdBlock> EvictableBlocks => _blocks.Where(block => block is { References: 0, IsUnread: false });
@@ -181,6 +181,7 @@ internal sealed class ColdBlockCache
     {
         if (_blocks.Count >= _normalBlocks)
         {
+            // Responses alone do not make the cache grow, because a slow client would keep their blocks.
             if (SelectVictim() is not { } victim)
             {
                 return null;

@@ -14,15 +14,19 @@ internal sealed class ColdCursors
     // The least recently used cursor is first.
     private readonly List<(SliceOrigin Origin, int Position, long UsedUs)> _cursors = [];
 
+    /// <summary>The number of segments that have a cursor.</summary>
+    public int SegmentCount { get; private set; }
+
     /// <summary>Records a read. It continues the nearest earlier one, because the page cache may have served the bytes between.</summary>
     public void Advance(in SliceOrigin origin, int start, int end, long nowUs)
     {
         var index = FindNearest(origin, start);
         if (index >= 0 || _cursors.Count == MaxCursors)
         {
-            _cursors.RemoveAt(Math.Max(0, index));
+            RemoveAt(Math.Max(0, index));
         }
 
+        SegmentCount += HasCursor(origin) ? 0 : 1;
         _cursors.Add((origin, end, nowUs));
     }
 
@@ -45,7 +49,22 @@ internal sealed class ColdCursors
     }
 
     /// <summary>Forgets the consumers that have stopped.</summary>
-    public void Expire(long usedBeforeUs) => _cursors.RemoveAll(cursor => cursor.UsedUs <= usedBeforeUs);
+    public void Expire(long usedBeforeUs)
+    {
+        while (_cursors.Count > 0 && _cursors[0].UsedUs <= usedBeforeUs)
+        {
+            RemoveAt(0);
+        }
+    }
+
+    private void RemoveAt(int index)
+    {
+        var origin = _cursors[index].Origin;
+        _cursors.RemoveAt(index);
+        SegmentCount -= HasCursor(origin) ? 0 : 1;
+    }
+
+    private bool HasCursor(in SliceOrigin origin) => FindNearest(origin, int.MaxValue) >= 0;
 
     private int FindNearest(in SliceOrigin origin, int maxPosition)
     {

@@ -69,9 +69,15 @@ public sealed class ColdReadsTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1, 0, true), InlineData(5, 0, false), InlineData(5, 1_100, true), InlineData(MinBlocks + 1, 0, true)]
-    public void Read_ahead_pauses_only_for_an_active_consumer_that_can_catch_up(int lagMiB, int silenceMs, bool readsAhead)
+    [InlineData(1, 0, 1, true), InlineData(2, 0, 1, false), InlineData(2, 1_100, 1, true)]
+    [InlineData(16, 0, 4, false), InlineData(17, 0, 1, true), InlineData(8, 0, 8, false), InlineData(9, 0, 8, true)]
+    public void Read_ahead_pauses_only_for_an_active_consumer_that_can_catch_up(int lagMiB, int silenceMs, int segments, bool readsAhead)
     {
+        for (var other = 1; other < segments; other++)
+        {
+            Consume(new ColdFile(bytes: 2 * MiB), 0, 2);
+        }
+
         var file = new ColdFile(bytes: 100 * MiB);
         Assert.True(Fetch(file, 49 * MiB, MiB) && Fetch(file, (50 - lagMiB) * MiB, MiB));
         _host.Pump();
@@ -94,6 +100,7 @@ public sealed class ColdReadsTests : IDisposable
 
         foreach (var file in (ColdFile[])[first, second])
         {
+            // One consumer pauses after a block, and another passes it.
             Consume(file, 200, 201);
             Consume(file, 200, 230);
         }
