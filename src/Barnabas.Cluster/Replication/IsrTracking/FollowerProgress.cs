@@ -200,9 +200,16 @@ internal sealed class FollowerProgress(Replica replica)
         }
 
         var lagging = GetLagging(leaderId, replica.Shard.MaxLagMs);
-        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0 && IsEligible(each)))
+        foreach (var follower in _followers.Where(each => Array.IndexOf(state.Isr, each.Id) < 0))
         {
-            TryPropose(follower.Id);
+            if (IsEligible(follower))
+            {
+                TryPropose(follower.Id);
+            }
+            else
+            {
+                follower.ResetLag();
+            }
         }
 
         // A follower of an undecided proposal stays even if it has stopped, because only a decision releases the high watermark.
@@ -309,6 +316,8 @@ internal sealed class FollowerProgress(Replica replica)
     /// <summary>One follower's progress. Owned by the partition's shard; any thread may read its offsets and its epoch.</summary>
     private sealed class Follower(int id)
     {
+        private const long NeverUs = long.MinValue / 2;
+
         private long _end = -1,
             _start = -1,
             _epoch = -1;
@@ -331,7 +340,7 @@ internal sealed class FollowerProgress(Replica replica)
         /// When the follower was last caught up. If a fetch reaches the end offset that the leader had at the previous fetch, this is the
         /// time of the previous fetch.
         /// </summary>
-        public long CaughtUpUs { get; private set; } = long.MinValue / 2;
+        public long CaughtUpUs { get; private set; } = NeverUs;
 
         /// <summary>The follower's broker epoch, or -1.</summary>
         public long Epoch => Volatile.Read(ref _epoch);
@@ -349,6 +358,9 @@ internal sealed class FollowerProgress(Replica replica)
             Volatile.Write(ref _end, fetchOffset);
             Volatile.Write(ref _start, start);
         }
+
+        /// <summary>Discards the earlier fetches as evidence that the follower keeps up or lags.</summary>
+        public void ResetLag() => (CaughtUpUs, _leaderEndOffset, _behindUs) = (NeverUs, long.MaxValue, 0);
 
         public long GetNearlyInSyncUntilUs(long maxLagUs) =>
             Math.Min(LastFetchUs + MaxSilenceUs, CaughtUpUs + (_keepsUp ? maxLagUs : Math.Min(maxLagUs, MaxNearlyInSyncUs)));

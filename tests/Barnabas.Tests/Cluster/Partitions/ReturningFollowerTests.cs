@@ -102,7 +102,36 @@ public sealed class ReturningFollowerTests : IDisposable
         _fixture.Turn(() => Assert.NotNull(_fixture.Replica.ProposeIsr()));
     }
 
+    [Fact]
+    public void Follower_that_was_fenced_is_awaited_only_once_it_keeps_up_again()
+    {
+        CheckIsrWhileFenced();
+        Fetch(0);
+        Assert.Equal(ErrorCode.None, _fixture.Append().Result);
+        Fetch(2);
+        Assert.Null(_fixture.Append().Result);
+    }
+
+    [Fact]
+    public void Lag_before_the_fencing_does_not_remove_a_follower_that_has_rejoined()
+    {
+        _fixture.UpdateState(state => state with { PartitionEpoch = 3, Isr = [1, 2] });
+        _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
+        _fixture.UpdateState(state => state with { PartitionEpoch = 4, Isr = [1] });
+        CheckIsrWhileFenced();
+        _fixture.Advance(60_000);
+        _fixture.UpdateState(state => state with { PartitionEpoch = 5, Isr = [1, 2] });
+        _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
+    }
+
     public void Dispose() => _fixture.Dispose();
+
+    private void CheckIsrWhileFenced()
+    {
+        _isFenced = true;
+        _fixture.Turn(() => Assert.Null(_fixture.Replica.ProposeIsr()));
+        _isFenced = false;
+    }
 
     private void Fetch(long offset, long brokerEpoch = 7) => _fixture.Fetch(2, offset, offset == 0 ? -1 : 5, brokerEpoch: brokerEpoch);
 }
