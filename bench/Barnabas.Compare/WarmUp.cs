@@ -15,7 +15,7 @@ internal sealed record WarmUp(int Seconds, bool IsCutShort, double? CompilerPerc
 
     /// <summary>
     /// Repeats a workload until two runs in a row fail to lower its CPU cost by 3%, or until the limit. On a saturated machine, the cost
-    /// at a fixed rate is flat from the start, so Kafka's compiler must also be nearly done. A workload without a CPU cost runs once.
+    /// at a fixed rate is flat from the start, so Kafka's compiler must also be nearly done. Without a CPU cost, only that counts.
     /// </summary>
     public static WarmUp Run(Workload workload, Contender contender, double limitSeconds)
     {
@@ -29,7 +29,7 @@ internal sealed record WarmUp(int Seconds, bool IsCutShort, double? CompilerPerc
             var (compiled, used) = (compilers.Sum(clock => clock()) - compiledBefore, contender.CpuSeconds() - usedBefore);
             double? compilerPercent = jvms.Length > 0 && used > 0 ? Math.Round(100 * compiled / used) : null;
             (lowest, flatRuns) = cost < lowest * (1 - MinGain) ? (cost, 0) : (lowest, flatRuns + 1);
-            var isWarm = metric is null || (flatRuns >= FlatRuns && compilerPercent is null or <= MaxCompilerPercent);
+            var isWarm = (metric is null || flatRuns >= FlatRuns) && compilerPercent is null or <= MaxCompilerPercent;
             if (isWarm || watch.Elapsed.TotalSeconds >= limitSeconds)
             {
                 return new WarmUp((int)watch.Elapsed.TotalSeconds, !isWarm, compilerPercent);
