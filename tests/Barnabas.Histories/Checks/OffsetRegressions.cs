@@ -15,10 +15,15 @@ public static class OffsetRegressions
         var committed = CommittedOffsets(history)
             .Where(observation => !stale.Contains((observation.Subject, observation.Offset)))
             .ToLookup(observation => observation.Subject);
+        var starts = GetStarts(history).ToLookup(observation => observation.Subject);
+        var delayed = (from commit in DelayedCommits.List(history) from at in commit.Offsets select (commit, at)).ToLookup(
+            each => Name(each.commit.Group, each.at.Key),
+            each => (each.commit, each.at.Value)
+        );
         return committed
-            .SelectMany(FindDecreases)
-            .Concat(LogEnds(history).ToLookup(observation => observation.Subject).SelectMany(FindDecreases))
-            .Concat(FindEarlyStarts(history, committed));
+            .SelectMany(subject => SplitAtResets(history, [.. subject, .. starts[subject.Key]], delayed[subject.Key]))
+            .Concat(LogEnds(history).ToLookup(observation => observation.Subject))
+            .SelectMany(FindDecreases);
     }
 
     /// <summary>A definite observation of an offset that must not decrease.</summary>
@@ -26,7 +31,30 @@ public static class OffsetRegressions
     /// <param name="Offset">Its value.</param>
     /// <param name="From">When the request was sent.</param>
     /// <param name="To">When the response arrived.</param>
-    private sealed record Observation(string Subject, long Offset, long From, long To);
+    /// <param name="NewOwner">The member that started at this offset, which is only an upper bound of the committed one, or null.</param>
+    /// <param name="IsCommit">Whether a client has written the offset instead of reading it.</param>
+    private sealed record Observation(string Subject, long Offset, long From, long To, string? NewOwner = null, bool IsCommit = false);
+
+    // Each delayed commit explains at most one decrease, to exactly its offset. The offset must not decrease again from there.
+    private static IEnumerable<IEnumerable<Observation>> SplitAtResets(
+        History history,
+        List<Observation> all,
+        IEnumerable<(Entry Commit, long Offset)> delayed
+    )
+    {
+        var resets = delayed
+            .Select(each =>
+                all.Where(read => !read.IsCommit && read.Offset == each.Offset && IsResetBy(each.Commit, read)).MinBy(read => read.From)
+            )
+            .OfType<Observation>()
+            .ToList();
+        return all.GroupBy(each => resets.Count(reset => each.From >= (each.Offset == reset.Offset ? reset.From : reset.To)));
+
+        bool IsResetBy(Entry commit, Observation read) =>
+            all.Where(each => each.NewOwner is null && each.To < read.From && each.Offset > read.Offset).MaxBy(each => each.From)
+                is { } higher
+            && DelayedCommits.MayHaveBeenEmpty(history, commit.Group, Math.Max(commit.From, higher.From), read.To);
+    }
 
     private static IEnumerable<Observation> CommittedOffsets(History history)
     {
@@ -35,13 +63,19 @@ public static class OffsetRegressions
             where entry.Op is Operation.CommitOffsets or Operation.Committed && entry.Result == Outcome.Ok
             from at in entry.Offsets
             where entry.Op == Operation.Committed || !IsFromEarlierMembership(history, entry, at.Key)
-            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, entry.To);
+            select new Observation(
+                Name(entry.Group, at.Key),
+                at.Value,
+                entry.From,
+                entry.To,
+                IsCommit: entry.Op == Operation.CommitOffsets
+            );
         var transactional =
             from transaction in history.Transactions.Values
             where transaction.Fate == Fate.Committed
             from entry in transaction.Offsets
             from at in entry.Offsets
-            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, transaction.Commit!.To);
+            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, transaction.Commit!.To, IsCommit: true);
         return nonTransactional.Concat(transactional);
     }
 
@@ -107,7 +141,7 @@ public static class OffsetRegressions
 
     private static IEnumerable<Anomaly> FindDecreases(IEnumerable<Observation> observation)
     {
-        var known = new Queue<Observation>(observation.OrderBy(each => each.To));
+        var known = new Queue<Observation>(observation.Where(each => each.NewOwner is null).OrderBy(each => each.To));
         Observation? highest = null;
         foreach (var each in observation.OrderBy(each => each.From))
         {
@@ -121,28 +155,20 @@ public static class OffsetRegressions
             {
                 yield return new Anomaly(
                     nameof(OffsetRegressions),
-                    $"{each.Subject} was {each.Offset} from {each.From} to {each.To}, but had been {highest.Offset} at {highest.To}"
+                    (
+                        each.NewOwner is null
+                            ? $"{each.Subject} was {each.Offset} from {each.From} to {each.To}, but"
+                            : $"{each.NewOwner} started at {each.Offset} after its assignment at {each.From}, but {each.Subject}"
+                    ) + $" had been {highest.Offset} at {highest.To}"
                 );
             }
         }
     }
 
-    private static IEnumerable<Anomaly> FindEarlyStarts(History history, ILookup<string, Observation> committed)
-    {
-        foreach (var (clientName, first, assigned) in Deliveries.GetFirstAfterAssignment(history))
-        {
-            var name = Name(history.Clients[clientName].Group, first.Partition);
-            var known = committed[name].Where(observation => observation.To < assigned).MaxBy(observation => observation.Offset);
-            if (known is not null && first.Offset < known.Offset)
-            {
-                yield return new Anomaly(
-                    nameof(OffsetRegressions),
-                    $"{clientName} was assigned {first.Partition} at {assigned} and started at {first.Offset}; "
-                        + $"{name} was {known.Offset} at {known.To}"
-                );
-            }
-        }
-    }
+    private static IEnumerable<Observation> GetStarts(History history) =>
+        from start in Deliveries.GetFirstAfterAssignment(history)
+        let name = Name(history.Clients[start.Who].Group, start.First.Partition)
+        select new Observation(name, start.First.Offset, start.Assigned, start.Assigned, start.Who);
 
     private static string Name(string group, string partition) => $"the committed offset of {group} for {partition}";
 }

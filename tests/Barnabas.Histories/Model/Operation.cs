@@ -45,6 +45,9 @@ public enum Operation
     /// <summary>A consumer committed offsets.</summary>
     CommitOffsets,
 
+    /// <summary>During a commit, a consumer-protocol client sent a request without a member epoch, because it had left its group.</summary>
+    NonMemberCommit,
+
     /// <summary>A client read committed offsets.</summary>
     Committed,
 

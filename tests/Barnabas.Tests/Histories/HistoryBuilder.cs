@@ -190,6 +190,28 @@ internal sealed class HistoryBuilder
             }
         );
 
+    /// <summary>Adds a commit that ends with an error, and whose request has no member epoch if the client has left its group.</summary>
+    public HistoryBuilder UnconfirmedCommit(string client, string group, string partition, long offset, string error, bool hasLeft)
+    {
+        CommitOffset(client, group, partition, offset, Outcome.Unknown);
+        var commit = _entries[^1] = _entries[^1] with { Error = error };
+        _entries.AddRange(
+            hasLeft
+                ?
+                [
+                    new()
+                    {
+                        Op = Operation.NonMemberCommit,
+                        Who = client,
+                        From = commit.From,
+                        To = commit.From,
+                    },
+                ]
+                : []
+        );
+        return this;
+    }
+
     /// <summary>Adds a read of a committed offset.</summary>
     public HistoryBuilder Committed(string client, string group, string partition, long offset) =>
         Add(

@@ -27,7 +27,7 @@ public final class HistoryClients {
                 Map<String, String> names = new HashMap<>();
                 for (String name : Lab.TOPICS.keySet())
                     names.put(created.topicId(name).get().toString(), name);
-                HeartbeatRecorder.install(journal, names);
+                RequestRecorder.install(journal, names);
             }
             List<Actor> actors = actors(lab);
             actors.forEach(Thread::start);

@@ -15,21 +15,23 @@ import org.apache.logging.log4j.core.config.LoggerConfig;
 import org.apache.logging.log4j.core.filter.AbstractFilter;
 
 /**
- * Writes the successful ConsumerGroupHeartbeat exchanges to the history. The consumer's API cannot tell which assignment belongs to which
- * epoch, so they are taken from its debug log. A member's client ID must be its name in the history. Any thread.
+ * Writes the successful ConsumerGroupHeartbeat exchanges, and the OffsetCommit requests without an epoch, to the history. The consumer's
+ * API does not show those epochs, so they are taken from its debug log. A member's client ID must be its name in the history. Any thread.
  */
-final class HeartbeatRecorder extends AbstractAppender {
+final class RequestRecorder extends AbstractAppender {
     private static final String LOGGER = "org.apache.kafka.clients.NetworkClient";
     private static final Pattern EXCHANGE = Pattern.compile(
         "apiKey=CONSUMER_GROUP_HEARTBEAT,.*?(?<id>clientId=(?<who>[^,]+), correlationId=\\d+)"
             + ".*?ConsumerGroupHeartbeat(?<kind>Request|Response)Data\\(.*?memberEpoch=(?<epoch>-?\\d+)");
+    private static final Pattern NON_MEMBER_COMMIT = Pattern.compile(
+        "apiKey=OFFSET_COMMIT,.*?clientId=(?<who>[^,]+),.*?generationIdOrMemberEpoch=-1,");
     private static final Pattern TOPIC = Pattern.compile("topicId=([\\w-]+), partitions=\\[([\\d, ]+)]");
 
     private final Journal journal;
     private final Map<String, String> topicNames;
     private final Map<String, Line> pending = new HashMap<>();
 
-    private HeartbeatRecorder(Journal journal, Map<String, String> topicNames) {
+    private RequestRecorder(Journal journal, Map<String, String> topicNames) {
         super("heartbeats", null, null, true, null);
         this.journal = journal;
         this.topicNames = topicNames;
@@ -37,7 +39,7 @@ final class HeartbeatRecorder extends AbstractAppender {
 
     /** Starts recording, given the names of the topics by their IDs. */
     static void install(Journal journal, Map<String, String> topicNames) {
-        HeartbeatRecorder recorder = new HeartbeatRecorder(journal, topicNames);
+        RequestRecorder recorder = new RequestRecorder(journal, topicNames);
         recorder.start();
         LoggerConfig logger = new LoggerConfig(LOGGER, Level.DEBUG, false);
         logger.addAppender(recorder, null, null);
@@ -50,6 +52,9 @@ final class HeartbeatRecorder extends AbstractAppender {
     @Override
     public synchronized void append(LogEvent event) {
         String text = event.getMessage().getFormattedMessage();
+        Matcher commit = NON_MEMBER_COMMIT.matcher(text);
+        if (commit.find())
+            journal.write(new Line("nonMemberCommit", commit.group("who")).end("ok"));
         Matcher exchange = EXCHANGE.matcher(text);
         if (!exchange.find())
             return;

@@ -1,0 +1,52 @@
+using Barnabas.Histories.Model;
+
+namespace Barnabas.Tests.Histories;
+
+/// <summary>Tests that a former member's delayed commit explains a lower offset only if every condition holds.</summary>
+public sealed class DelayedCommitTests
+{
+    private const string P = "a-0",
+        Timeout = "TimeoutException";
+
+    [Theory]
+    [InlineData(Timeout, true, 1, 0)]
+    [
+        InlineData(Timeout, true, 0, 3),
+        InlineData(Timeout, true, 2, 3),
+        InlineData(Timeout, false, 1, 3),
+        InlineData("CommitFailedException", true, 1, 3)
+    ]
+    public void Commit_must_lack_an_epoch_time_out_and_have_the_same_offset(string error, bool hasLeft, long read, int regressions) =>
+        AssertRegressions(
+            regressions,
+            Begin()
+                .UnconfirmedCommit("m", "g", P, 1, error, hasLeft)
+                .Committed("n", "g", P, read)
+                .Heartbeat("n", "", 3, P)
+                .Callback(Operation.Assigned, "n", P)
+                .Poll("n", P, $"{read}:x", 3)
+                .CommitOffset("n", "g", P, read + 1)
+        );
+
+    [Fact]
+    public void Read_before_the_commit_is_a_regression() => AssertRegressions(1, Delay(Begin().Committed("n", "g", P, 1)));
+
+    [Fact]
+    public void Decrease_in_a_group_that_kept_a_member_is_a_regression() =>
+        AssertRegressions(1, Delay(Begin()).Committed("n", "g", P, 1).CommitOffset("n", "g", P, 6));
+
+    [Fact]
+    public void Second_decrease_is_a_regression() =>
+        AssertRegressions(
+            1,
+            Delay(Begin()).Committed("n", "g", P, 1).Heartbeat("n", "", 3, P).CommitOffset("n", "g", P, 2).Committed("n", "g", P, 1)
+        );
+
+    private static HistoryBuilder Begin() =>
+        new HistoryBuilder().Reader("m", "g").Reader("n", "g").Heartbeat("n", "", 1, P).CommitOffset("n", "g", P, 5);
+
+    private static HistoryBuilder Delay(HistoryBuilder history) => history.UnconfirmedCommit("m", "g", P, 1, Timeout, hasLeft: true);
+
+    private static void AssertRegressions(int expected, HistoryBuilder history) =>
+        Assert.Equal(expected, history.Final(P, "").Check().Count(anomaly => anomaly.Kind == "OffsetRegressions"));
+}
