@@ -13,7 +13,7 @@ internal sealed class S3Upload(S3Connection connection, BucketSettings bucket, s
     private const int PartBytes = 8 << 20;
     private const string ContentType = "application/octet-stream";
 
-    // The shared pool keeps arrays per thread, and the threads of uploads are short-lived.
+    // The shared pool would keep an array for every thread that has run an upload.
     private static readonly ArrayPool<byte> Buffers = ArrayPool<byte>.Create(PartBytes, maxArraysPerBucket: 2);
 
     private readonly byte[] _buffer = Buffers.Rent((int)Math.Min(length, PartBytes));

@@ -141,6 +141,9 @@ public interface IByteSource
 
     /// <summary>All bytes if they are already in memory; otherwise empty. Thread-safe.</summary>
     ReadOnlySpan<byte> InMemory => default;
+
+    /// <summary>The bytes of this source that a connection may send before the other connections get their turn. Thread-safe.</summary>
+    int MaxBytesPerTurn => int.MaxValue;
 }
 
 /// <summary>

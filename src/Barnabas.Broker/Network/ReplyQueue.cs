@@ -143,6 +143,7 @@ internal sealed class ReplyQueue(NetworkLoop network)
     private SendOutcome SendSlice(ITransportSocket socket, ref int budget)
     {
         var (file, position, length) = _first!.ReplyParts.NextSlice;
+        budget = Math.Min(budget, file.MaxBytesPerTurn);
         var wanted = Math.Min(length, budget);
         int sent;
         try

@@ -4,23 +4,85 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Runs each turn on a new thread that nothing waits for, so that a mount or a server that hangs blocks neither other work nor the
-/// shutdown. Thread-safe.
+/// Gives each turn a thread that nothing waits for, so that a mount or a server that hangs blocks neither other work nor the shutdown.
+/// Starting a thread waits until it runs, which an I/O loop must not do, so the threads themselves keep a spare one. Thread-safe.
 /// </summary>
-internal sealed class DetachedLoopHost : ILoopHost
+internal sealed class DetachedLoopHost : ILoopHost, IDisposable
 {
+    private readonly Queue<Loop> _queue = new();
+    private readonly TimeSpan _maxIdleTime;
+
+    // This includes the threads that are starting.
+    private int _idleThreads = 1;
+    private bool _isDisposed;
+
+    /// <summary>Starts the first thread. Further ones end after they have been idle for the given time.</summary>
+    public DetachedLoopHost(TimeSpan maxIdleTime)
+    {
+        _maxIdleTime = maxIdleTime;
+        StartThread();
+    }
+
     /// <inheritdoc/>
-    public void Schedule(Loop loop) =>
-        new Thread(() =>
+    public void Schedule(Loop loop)
+    {
+        lock (_queue)
         {
-            loop.RunTurn();
-            GcTrigger.CollectIfDue();
-        })
-        {
-            Name = loop.Name,
-            IsBackground = true,
-        }.Start();
+            _queue.Enqueue(loop);
+            Monitor.Pulse(_queue);
+        }
+    }
 
     /// <inheritdoc/>
     public void DueChanged(Loop loop) => Check.That(loop.NextDueUs == long.MaxValue);
+
+    /// <summary>Lets the threads end after the scheduled turns, without waiting for them.</summary>
+    public void Dispose()
+    {
+        lock (_queue)
+        {
+            _isDisposed = true;
+            Monitor.PulseAll(_queue);
+        }
+    }
+
+    private void StartThread() => new Thread(RunThread) { Name = "tier-worker", IsBackground = true }.Start();
+
+    private void RunThread()
+    {
+        while (Take() is var (loop, wasLastIdle))
+        {
+            if (wasLastIdle)
+            {
+                StartThread();
+            }
+
+            loop.RunTurn();
+            GcTrigger.CollectIfDue();
+            lock (_queue)
+            {
+                _idleThreads++;
+            }
+        }
+    }
+
+    // Returns null if the thread should end. The last idle thread leaves its place in the count to the one that it must start.
+    private (Loop Loop, bool WasLastIdle)? Take()
+    {
+        lock (_queue)
+        {
+            for (var hasExpired = false; _queue.Count == 0; hasExpired = !Monitor.Wait(_queue, _maxIdleTime))
+            {
+                if (_isDisposed || (hasExpired && _idleThreads > 1))
+                {
+                    _idleThreads--;
+                    return null;
+                }
+            }
+
+            var wasLastIdle = _idleThreads == 1;
+            _idleThreads -= wasLastIdle ? 0 : 1;
+            return (_queue.Dequeue(), wasLastIdle);
+        }
+    }
 }

@@ -29,6 +29,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     private readonly LoopHost[] _hosts;
     private readonly LoopHost _reading;
     private readonly List<DiskThread> _disks = [];
+    private DetachedLoopHost? _remote;
     private bool _released;
 
     private IoLoopGroup(SharedThreads threads, SystemClock clock)
@@ -72,7 +73,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
     ILoopHost INodeThreads.Cleaning => CleaningLoops;
 
-    ILoopHost INodeThreads.Remote => field ??= new DetachedLoopHost();
+    ILoopHost INodeThreads.Remote => _remote ??= new DetachedLoopHost(maxIdleTime: TimeSpan.FromSeconds(10));
 
     /// <summary>Acquires the shared threads for one broker. The first broker in the process determines their number.</summary>
     /// <param name="kind">The broker's transport.</param>
@@ -128,6 +129,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
             }
 
             _released = true;
+            _remote?.Dispose();
             _disks.ForEach(disk => disk.Dispose());
             foreach (var host in _hosts)
             {

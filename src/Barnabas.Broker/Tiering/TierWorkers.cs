@@ -21,7 +21,11 @@ internal sealed class TierWorkers : ITierWorkers
     {
         _broker = broker;
         _loop = loop;
-        _lanes = [.. Enum.GetValues<TierWork>().Select(kind => new Lane(this, kind))];
+        _lanes =
+        [
+            .. Enum.GetValues<TierWork>()
+                .Select(kind => new Lane(this, kind, kind == TierWork.LocalDisk ? broker.Threads.Background : broker.Threads.Remote)),
+        ];
     }
 
     /// <summary>The downloads that wait for a worker or for the quota. Any thread may read it.</summary>
@@ -76,7 +80,7 @@ internal sealed class TierWorkers : ITierWorkers
 
     private sealed record Job(long Bytes, Action Work, Action<Exception?> Done);
 
-    private sealed class Lane(TierWorkers owner, TierWork kind)
+    private sealed class Lane(TierWorkers owner, TierWork kind, ILoopHost host)
     {
         // Pauses are short, so that a new rate takes effect promptly.
         private const long MaxPauseMs = 500;
@@ -113,10 +117,7 @@ internal sealed class TierWorkers : ITierWorkers
                 }
 
                 var job = _jobs.Dequeue();
-                var threads = owner._broker.Threads;
-                var worker = _idle.TryPop(out var idle)
-                    ? idle
-                    : new Loop($"tier-{kind}", kind == TierWork.LocalDisk ? threads.Background : threads.Remote, owner._broker.Clock);
+                var worker = _idle.TryPop(out var idle) ? idle : new Loop($"tier-{kind}", host, owner._broker.Clock);
                 Deadlines.Add(worker, owner._loop.NowUs + OverdueUs + job.Bytes);
                 _debtBytes += job.Bytes;
                 worker.Post(new ActionTask(() => Execute(job, worker)));

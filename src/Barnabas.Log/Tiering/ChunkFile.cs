@@ -19,6 +19,9 @@ internal sealed class ChunkFile(RemoteChunk chunk, IReadOnlyList<AbortedTransact
 
     public ReadOnlySpan<byte> InMemory => chunk.Bytes;
 
+    // Copying a whole chunk to a socket takes several times as long as a request of a live client.
+    public int MaxBytesPerTurn => 128 << 10;
+
     public int Read(Span<byte> buffer, long position) => MemorySource.Copy(chunk.Bytes, buffer, position);
 
     public void Write(ReadOnlySpan<byte> bytes, long position) => throw new NotSupportedException();
