@@ -80,8 +80,13 @@ internal static class FeatureCatalog
             "tiering",
             new Scenario("tier-history", "History in S3, 30 ms away", Solo, HistoryScenario.Run)
             {
-                Preparation = HistoryScenario.Prepare,
+                Preparation = HistoryScenario.PrepareBucket,
                 DiskBytes = 8L << 30,
+            },
+            new Scenario("tier-directory", "History in a directory", Solo, HistoryScenario.DisturbLiveConsumer)
+            {
+                Preparation = HistoryScenario.PrepareDirectory,
+                DiskBytes = 4L << 30,
             },
             new Scenario("tier-replica", "A new replica of 10 GB", Solo with { Nodes = 3 }, NewReplicaScenario.Run)
             {

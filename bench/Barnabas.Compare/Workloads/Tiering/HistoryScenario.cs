@@ -1,6 +1,6 @@
 namespace Barnabas.Compare.Workloads.Tiering;
 
-/// <summary>Reads history from a bucket: alone, with a hundred consumers, and alongside a live consumer. Stateless.</summary>
+/// <summary>Reads history from a store: alone, with a hundred consumers, and alongside a live consumer. Stateless.</summary>
 internal static class HistoryScenario
 {
     private const int Readers = 100,
@@ -13,10 +13,24 @@ internal static class HistoryScenario
 
     private static readonly TopicSet History = new("history", Topics: 1, PartitionsPerTopic: 1);
 
-    public static void Prepare(Contender contender)
+    public static void PrepareBucket(Contender contender)
     {
         var bucket = contender.Keep(new DistantBucket($"{contender.Broker.Data}-bucket"));
         contender.Broker.Restart($"{TieredTopics.BrokerSettings} {bucket.Settings}");
+        WriteHistory(contender);
+    }
+
+    public static void PrepareDirectory(Contender contender)
+    {
+        TieredTopics.UseDirectory(contender);
+        WriteHistory(contender);
+    }
+
+    public static (Metric, double)[] Run(Contender contender) =>
+        [.. ReadAlone(contender), .. ReadConcurrently(contender), .. DisturbLiveConsumer(contender)];
+
+    private static void WriteHistory(Contender contender)
+    {
         TieredTopics.Create(contender, History, contender.Scaled(128L << 20), localBytes: 0);
         Loads.Produce(contender.Broker, History, TieredTopics.Shape, contender.Scaled(HistoryBytes));
         using var client = new LoadClient(contender.Port);
@@ -25,9 +39,6 @@ internal static class HistoryScenario
             History.ListSegments(contender.Broker) is [var active] && new FileInfo(active) is { Exists: true, Length: 0 }
         );
     }
-
-    public static (Metric, double)[] Run(Contender contender) =>
-        [.. ReadAlone(contender), .. ReadConcurrently(contender), .. DisturbLiveConsumer(contender)];
 
     // Returns the number of records.
     private static long EmptyCaches(Contender contender)
@@ -74,7 +85,7 @@ internal static class HistoryScenario
         ];
     }
 
-    private static (Metric, double)[] DisturbLiveConsumer(Contender contender)
+    public static (Metric, double)[] DisturbLiveConsumer(Contender contender)
     {
         var records = EmptyCaches(contender);
         var quietMs = MeasureLive(contender, localBytes: null);
