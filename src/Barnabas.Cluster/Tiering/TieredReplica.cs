@@ -231,11 +231,12 @@ public sealed class TieredReplica : RemoteLog
 
         foreach (var copy in ranges.Between(start, view.LogEndOffset))
         {
-            if (Tier.Objects.FindDamage(copy.Segment) is { } damage)
+            var comparison = new CopyComparison(() => Replica.View, Math.Min(copy.End, view.LogEndOffset));
+            if (Tier.Objects.FindFault(copy.Segment, comparison, canReplace: false) is { } fault)
             {
                 // A missing mount must not look like lost records.
                 Tier.VerifyStore();
-                throw Describe(damage.Message, copy.End);
+                throw fault.IsConflict ? fault.Error : Describe(fault.Error.Message, copy.End);
             }
         }
 

@@ -47,20 +47,24 @@ public sealed class RemoteChunk(BufferLease memory, int length, long nextOffset)
     }
 
     /// <summary>Returns whether a batch has both an offset and the one before it.</summary>
-    public bool HasBatchAcross(long offset) => FindBatch(offset)?.BaseOffset < offset;
+    public bool HasBatchAcross(long offset) =>
+        Select(offset, long.MaxValue, 0, minOneBatch: true) is { } found
+        && RecordBatchHeader.TryRead(Bytes[found.Position..], out var batch)
+        && batch.BaseOffset < offset;
 
-    /// <summary>Returns whether this chunk and a local log have different batches at an offset. Blocks.</summary>
-    public bool Contradicts(Func<LogView> getView, long offset)
+    /// <summary>Returns the headers of the batches, except for those in an old format.</summary>
+    public List<RecordBatchHeader> ListHeaders()
     {
-        return (BatchLookup.FindHeader(getView, offset), FindBatch(offset)) is ({ } local, { } remote)
-            && IsOriginal(local)
-            && IsOriginal(remote)
-            && local.Crc != remote.Crc
-            && ComputeCrc(getView(), offset) != remote.Crc;
+        List<RecordBatchHeader> headers = [];
+        for (var bytes = Bytes; StoredBatch.TryRead(bytes, out var batch); bytes = bytes[(int)batch.SizeBytes..])
+        {
+            if (batch.Magic == RecordBatchHeader.MagicV2)
+            {
+                headers.Add(batch.Header);
+            }
+        }
 
-        // If the topic was once compacted, each replica may have rewritten or removed other batches.
-        bool IsOriginal(in RecordBatchHeader batch) =>
-            batch.BaseOffset <= offset && batch.RecordCount == batch.LastOffsetDelta + 1 && !batch.HasDeleteHorizon;
+        return headers;
     }
 
     /// <summary>Returns a slice that holds its own reference to the memory, unless it is empty.</summary>
@@ -106,31 +110,4 @@ public sealed class RemoteChunk(BufferLease memory, int length, long nextOffset)
 
         return found;
     }
-
-    // If only the stored checksum of a local batch is corrupt, the remote copy is the better one.
-    private static uint? ComputeCrc(LogView view, long offset)
-    {
-        var slice = view.Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true).Bytes;
-        if (slice.IsEmpty)
-        {
-            return null;
-        }
-
-        try
-        {
-            var bytes = new byte[slice.Length];
-            slice.ReadExactly(bytes);
-            return BatchStamp.ComputeCrc(bytes);
-        }
-        finally
-        {
-            slice.Release();
-        }
-    }
-
-    private RecordBatchHeader? FindBatch(long offset) =>
-        Select(offset, long.MaxValue, 0, minOneBatch: true) is { } found
-        && RecordBatchHeader.TryRead(Bytes[found.Position..], out var batch)
-            ? batch
-            : null;
 }

@@ -11,8 +11,6 @@ internal static class TierDiagnosis
 
     private const int MaxBacklogSegments = 4;
 
-    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-
     public static IEnumerable<Finding> Examine(TierReport report)
     {
         if (List(status => status is null) is { } unknown)

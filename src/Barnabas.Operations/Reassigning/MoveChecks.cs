@@ -17,8 +17,6 @@ internal static class MoveChecks
     /// <summary>The share of a disk that must stay free after a plan, because producers keep writing during the moves.</summary>
     private const int ReservePercent = 2;
 
-    private static readonly TimeSpan TierTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Reports the brokers that are unknown or down.</summary>
     public static IEnumerable<string> CheckBrokers(ClusterSnapshot cluster, IEnumerable<int> brokers) =>
         brokers
@@ -211,7 +209,7 @@ internal static class MoveChecks
             return [];
         }
 
-        var tiers = await TierReport.ReadAsync(admin, null, TierTimeout, cancellationToken).ConfigureAwait(false);
+        var tiers = await TierReport.ReadAsync(admin, null, TierReport.DefaultTimeout, cancellationToken).ConfigureAwait(false);
         return from broker in tiers.BrokersWithoutStore
             let topics = arrivals[broker].Intersect(tiers.Topics.Keys).ToList()
             where topics.Count > 0

@@ -8,6 +8,9 @@ namespace Barnabas.Operations.Statistics;
 /// <param name="Coverage">The brokers that have responded.</param>
 internal sealed record TierReport(SortedDictionary<string, DescribeStatisticsResponse.Tiered?[]> Topics, Coverage Coverage)
 {
+    /// <summary>How long a command waits for the brokers.</summary>
+    public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>The brokers that cannot get a replica of a tiered topic.</summary>
     public IReadOnlyList<int> BrokersWithoutStore { get; init; } = [];
 

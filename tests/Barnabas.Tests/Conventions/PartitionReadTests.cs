@@ -15,7 +15,7 @@ public sealed class PartitionReadTests
         // A move between directories copies exactly the local segments.
         "src/Barnabas.Log/Copying/LogCopy.cs",
         // Tiering compares a local batch with its remote copy.
-        "src/Barnabas.Log/Tiering/RemoteChunk.cs",
+        "src/Barnabas.Log/Tiering/CopyComparison.cs",
         // The metadata log has no replica, and is always local.
         "src/Barnabas.Cluster/Raft/MetadataLog.cs",
         "src/Barnabas.Broker/Raft/MetadataFetching/MetadataFetchServer.cs",

@@ -60,7 +60,7 @@ internal static class TierStatusCommand
     {
         // This reports a missing topic or permission.
         await (topic is null ? Task.CompletedTask : admin.Topics.DescribeAsync(topic, cancellationToken)).ConfigureAwait(false);
-        var report = await TierReport.ReadAsync(admin, topic, TierDiagnosis.Timeout, cancellationToken).ConfigureAwait(false);
+        var report = await TierReport.ReadAsync(admin, topic, TierReport.DefaultTimeout, cancellationToken).ConfigureAwait(false);
         return report.Coverage is { Responded.Count: 0, Missing: [var first, ..] }
                 ? throw new ArgumentException($"no broker reports the state of tiered storage: {first.Message}")
             : topic is not null && report.Topics.Count == 0 ? throw new ArgumentException($"the topic {topic} is not tiered")

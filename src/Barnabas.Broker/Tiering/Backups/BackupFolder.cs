@@ -31,15 +31,29 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
     public void Write(string topic, int partition, PositionBackup[] positions) =>
         Write(GetKey(topic, partition), positions, BackupJson.Default.PositionBackupArray);
 
-    /// <summary>Returns the last backup of every broker that the cluster has ever had.</summary>
-    public List<ClusterBackup> ReadBrokers() =>
-        [
-            .. store
-                .List($"{_folder}brokers/")
-                .Where(each => each.Key.EndsWith(".json.gz", StringComparison.Ordinal))
-                .Select(each => Read(each.Key, BackupJson.Default.ClusterBackup))
-                .OfType<ClusterBackup>(),
-        ];
+    /// <summary>
+    /// Returns the last backup of every broker that the cluster has ever had, with the latest metadata first. Throws if that is ambiguous.
+    /// </summary>
+    public List<ClusterBackup> ReadBrokers()
+    {
+        var found = (
+            from each in store.List($"{_folder}brokers/")
+            where each.Key.EndsWith(".json.gz", StringComparison.Ordinal)
+            let backup = Read(each.Key, BackupJson.Default.ClusterBackup)
+            where backup is not null
+            orderby (backup.MetadataMs, backup.MetadataOffset, backup.TimeMs) descending
+            select (Name: Path.GetFileName(each.Key), Backup: backup)
+        ).ToList();
+
+        // A start on old directories sets the offset back, and a corrected clock the time. Old settings could delete records.
+        return found.FindAll(each => each.Backup.MetadataOffset > found[0].Backup.MetadataOffset) is [_, ..] ahead
+            ? throw new TieredStorageException(
+                $"the backups in {_folder}brokers/ of {store.Location} disagree: the metadata has the latest time in {found[0].Name}, "
+                    + $"but a higher offset in {string.Join(", ", ahead.Select(each => each.Name))}. A clock was wrong, or the cluster has "
+                    + "started on old directories. Each name starts with a broker ID; move the outdated backups elsewhere"
+            )
+            : found.ConvertAll(each => each.Backup);
+    }
 
     /// <summary>Returns the positions of one partition of a coordinator's topic, or null if it has no backup.</summary>
     public PositionBackup[]? ReadPositions(string topic, int partition) =>

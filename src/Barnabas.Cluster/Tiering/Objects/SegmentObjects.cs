@@ -4,7 +4,6 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Tiering.Catalogs;
 using Barnabas.Cluster.Tiering.Segments;
-using Barnabas.Log;
 using Barnabas.Log.Epochs;
 using Barnabas.Log.Indexes;
 using Barnabas.Log.Tiering;
@@ -52,7 +51,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
         store.Put(GetKey(segment, LogSuffix), upload, segment.SizeBytes);
         store.Put(GetKey(segment, IndexesSuffix), new MemorySource(indexes), indexes.Length);
         store.Put(GetKey(segment, ManifestSuffix), new MemorySource(manifest), manifest.Length);
-        if (FindFault(segment, getView: null, offset: 0, isLeader: true) is { } fault)
+        if (FindFault(segment, comparison: null, canReplace: true) is { } fault)
         {
             throw fault.Error;
         }
@@ -61,61 +60,55 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     /// <summary>Deletes a segment's objects. The manifest is first, so that an object with a manifest is always complete.</summary>
     internal void Delete(RemoteSegment segment) => Array.ForEach(GetKeys(segment), store.Delete);
 
-    /// <summary>Returns an exception if the store responds, but lacks one of the objects or has it with the wrong size.</summary>
-    internal TieredStorageException? FindDamage(RemoteSegment segment)
-    {
-        TieredStorageException? CheckLength(string suffix, long? expected) =>
-            store.FindLength(GetKey(segment, suffix)) switch
-            {
-                null => Describe(segment, suffix, "the object is missing"),
-                var length when length != (expected ?? length) => Describe(segment, suffix, $"it has {length} bytes instead of {expected}"),
-                _ => null,
-            };
-
-        try
-        {
-            return CheckLength(ManifestSuffix, null)
-                ?? CheckLength(LogSuffix, segment.SizeBytes)
-                ?? CheckLength(IndexesSuffix, ParseManifest(segment).IndexesBytes);
-        }
-        catch (MalformedException e)
-        {
-            return Describe(segment, ManifestSuffix, e.Message);
-        }
-    }
-
     /// <summary>
-    /// Like <see cref="FindDamage"/>, but also compares the batch at an offset with a local log, if one is given. Equal epochs do not prove
-    /// equal records, because a controller that starts on an old directory repeats them.
+    /// Returns a fault if the store responds, but lacks one of the objects or has it with the wrong size, or if a given comparison fails.
     /// </summary>
-    internal CopyFault? FindFault(RemoteSegment segment, Func<LogView>? getView, long offset, bool isLeader)
+    /// <param name="segment">The segment.</param>
+    /// <param name="comparison">The comparison with a local log to run, or null.</param>
+    /// <param name="canReplace">Whether the caller can replace a manifest that consumers can use, but that has a wrong checksum.</param>
+    internal CopyFault? FindFault(RemoteSegment segment, CopyComparison? comparison, bool canReplace)
     {
+        // This is the object that a failure names.
+        var suffix = ManifestSuffix;
         try
         {
-            if (FindDamage(segment) is { } damage)
+            VerifyLength(ManifestSuffix, null);
+            var manifest = canReplace ? ParseManifest(segment).VerifyChecksum() : ParseManifest(segment);
+            VerifyLength(LogSuffix, segment.SizeBytes);
+            VerifyLength(IndexesSuffix, manifest.IndexesBytes);
+            if (comparison is null)
             {
-                return new(damage, IsConflict: false);
+                return null;
             }
 
-            // Only a leader can replace a manifest that consumers can still use.
-            var manifest = isLeader ? ParseManifest(segment).VerifyChecksum() : ParseManifest(segment);
+            var index = ParseChunkIndex(segment, manifest);
+            suffix = LogSuffix;
+            comparison.Run(index, number => LoadChunk(segment, index, number, cache: null));
             var problem =
-                $"its record at offset {offset} differs from this replica's, so the replica keeps its segments. "
+                $"its record at offset {comparison.Difference} differs from this replica's, so the replica keeps its segments. "
                 + "See 'After a start on old directories' in docs/operate/restore-from-tier.md";
-            return getView is not null && Contradicts(segment, manifest, getView, offset)
-                ? new(Describe(segment, LogSuffix, problem), IsConflict: true)
-                : null;
+            return comparison.Difference is null ? null : new(Describe(segment, suffix, problem), IsConflict: true);
         }
         catch (MalformedException e)
         {
-            return new(Describe(segment, ".*", e.Message), IsConflict: false);
+            return new(Describe(segment, suffix, e.Message), IsConflict: false);
         }
-        catch (TieredStorageException e) when (getView is not null)
+        catch (TieredStorageException e) when (comparison is not null)
         {
             throw new TieredStorageException(
                 $"{e.Message}. The replica must compare that copy with its records; see 'When the store fails' in "
                     + "docs/operate/tiered-storage.md"
             );
+        }
+
+        void VerifyLength(string next, long? expected)
+        {
+            suffix = next;
+            var length = store.FindLength(GetKey(segment, suffix)) ?? throw new MalformedException("the object is missing");
+            if (length != (expected ?? length))
+            {
+                throw new MalformedException($"it has {length} bytes instead of {expected}");
+            }
         }
     }
 
@@ -190,7 +183,10 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
     public void ReadBlock(RemoteSegment segment, long position, Span<byte> buffer) => ReadExactly(segment, LogSuffix, position, buffer);
 
     /// <summary>Reads and validates a chunk, through the cache if there is one. The caller must release its memory.</summary>
-    internal RemoteChunk ReadChunk(RemoteSegment segment, ChunkIndex index, int number, IDownloadCache? cache = null)
+    internal RemoteChunk ReadChunk(RemoteSegment segment, ChunkIndex index, int number, IDownloadCache? cache = null) =>
+        Validate(segment, LogSuffix, () => LoadChunk(segment, index, number, cache));
+
+    private RemoteChunk LoadChunk(RemoteSegment segment, ChunkIndex index, int number, IDownloadCache? cache)
     {
         var length = index.GetLength(number);
         var memory = length > chunkBytes / 2 && length <= chunkBytes ? ChunkMemory.Rent() : BufferPool.RentUnpooled(length);
@@ -209,7 +205,7 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
             }
 
             ReadBlock(segment, index.GetPosition(number), memory.Span[..length]);
-            return Validate(segment, LogSuffix, () => index.Validate(number, memory, segment.LastEpoch));
+            return index.Validate(number, memory, segment.LastEpoch);
         }
         catch
         {
@@ -230,29 +226,6 @@ public sealed class SegmentObjects(IObjectStore store, string prefix, int chunkB
             manifest.MayHaveGaps,
             chunkBytes
         );
-
-    private bool Contradicts(RemoteSegment segment, SegmentManifest manifest, Func<LogView> getView, long offset)
-    {
-        var index = ParseChunkIndex(segment, manifest);
-        for (var number = index.Find(offset); number < index.Count; number++)
-        {
-            var memory = BufferPool.RentUnpooled(index.GetLength(number));
-            try
-            {
-                ReadBlock(segment, index.GetPosition(number), memory.Span[..index.GetLength(number)]);
-                if (index.Validate(number, memory, segment.LastEpoch) is var chunk && offset < chunk.EndOffset)
-                {
-                    return chunk.Contradicts(getView, offset);
-                }
-            }
-            finally
-            {
-                memory.Release();
-            }
-        }
-
-        return false;
-    }
 
     private RemotePrefix ParsePrefix(RemoteSegment segment, SegmentManifest manifest, long logStartOffset) =>
         RemotePrefix.Parse(

@@ -75,9 +75,8 @@ internal sealed class LocalCleaner(TieredReplica owner)
                 return Array.ConvertAll(copies, copy =>
                     Tier.Objects.FindFault(
                         copy.Segment,
-                        copy.Segment.Series == series ? null : () => Replica.View,
-                        Math.Min(copy.End, plan.EndOffset) - 1,
-                        isLeader
+                        copy.Segment.Series == series ? null : new(() => Replica.View, Math.Min(copy.End, plan.EndOffset)),
+                        canReplace: isLeader
                     )
                 );
             },

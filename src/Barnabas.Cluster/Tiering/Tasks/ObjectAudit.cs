@@ -60,7 +60,12 @@ internal sealed class ObjectAudit(TieredReplica owner) : TieringTask(owner.Loop,
             || !Tier.Objects.GetKeys(range.Segment).All(sizes.ContainsKey)
         );
         TieredStorageException? damage = null;
-        lost = [.. lost.SkipWhile(range => (damage = Tier.Objects.FindDamage(range.Segment)) is null)];
+        lost =
+        [
+            .. lost.SkipWhile(range =>
+                (damage = Tier.Objects.FindFault(range.Segment, comparison: null, canReplace: false)?.Error) is null
+            ),
+        ];
         if (damage is not null)
         {
             // A missing mount must not look like lost records.

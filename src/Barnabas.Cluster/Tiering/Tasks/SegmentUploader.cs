@@ -46,7 +46,8 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         }
 
         // Records above the recovery point may be only in the journal or the page cache, and have no producer snapshot yet.
-        var offset = owner.GetIntactRanges().GetCoveredEnd(view.LocalLogStartOffset);
+        var ranges = owner.GetIntactRanges();
+        var offset = ranges.GetCoveredEnd(view.LocalLogStartOffset);
         if (SegmentUpload.FindSealedEnd(view, offset) > Math.Min(view.LastStableOffset, replica.Log.RecoveryPoint))
         {
             EndRound();
@@ -56,8 +57,7 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
         _source = owner.LogVersion;
         var catalog = owner.Catalog.Stored;
         var series = owner.Catalog.Series;
-        var inherited = owner
-            .GetIntactRanges()
+        var inherited = ranges
             .Between(view.LocalLogStartOffset, offset)
             .ToArray()
             .Reverse()
@@ -106,15 +106,23 @@ internal sealed class SegmentUploader(TieredReplica owner) : TieringTask(owner.L
     // matches. It throws the earliest conflict, or returns the damaged copies.
     private List<Uuid> VerifyInherited(IEnumerable<RemoteRange> copies)
     {
-        var found = copies
-            .Select(copy =>
-                (copy.Segment.Id, Fault: Tier.Objects.FindFault(copy.Segment, () => owner.Replica.View, copy.End - 1, isLeader: true))
-            )
-            .TakeWhile(each => each.Fault is not null)
-            .ToList();
-        return found.FindLast(each => each.Fault!.IsConflict).Fault is { } conflict
-            ? throw conflict.Error
-            : found.ConvertAll(each => each.Id);
+        List<Uuid> damaged = [];
+        Exception? conflict = null;
+        foreach (var copy in copies)
+        {
+            var comparison = new CopyComparison(() => owner.Replica.View, copy.End);
+            if (Tier.Objects.FindFault(copy.Segment, comparison, canReplace: true) is { } fault)
+            {
+                conflict = fault.IsConflict ? fault.Error : conflict;
+                damaged.Add(copy.Segment.Id);
+            }
+            else if (comparison.IsConclusive)
+            {
+                break;
+            }
+        }
+
+        return conflict is null ? damaged : throw conflict;
     }
 
     private void RecordStart(SegmentUpload? upload, SegmentCatalog catalog)

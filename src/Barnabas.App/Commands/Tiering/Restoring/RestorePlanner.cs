@@ -32,7 +32,6 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
             (sourceId, backups) = (restoredFrom, original);
         }
 
-        var latest = backups.MaxBy(backup => (backup.MetadataMs, backup.MetadataOffset, backup.TimeMs))!;
         var logs = backups
             .OrderByDescending(backup => backup.TimeMs)
             .SelectMany(backup => backup.Logs)
@@ -41,7 +40,7 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
         {
             Lineage = [.. new BackupFolder(store, _keys, ownerId).ListLineage().Prepend(sourceId).Distinct()],
             IsRepeated = restoredFrom is not null,
-            Backup = latest with { TimeMs = backups.Max(backup => backup.TimeMs), Logs = [.. logs] },
+            Backup = backups[0] with { TimeMs = backups.Max(backup => backup.TimeMs), Logs = [.. logs] },
         };
         var objects = new SegmentObjects(store, _keys.Prefix, SegmentObjects.DefaultChunkBytes);
         var stored = new StoreScanner(store, _keys, objects, plan).Scan(choices);

@@ -120,6 +120,11 @@ internal sealed class RestoreReport(RestorePlan plan, BrokerConfig config, TextW
             yield return $"another history of {name}, with {DescribeSegments(other)}";
         }
 
+        if (partition.Stored.Copies.Except(partition.Histories.SelectMany(each => each.Members)).ToList() is [_, ..] remaining)
+        {
+            yield return $"further histories of {name}, with {DescribeSegments(remaining)}";
+        }
+
         var knownEnd = Math.Max(
             history.Ranges.EndOffset,
             history.IsFromManifests ? 0 : _ends.GetValueOrDefault((name.TopicId, name.Index))

@@ -19,18 +19,29 @@ internal sealed record StoredPartition(RemotePartition Name, SegmentCatalog? Cat
     public InspectedSegment? FindLastUpload(long? timeMs) =>
         Copies.Where(copy => copy.Origin.UploadedMs <= timeMs).MaxBy(copy => (copy.Origin.UploadedMs, copy.Segment.EndOffset));
 
-    /// <summary>Returns all histories. The first is the one that was in use at a time, or the latest one if the time is null.</summary>
+    /// <summary>Returns the history that was in use at a time, or the latest one for null, and then the longest others.</summary>
     public List<LogHistory> ListHistories(long? timeMs)
     {
         var latest = new LogHistory(Catalog ?? new(Name.Topic, 0, [], [], 0), Copies);
         var upload = FindLastUpload(timeMs) ?? (Catalog is null ? FindLastUpload(long.MaxValue) : null);
-        return
-        [
-            .. latest
-                .ListOthers(Copies)
-                .Take(MaxOtherHistories)
-                .Prepend(latest)
-                .OrderBy(history => upload is null || !history.Members.Contains(upload)),
-        ];
+        List<LogHistory> histories = [];
+        foreach (var history in latest.ListOthers(Copies).Prepend(latest))
+        {
+            if (upload is not null && history.Members.Contains(upload))
+            {
+                histories.Insert(0, history);
+                upload = null;
+            }
+            else if (histories.Count <= MaxOtherHistories)
+            {
+                histories.Add(history);
+            }
+            else if (upload is null)
+            {
+                break;
+            }
+        }
+
+        return histories;
     }
 }

@@ -1,10 +1,12 @@
+using System.Buffers.Binary;
 using System.Text;
 using Barnabas.Protocol.Records;
 using Barnabas.Shared;
+using Barnabas.Tests.Broker.Handlers;
 
 namespace Barnabas.Tests.Broker.Tiering.Restoring;
 
-/// <summary>Tests how a leader verifies the copies that an earlier leader has uploaded.</summary>
+/// <summary>Tests how a replica verifies the copies that it has not uploaded as the current leader.</summary>
 [Trait("Category", "Slow")]
 public sealed class InheritedCopyTests : RestoredNodes
 {
@@ -48,6 +50,78 @@ public sealed class InheritedCopyTests : RestoredNodes
         Assert.Equal("abc", Partition.Read());
     }
 
+    [Theory]
+    [InlineData(400, false), InlineData(400, true), InlineData(600_000, true)]
+    public async Task Equal_or_compacted_last_batch_does_not_hide_a_conflict(int bytes, bool isCompacted)
+    {
+        await StartAsync("");
+        await SetAsync($"internal.segment.bytes={bytes * 256 / 100}");
+        Partition.Write("abc", bytes: bytes);
+        Polling.Until(() => Partition.UploadedEnd == 2);
+        await Node.Stop();
+        ChangeBatch(Node, 0);
+        if (isCompacted)
+        {
+            ChangeBatch(Node, 1, isCompacted: true);
+        }
+
+        await Node.Start();
+        await SetAsync("local.retention.bytes=0");
+        AwaitFailure("offset 0 differs from this replica's");
+        Assert.Equal(0, Partition.LocalStart);
+    }
+
+    [Fact]
+    public async Task Leader_looks_for_conflicts_before_a_copy_that_it_cannot_compare()
+    {
+        await StartAsync("");
+        Partition.Write("abcde");
+        Polling.Until(() => Partition.UploadedEnd == 4);
+        await Node.Stop();
+        Array.ForEach([1, 2, 3], offset => ChangeBatch(Node, offset, isCompacted: offset > 1));
+        await Node.Start();
+        Partition.Write("fg");
+
+        AwaitFailure("offset 1 differs from this replica's");
+        Assert.Equal(4, Partition.UploadedEnd);
+    }
+
+    [Fact]
+    public async Task Follower_keeps_records_that_differ_from_their_copy_until_it_is_reassigned()
+    {
+        var follower = await StartWithFollowerAsync();
+        await follower.Stop();
+        ChangeBatch(follower, 1);
+        await SetAsync("local.retention.bytes=0");
+        Partition.Write("defg");
+        Polling.Until(() => Partition.LocalStart == 6);
+
+        await follower.Start();
+        AwaitFailure("replicating t-0");
+        Assert.Matches("replicating t-0.*offset 1 differs from this replica's", Diagnose());
+        Assert.Equal([0, 2], ListLocal(follower));
+
+        await ReassignAsync(1);
+        Polling.Until(() => !Directory.Exists(follower.At("data/t-0")));
+        await ReassignAsync(2);
+        Assert.Equal("abcdefg", new TieredPartition(() => follower.Port).Read());
+        Polling.Until(() => Diagnose() == "");
+    }
+
+    [Fact]
+    public async Task Follower_accepts_a_readable_manifest_with_a_wrong_checksum()
+    {
+        var follower = await StartWithFollowerAsync();
+        await follower.Stop();
+        await SetAsync("local.retention.bytes=0");
+        Polling.Until(() => Partition.LocalStart == 2);
+        var path = ListObjects(".rsm-manifest").Single();
+        File.WriteAllText(path, File.ReadAllText(path).Replace("uploadedMs\":", "uploadedMs\":1"));
+
+        await follower.Start();
+        Polling.Until(() => ListLocal(follower) is [2]);
+    }
+
     [Fact]
     public async Task Uploads_wait_with_a_hint_until_the_copy_is_readable()
     {
@@ -62,5 +136,28 @@ public sealed class InheritedCopyTests : RestoredNodes
         Assert.Equal(2, Partition.UploadedEnd);
         Store.Heal();
         Polling.Until(() => Partition.UploadedEnd == 4);
+    }
+
+    // Changes the value in a local segment of two batches. A delete horizon shows that compaction has rewritten a batch.
+    private static void ChangeBatch(TestNode node, int offset, bool isCompacted = false)
+    {
+        const byte DeleteHorizonFlag = 0x40;
+        var path = node.At($"data/t-0/{offset / 2 * 2:D20}.log");
+        var bytes = File.ReadAllBytes(path);
+        var batch = bytes.AsSpan(offset % 2 * bytes.Length / 2, bytes.Length / 2);
+        batch[^2] = (byte)'x';
+        batch[RecordBatchHeader.AttributesAt + 1] = isCompacted ? DeleteHorizonFlag : default;
+        BinaryPrimitives.WriteUInt32BigEndian(batch[RecordBatchHeader.CrcAt..], BatchStamp.ComputeCrc(batch));
+        File.WriteAllBytes(path, bytes);
+    }
+
+    private async Task<TestNode> StartWithFollowerAsync()
+    {
+        await StartAsync("", OneMetadataReplica);
+        Partition.Write("abc");
+        Polling.Until(() => Partition.UploadedEnd == 2);
+        var follower = await JoinAsync();
+        await ReassignAsync(1, 2);
+        return follower;
     }
 }
