@@ -19,6 +19,9 @@ public interface ILoopHost
 
     /// <summary>Whether other threads may currently run this host's loops inline. Read from any thread.</summary>
     bool RunsInline => true;
+
+    /// <summary>Has the host check its sockets before it runs further turns. Called from any thread.</summary>
+    void PollSoon() { }
 }
 
 /// <summary>

@@ -542,6 +542,8 @@ public sealed class Connection : ITransportEvents
                 _blocked = true;
                 return false;
             case SendOutcome.BudgetExhausted:
+                // The next turn would otherwise follow before any new request is noticed.
+                Loop.Host.PollSoon();
                 _network.DeferToNextTurn(this);
                 return false;
             case SendOutcome.Truncated:

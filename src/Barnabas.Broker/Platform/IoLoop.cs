@@ -32,6 +32,7 @@ public abstract class IoLoop : IDisposable
     private long _sleepUntilUs = long.MinValue;
     private int _awake = 1;
     private bool _stopping;
+    private volatile bool _shouldPoll;
     private long _turns;
     private long _slowTurns;
     private long _longestTurnTicks;
@@ -129,6 +130,9 @@ public abstract class IoLoop : IDisposable
             WakeIfAsleep();
         }
     }
+
+    /// <summary>Ends the current iteration after the running task. Thread-safe.</summary>
+    internal void PollSoon() => _shouldPoll = true;
 
     /// <summary>Waits for events, without the lock, until the timeout: -1 waits indefinitely, and 0 only polls.</summary>
     protected abstract void Wait(int timeoutMs);
@@ -231,6 +235,11 @@ public abstract class IoLoop : IDisposable
         {
             task.Run();
             RecordTurn(task.Name, ref since);
+            if (_shouldPoll)
+            {
+                _shouldPoll = false;
+                return;
+            }
         }
     }
 

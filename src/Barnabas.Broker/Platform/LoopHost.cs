@@ -61,6 +61,9 @@ public sealed class LoopHost : ILoopHost, IDisposable
         LowerEarliestDue(loop.NextDueUs);
     }
 
+    /// <inheritdoc/>
+    public void PollSoon() => Thread.PollSoon();
+
     /// <summary>Ticks the loops that are due. Thread-safe, because another I/O thread may run the custom clock's task.</summary>
     internal void TickDue()
     {

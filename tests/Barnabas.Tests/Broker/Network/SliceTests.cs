@@ -56,6 +56,44 @@ public sealed class SliceTests
         await TestServer.Until(() => lease.Held == 0);
     }
 
+    [PeerFact(Need.Linux)]
+    public async Task Request_is_served_between_the_turns_of_a_long_response()
+    {
+        var (lease, frame) = (new CountingLease(), TestClient.Frame(ApiKey.Heartbeat, 0, 1, []));
+        Action<Request> onRequest = _ => { };
+        var handler = new DelegateHandler(ApiKey.Heartbeat, request =>
+        {
+            _ = request.Reply;
+            onRequest(request);
+            request.Complete();
+        });
+        await using var server = new TestServer(TransportKind.Epoll, TestServer.Table(handler));
+        var clients = Enumerable.Range(0, server.Loops.Length + 1).Select(_ => server.Connect()).ToList();
+        var neighbors = clients.GroupBy(FindLoop).First(group => group.Count() > 1).ToList();
+        var source = new PacedSource(() => neighbors[1].Send(frame));
+        var sendsBefore = 0;
+        onRequest = request =>
+        {
+            onRequest = _ => sendsBefore = source.Sends;
+            lease.Retain();
+            request.AddSlice(source, 0, PacedSource.Bytes, lease);
+        };
+
+        neighbors[0].Send(frame);
+        Assert.All(neighbors[..2], client => Assert.NotNull(client.Receive()));
+        Assert.InRange(sendsBefore, 1, source.Sends - 1);
+        clients.ForEach(client => client.Dispose());
+
+        string FindLoop(TestClient client)
+        {
+            var name = "";
+            onRequest = request => name = request.Loop.Name;
+            client.Send(frame);
+            client.Receive();
+            return name;
+        }
+    }
+
     [Theory]
     [MemberData(nameof(KindsAndReaders))]
     public async Task Truncated_file_closes_the_connection(TransportKind kind, bool small)
@@ -204,6 +242,25 @@ public sealed class SliceTests
     }
 
     /// <summary>Counts its references. Thread-safe.</summary>
+    private sealed class PacedSource(Action onFirstSend) : IByteSource
+    {
+        public const int Bytes = 20_000;
+
+        public int Sends { get; private set; }
+
+        public int MaxBytesPerTurn => Bytes / 100;
+
+        public int Read(Span<byte> buffer, long position)
+        {
+            if (Sends++ == 0)
+            {
+                onFirstSend();
+            }
+
+            return buffer.Length;
+        }
+    }
+
     private sealed class CountingLease : IFileLease
     {
         private int _held;
