@@ -14,57 +14,23 @@ public static class OffsetRegressions
         var stale = GetStaleCommits(history);
         var committed = CommittedOffsets(history)
             .Where(observation => !stale.Contains((observation.Subject, observation.Offset)))
+            .Concat(GetStarts(history))
             .ToLookup(observation => observation.Subject);
-        var starts = GetStarts(history).ToLookup(observation => observation.Subject);
-        var delayed = (from commit in DelayedCommits.List(history) from at in commit.Offsets select (commit, at)).ToLookup(
-            each => Name(each.commit.Group, each.at.Key),
-            each => (each.commit, each.at.Value)
-        );
-        return committed
-            .SelectMany(subject => SplitAtResets(history, [.. subject, .. starts[subject.Key]], delayed[subject.Key]))
+        return new DelayedCommits(history, committed)
+            .Split()
             .Concat(LogEnds(history).ToLookup(observation => observation.Subject))
             .SelectMany(FindDecreases);
     }
 
-    /// <summary>A definite observation of an offset that must not decrease.</summary>
-    /// <param name="Subject">The offset's name.</param>
-    /// <param name="Offset">Its value.</param>
-    /// <param name="From">When the request was sent.</param>
-    /// <param name="To">When the response arrived.</param>
-    /// <param name="NewOwner">The member that started at this offset, which is only an upper bound of the committed one, or null.</param>
-    /// <param name="IsCommit">Whether a client has written the offset instead of reading it.</param>
-    private sealed record Observation(string Subject, long Offset, long From, long To, string? NewOwner = null, bool IsCommit = false);
-
-    // Each delayed commit explains at most one decrease, to exactly its offset. The offset must not decrease again from there.
-    private static IEnumerable<IEnumerable<Observation>> SplitAtResets(
-        History history,
-        List<Observation> all,
-        IEnumerable<(Entry Commit, long Offset)> delayed
-    )
-    {
-        var resets = delayed
-            .Select(each =>
-                all.Where(read => !read.IsCommit && read.Offset == each.Offset && IsResetBy(each.Commit, read)).MinBy(read => read.From)
-            )
-            .OfType<Observation>()
-            .ToList();
-        return all.GroupBy(each => resets.Count(reset => each.From >= (each.Offset == reset.Offset ? reset.From : reset.To)));
-
-        bool IsResetBy(Entry commit, Observation read) =>
-            all.Where(each => each.NewOwner is null && each.To < read.From && each.Offset > read.Offset).MaxBy(each => each.From)
-                is { } higher
-            && DelayedCommits.MayHaveBeenEmpty(history, commit.Group, Math.Max(commit.From, higher.From), read.To);
-    }
-
-    private static IEnumerable<Observation> CommittedOffsets(History history)
+    private static IEnumerable<OffsetObservation> CommittedOffsets(History history)
     {
         var nonTransactional =
             from entry in history.Entries
             where entry.Op is Operation.CommitOffsets or Operation.Committed && entry.Result == Outcome.Ok
             from at in entry.Offsets
             where entry.Op == Operation.Committed || !IsFromEarlierMembership(history, entry, at.Key)
-            select new Observation(
-                Name(entry.Group, at.Key),
+            select new OffsetObservation(
+                OffsetObservation.Name(entry.Group, at.Key),
                 at.Value,
                 entry.From,
                 entry.To,
@@ -75,7 +41,13 @@ public static class OffsetRegressions
             where transaction.Fate == Fate.Committed
             from entry in transaction.Offsets
             from at in entry.Offsets
-            select new Observation(Name(entry.Group, at.Key), at.Value, entry.From, transaction.Commit!.To, IsCommit: true);
+            select new OffsetObservation(
+                OffsetObservation.Name(entry.Group, at.Key),
+                at.Value,
+                entry.From,
+                transaction.Commit!.To,
+                IsCommit: true
+            );
         return nonTransactional.Concat(transactional);
     }
 
@@ -100,7 +72,7 @@ public static class OffsetRegressions
             where
                 entry.Op == Operation.CommitOffsets && entry.Result == Outcome.Ok && entry.Group.Length > 0 && IsAfterStall(history, entry)
             from at in entry.Offsets
-            select (Name(entry.Group, at.Key), at.Value),
+            select (OffsetObservation.Name(entry.Group, at.Key), at.Value),
         ];
 
     /// <summary>
@@ -124,25 +96,25 @@ public static class OffsetRegressions
         return assigned is not null && client.Protocol == "consumer" && assigned.From - polled > client.PauseUs;
     }
 
-    private static IEnumerable<Observation> LogEnds(History history)
+    private static IEnumerable<OffsetObservation> LogEnds(History history)
     {
         var queried =
             from entry in history.GetEntries(Operation.Ends)
             from at in entry.Offsets
-            select new Observation($"the {(entry.Committed ? "stable " : "")}end of {at.Key}", at.Value, entry.From, entry.To);
+            select new OffsetObservation($"the {(entry.Committed ? "stable " : "")}end of {at.Key}", at.Value, entry.From, entry.To);
         var written =
             from send in history.Sends.Values
             where send.Result == Outcome.Ok
-            select new Observation($"the end of {send.Partition}", send.Offset + 1, send.From, send.To);
+            select new OffsetObservation($"the end of {send.Partition}", send.Offset + 1, send.From, send.To);
 
         // An acknowledgement gives only a lower bound for the log end offset.
         return queried.Concat(written.Select(observation => observation with { From = long.MinValue }));
     }
 
-    private static IEnumerable<Anomaly> FindDecreases(IEnumerable<Observation> observation)
+    private static IEnumerable<Anomaly> FindDecreases(IEnumerable<OffsetObservation> observation)
     {
-        var known = new Queue<Observation>(observation.Where(each => each.NewOwner is null).OrderBy(each => each.To));
-        Observation? highest = null;
+        var known = new Queue<OffsetObservation>(observation.Where(each => each.NewOwner is null).OrderBy(each => each.To));
+        OffsetObservation? highest = null;
         foreach (var each in observation.OrderBy(each => each.From))
         {
             while (known.TryPeek(out var next) && next.To < each.From)
@@ -165,10 +137,8 @@ public static class OffsetRegressions
         }
     }
 
-    private static IEnumerable<Observation> GetStarts(History history) =>
+    private static IEnumerable<OffsetObservation> GetStarts(History history) =>
         from start in Deliveries.GetFirstAfterAssignment(history)
-        let name = Name(history.Clients[start.Who].Group, start.First.Partition)
-        select new Observation(name, start.First.Offset, start.Assigned, start.Assigned, start.Who);
-
-    private static string Name(string group, string partition) => $"the committed offset of {group} for {partition}";
+        let name = OffsetObservation.Name(history.Clients[start.Who].Group, start.First.Partition)
+        select new OffsetObservation(name, start.First.Offset, start.Assigned, start.Assigned, start.Who);
 }

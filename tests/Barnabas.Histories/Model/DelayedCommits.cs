@@ -2,35 +2,91 @@ namespace Barnabas.Histories.Model;
 
 /// <summary>
 /// A member that has left its group commits without an epoch, as an administrator does. If that request times out, it can arrive later, and
-/// a coordinator accepts it once the group is empty. Stateless.
+/// a coordinator accepts it once the group is empty. Immutable.
 /// </summary>
-internal static class DelayedCommits
+internal sealed class DelayedCommits(History history, ILookup<string, OffsetObservation> observations)
 {
-    /// <summary>Returns the commits that were sent without an epoch and have timed out.</summary>
-    public static IEnumerable<Entry> List(History history) =>
-        from commit in history.Entries
-        where commit is { Op: Operation.CommitOffsets, Result: Outcome.Unknown } && commit.Error.Contains("TimeoutException")
-        where
-            history
-                .ByClient[commit.Who]
-                .Any(sent => sent.Op == Operation.NonMemberCommit && commit.From <= sent.From && sent.From <= commit.To)
-        select commit;
+    private readonly ILookup<string, Entry> _commits = history
+        .Entries.Where(entry => entry is { Op: Operation.CommitOffsets, Result: not Outcome.Failed })
+        .ToLookup(commit => commit.Group);
 
-    /// <summary>Returns false if the history proves that a group had a member throughout a period.</summary>
-    public static bool MayHaveBeenEmpty(History history, string groupId, long start, long end)
+    /// <summary>Divides the observations of each offset at the moments when such commits have taken effect.</summary>
+    public IEnumerable<IEnumerable<OffsetObservation>> Split()
+    {
+        var resets = (
+            from commit in history.Entries.Where(IsDelayed)
+            let time = FindEffectTime(commit)
+            where time is not null
+            from at in commit.Offsets
+            select new OffsetObservation(OffsetObservation.Name(commit.Group, at.Key), at.Value, time.Value, time.Value - 1)
+        ).ToLookup(reset => reset.Subject);
+        return observations.SelectMany(subject =>
+            subject.Concat(resets[subject.Key]).GroupBy(each => resets[subject.Key].Count(reset => IsAfter(each, reset)))
+        );
+
+        static bool IsAfter(OffsetObservation each, OffsetObservation reset) =>
+            each.From >= reset.From || (each.To >= reset.From && each.Offset == reset.Offset && !each.IsCommit);
+    }
+
+    private bool IsDelayed(Entry commit) =>
+        commit is { Op: Operation.CommitOffsets, Result: Outcome.Unknown }
+        && commit.Error.Contains("TimeoutException", StringComparison.Ordinal)
+        && history
+            .ByClient[commit.Who]
+            .Any(sent => sent.Op == Operation.NonMemberCommit && commit.From <= sent.From && sent.From <= commit.To);
+
+    // Returns null unless the commit explains a decrease. It takes effect once, in all its partitions, and before it is first visible.
+    private long? FindEffectTime(Entry commit)
+    {
+        var sightings =
+            from at in commit.Offsets
+            let all = observations[OffsetObservation.Name(commit.Group, at.Key)]
+            from read in all
+            where !read.IsCommit && read.Offset == at.Value && read.To > commit.From
+            let higher = all.Where(each => each.NewOwner is null && each.To < read.From && each.Offset > read.Offset)
+                .MaxBy(each => each.From)
+            where higher is not null || (read.NewOwner is null && !HasOtherWriter(commit, at, since: 0))
+            orderby (read.To, -higher?.From ?? 0)
+            select (read, higher);
+        if (sightings.FirstOrDefault() is not ({ } first, { } replaced))
+        {
+            return null;
+        }
+
+        var (earliest, time) = (Math.Max(commit.From, replaced.From), FindLastEmptyTime(commit.Group, first.To));
+        var survivors =
+            from read in history.GetEntries(Operation.Committed)
+            where read.Group == commit.Group && (read.From >= time || (read.From, read.To) == (first.From, first.To))
+            from at in read.Offsets
+            where
+                commit.Offsets.GetValueOrDefault(at.Key, at.Value) != at.Value
+                && !HasOtherWriter(commit, at, since: Math.Max(commit.From, replaced.To))
+            select at;
+        return earliest < time && !survivors.Any() ? time : null;
+    }
+
+    // Returns whether another commit of an offset may have taken effect after a time.
+    private bool HasOtherWriter(Entry commit, KeyValuePair<string, long> offset, long since) =>
+        _commits[commit.Group]
+            .Any(other =>
+                !ReferenceEquals(other, commit) && (other.Result == Outcome.Unknown || other.To > since) && other.Offsets.Contains(offset)
+            );
+
+    // Returns the last moment up to a time at which the history does not prove that the group had a member.
+    private long FindLastEmptyTime(string groupId, long end)
     {
         // An isolated coordinator still answers heartbeats, so only an acknowledged commit proves that a membership has lasted.
         var memberships =
-            from commit in history.Entries
-            where commit is { Op: Operation.CommitOffsets, Result: Outcome.Ok } && commit.Group == groupId
+            from commit in _commits[groupId]
+            where commit.Result == Outcome.Ok
             let change = history
                 .ByClient[commit.Who]
                 .Where(entry => entry.From <= commit.To && MayJoinOrLeave(entry))
                 .MaxBy(entry => entry.From)
             where change?.Epoch > 0
-            orderby change.To
+            orderby commit.From descending
             select (From: change.To, To: commit.From);
-        return memberships.Aggregate(start, (proven, next) => next.From <= proven ? Math.Max(proven, next.To) : proven) < end;
+        return memberships.Aggregate(end, (time, next) => next.To >= time ? Math.Min(time, next.From) : time);
 
         static bool MayJoinOrLeave(Entry entry) => entry is { Op: Operation.NonMemberCommit } or { Op: Operation.Heartbeat, Reported: [] };
     }

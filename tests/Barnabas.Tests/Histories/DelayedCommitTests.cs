@@ -6,6 +6,7 @@ namespace Barnabas.Tests.Histories;
 public sealed class DelayedCommitTests
 {
     private const string P = "a-0",
+        Q = "a-1",
         Timeout = "TimeoutException";
 
     [Theory]
@@ -40,6 +41,33 @@ public sealed class DelayedCommitTests
         AssertRegressions(
             1,
             Delay(Begin()).Committed("n", "g", P, 1).Heartbeat("n", "", 3, P).CommitOffset("n", "g", P, 2).Committed("n", "g", P, 1)
+        );
+
+    [Theory]
+    [InlineData(2, 0), InlineData(7, 1)]
+    public void Commit_takes_effect_in_all_its_partitions(long read, int regressions) =>
+        AssertRegressions(regressions, Delay(Begin().And(Q, 7)).And(Q, 2).Committed("n", "g", P, 1).And(Q, read));
+
+    [Fact]
+    public void Later_decrease_in_another_partition_is_a_regression() =>
+        AssertRegressions(
+            1,
+            Delay(Begin())
+                .And(Q, 2)
+                .Committed("n", "g", P, 1)
+                .Heartbeat("n", "", 3, Q)
+                .CommitOffset("n", "g", Q, 7)
+                .Committed("n", "g", Q, 2)
+        );
+
+    [Fact]
+    public void Commit_that_was_visible_does_not_take_effect_again() =>
+        AssertRegressions(
+            1,
+            Delay(new HistoryBuilder().Reader("m", "g").Reader("n", "g"))
+                .Committed("n", "g", P, 1)
+                .CommitOffset("n", "g", P, 5)
+                .Committed("n", "g", P, 1)
         );
 
     private static HistoryBuilder Begin() =>

@@ -212,6 +212,14 @@ internal sealed class HistoryBuilder
         return this;
     }
 
+    /// <summary>Adds another partition to the last entry that has offsets.</summary>
+    public HistoryBuilder And(string partition, long offset)
+    {
+        var last = _entries.FindLastIndex(entry => entry.Offsets.Count > 0);
+        _entries[last] = _entries[last] with { Offsets = new Dictionary<string, long>(_entries[last].Offsets) { [partition] = offset } };
+        return this;
+    }
+
     /// <summary>Adds a read of a committed offset.</summary>
     public HistoryBuilder Committed(string client, string group, string partition, long offset) =>
         Add(
