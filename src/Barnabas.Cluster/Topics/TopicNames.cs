@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Protocol;
 
 namespace Barnabas.Cluster.Topics;
 
@@ -15,7 +16,7 @@ public static class TopicNames
         ShareGroupState = "__share_group_state";
 
     /// <summary>The topic that lists the segments in tiered storage. As in Kafka, clients see it as an ordinary topic.</summary>
-    public const string RemoteLogMetadata = "__remote_log_metadata";
+    public const string RemoteLogMetadata = StateTopics.RemoteLogMetadata;
 
     /// <summary>The KRaft metadata log. Clients cannot create a topic with this name.</summary>
     public const string ClusterMetadata = "__cluster_metadata";

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Client;
 using Barnabas.Client.Administering;
+using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Patterns;
 using Barnabas.Protocol.Schedules;
@@ -54,7 +55,8 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, MirrorSource so
                     ? $"this cluster was promoted from the cluster of --from. If that was a mistake, {DemotionAdvice} with the same "
                         + "options. If the clients have moved to this cluster, --brokers must name the old source"
                     : $"the cluster of --from has no promoted topic of a mirror '{name}' from this cluster. --brokers must name the old "
-                        + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics"
+                        + "source, and --from the cluster that took over, whose principal needs DescribeConfigs on the topics. "
+                        + "A restored source has a new cluster ID, and needs a new mirror instead"
             );
         }
 
@@ -120,7 +122,7 @@ internal sealed class FailbackPlanner(Admin local, Admin remote, MirrorSource so
             .ConfigureAwait(false);
         var following = _localMirrored.Values.Where(topic => IsCopyOf(topic, source.ClusterId) && topic.Settings.IsReadOnly);
         var staying = _topics
-            .Values.Where(topic => !topic.IsInternal)
+            .Values.Where(topic => topic is { IsInternal: false, Name: not StateTopics.RemoteLogMetadata })
             .Select(topic => topic.Name)
             .Except(following.Select(topic => topic.Name))
             .Except(plan.Pending.Select(topic => topic.Name));

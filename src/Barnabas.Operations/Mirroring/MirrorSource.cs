@@ -4,6 +4,7 @@ using Barnabas.Client.Administering;
 using Barnabas.Client.Connections;
 using Barnabas.Messages;
 using Barnabas.Operations.Text;
+using Barnabas.Protocol;
 
 namespace Barnabas.Operations.Mirroring;
 
@@ -44,7 +45,9 @@ internal sealed record MirrorSource(
                 source.Calls.Begin(cancellationToken)
             )
             .ConfigureAwait(false);
-        var topics = metadata.Topics!.FindAll(topic => topic is { ErrorCode: ErrorCode.None, IsInternal: false });
+        var topics = metadata.Topics!.FindAll(topic =>
+            topic is { ErrorCode: ErrorCode.None, IsInternal: false, Name: not StateTopics.RemoteLogMetadata }
+        );
         return new MirrorSource(
             metadata.ClusterId ?? "",
             [.. topics.Select(TopicAdmin.ToInfo).OrderBy(topic => topic.Name, StringComparer.Ordinal)],

@@ -69,6 +69,14 @@ internal static class MirrorControlCommands
             var plan = new Table("topic", "state", "offsets to delete", "note");
             long? length = copy.IsReported ? copy.Partitions.Sum(each => each.LogEndOffset - each.LogStartOffset) : null;
             plan.Add(copy.Name, mirror.GetState(copy), length, copy.Problem);
+            if (copy.State == MirrorState.Failed)
+            {
+                Console.Error.WriteLine(
+                    $"warning: topic {copy.Name} has failed, so it may have the only copy of records that the source lacks. "
+                        + "A resync deletes them. To keep them, promote the topic with --force"
+                );
+            }
+
             if (await AdminCommand.ConfirmAsync(admin, parsed, plan, execute, token).ConfigureAwait(false))
             {
                 await ResyncAsync(admin, mirror, copy, token).ConfigureAwait(false);

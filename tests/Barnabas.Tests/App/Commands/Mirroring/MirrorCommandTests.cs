@@ -129,6 +129,14 @@ public sealed class MirrorCommandTests : MirroredClusters
     }
 
     [Fact]
+    public async Task Pattern_does_not_select_the_metadata_of_tiered_storage()
+    {
+        await East.AssertAsync("topic create __remote_log_metadata");
+        await West.AssertAsync("topic create __remote_log_metadata");
+        await West.AssertAsync($"mirror create dr --from {East.Address} --topics .*", "orders");
+    }
+
+    [Fact]
     public async Task Resync_does_not_trust_a_synchronization_from_before_its_start()
     {
         await MirrorAsync();
@@ -151,6 +159,7 @@ public sealed class MirrorCommandTests : MirroredClusters
         await West.AssertAsync($"config set broker all barnabas.mirror.dr.bootstrap.servers={other.Address}");
         await West.ExpectAsync("mirror status dr -o jsonl", "\"topic\":\"orders\",\"state\":\"failed\"");
         Assert.Equal("a b", await West.ReadAsync("orders"));
+        await West.ExpectAsync("mirror resync dr orders", "only copy of records that the source lacks");
         await West.ExpectAsync("mirror resync dr orders --execute", "copies it again");
         await West.WaitForEndAsync("orders", 3);
         Assert.Equal("x y z", await West.ReadAsync("orders"));

@@ -1,0 +1,8 @@
+namespace Barnabas.Protocol;
+
+/// <summary>The topics that hold the state of brokers, although Metadata responses do not mark them as internal. Stateless.</summary>
+public static class StateTopics
+{
+    /// <summary>The topic that lists the segments in tiered storage.</summary>
+    public const string RemoteLogMetadata = "__remote_log_metadata";
+}
