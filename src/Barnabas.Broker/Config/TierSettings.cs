@@ -55,7 +55,11 @@ internal static class TierSettings
         return
             Array.Find(UnsupportedSwitches, key => config.Find(key) is { } value && !(bool.TryParse(value, out var isOn) && !isOn))
                 is { } enabled
-            ? new([enabled], $"{enabled} must be false, because Barnabas stores segments unchanged; let the storage encrypt them")
+            ? new(
+                [enabled],
+                $"{enabled} must be false, but is '{config.Find(enabled)}'. "
+                    + "Barnabas stores segments unchanged; let the storage encrypt them"
+            )
             : null;
     }
 

@@ -9,19 +9,17 @@ namespace Barnabas.Broker.Platform;
 /// </summary>
 internal sealed class DetachedLoopHost : ILoopHost, IDisposable
 {
+    /// <summary>The threads that stay without work.</summary>
+    public const int MaxIdleThreads = 8;
+
     private readonly Queue<Loop> _queue = new();
-    private readonly TimeSpan _maxIdleTime;
 
     // This includes the threads that are starting.
     private int _idleThreads = 1;
     private bool _isDisposed;
 
-    /// <summary>Starts the first thread. Further ones end after they have been idle for the given time.</summary>
-    public DetachedLoopHost(TimeSpan maxIdleTime)
-    {
-        _maxIdleTime = maxIdleTime;
-        StartThread();
-    }
+    /// <summary>Starts the first thread.</summary>
+    public DetachedLoopHost() => StartThread();
 
     /// <inheritdoc/>
     public void Schedule(Loop loop)
@@ -71,13 +69,15 @@ internal sealed class DetachedLoopHost : ILoopHost, IDisposable
     {
         lock (_queue)
         {
-            for (var hasExpired = false; _queue.Count == 0; hasExpired = !Monitor.Wait(_queue, _maxIdleTime))
+            while (_queue.Count == 0)
             {
-                if (_isDisposed || (hasExpired && _idleThreads > 1))
+                if (_isDisposed || _idleThreads > MaxIdleThreads)
                 {
                     _idleThreads--;
                     return null;
                 }
+
+                Monitor.Wait(_queue);
             }
 
             var wasLastIdle = _idleThreads == 1;

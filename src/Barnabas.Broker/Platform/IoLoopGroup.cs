@@ -73,7 +73,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
 
     ILoopHost INodeThreads.Cleaning => CleaningLoops;
 
-    ILoopHost INodeThreads.Remote => _remote ??= new DetachedLoopHost(maxIdleTime: TimeSpan.FromSeconds(10));
+    ILoopHost INodeThreads.Remote => _remote ??= new DetachedLoopHost();
 
     /// <summary>Acquires the shared threads for one broker. The first broker in the process determines their number.</summary>
     /// <param name="kind">The broker's transport.</param>

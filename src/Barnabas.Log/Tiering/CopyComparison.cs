@@ -1,3 +1,4 @@
+using Barnabas.Base.Seams;
 using Barnabas.Log.Batches;
 using Barnabas.Log.Lookups;
 using Barnabas.Protocol.Records;
@@ -43,7 +44,6 @@ public sealed class CopyComparison(Func<LogView> getView, long endOffset)
     private static bool IsOriginal(in RecordBatchHeader batch, long offset) =>
         batch.BaseOffset <= offset && batch.RecordCount == batch.LastOffsetDelta + 1 && !batch.HasDeleteHorizon;
 
-    // If only the stored checksum of a local batch is corrupt, the remote copy is the better one.
     private static uint? ComputeCrc(LogView view, long offset)
     {
         var slice = view.Slice(offset, 0, ReadLimit.LogEnd, minOneBatch: true).Bytes;
@@ -73,14 +73,32 @@ public sealed class CopyComparison(Func<LogView> getView, long endOffset)
         {
             var remote = headers[i];
             var offset = Math.Min(remote.LastOffset, endOffset - 1);
-            if (IsOriginal(remote, offset) && BatchLookup.FindHeader(getView, offset) is { } local && IsOriginal(local, offset))
+            if (IsOriginal(remote, offset) && HasSameBatch(offset, remote.Crc) is { } isSame)
             {
                 compared++;
                 IsConclusive = true;
-                Difference = local.Crc == remote.Crc || ComputeCrc(getView(), offset) == remote.Crc ? null : offset;
+                Difference = isSame ? null : offset;
             }
         }
 
         return chunk.EndOffset;
+    }
+
+    // Returns null if the local batch is missing, rewritten or corrupt. The remote copy is then at least as good.
+    private bool? HasSameBatch(long offset, uint remoteCrc)
+    {
+        try
+        {
+            return
+                BatchLookup.FindHeader(getView, offset) is { } local
+                && IsOriginal(local, offset)
+                && (local.Crc == remoteCrc || ComputeCrc(getView(), offset) == local.Crc)
+                ? local.Crc == remoteCrc
+                : null;
+        }
+        catch (CorruptLogException)
+        {
+            return null;
+        }
     }
 }

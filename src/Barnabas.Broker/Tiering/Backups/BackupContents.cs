@@ -13,7 +13,14 @@ namespace Barnabas.Broker.Tiering.Backups;
 /// <summary>Selects what a backup contains. Only settings that are known not to be secrets leave the cluster. Stateless.</summary>
 internal static class BackupContents
 {
-    private static readonly string[] RetentionKeys = ["cleanup.policy", "retention.ms", "retention.bytes"];
+    private static readonly string[] RetentionKeys =
+    [
+        "cleanup.policy",
+        "retention.ms",
+        "retention.bytes",
+        "local.retention.ms",
+        "local.retention.bytes",
+    ];
 
     public static ClusterBackup Create(MetadataImage image, BrokerConfig config, IEnumerable<Replica> replicas, long nowMs) =>
         new(

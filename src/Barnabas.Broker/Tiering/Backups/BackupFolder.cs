@@ -46,11 +46,15 @@ internal sealed class BackupFolder(IObjectStore store, StoreKeys keys, string cl
         ).ToList();
 
         // A start on old directories sets the offset back, and a corrected clock the time. Old settings could delete records.
-        return found.FindAll(each => each.Backup.MetadataOffset > found[0].Backup.MetadataOffset) is [_, ..] ahead
+        var descriptions = found.Select(each =>
+            $"{each.Name} has the metadata offset {each.Backup.MetadataOffset} "
+            + $"from {DateTimeOffset.FromUnixTimeMilliseconds(each.Backup.MetadataMs):u}"
+        );
+        return found.Exists(each => each.Backup.MetadataOffset > found[0].Backup.MetadataOffset)
             ? throw new TieredStorageException(
-                $"the backups in {_folder}brokers/ of {store.Location} disagree: the metadata has the latest time in {found[0].Name}, "
-                    + $"but a higher offset in {string.Join(", ", ahead.Select(each => each.Name))}. A clock was wrong, or the cluster has "
-                    + "started on old directories. Each name starts with a broker ID; move the outdated backups elsewhere"
+                $"the backups in {_folder}brokers/ of {store.Location} disagree: {string.Join(", ", descriptions)}. "
+                    + "After an intended start on old directories, keep only those with the later times. Otherwise, keep only "
+                    + "those with the higher offsets. Move the others out of the store"
             )
             : found.ConvertAll(each => each.Backup);
     }

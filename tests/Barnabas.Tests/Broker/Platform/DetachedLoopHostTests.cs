@@ -12,7 +12,7 @@ public sealed class DetachedLoopHostTests
     {
         var release = new TaskCompletionSource();
         Thread[] threads;
-        using (var host = new DetachedLoopHost(Timeout.InfiniteTimeSpan))
+        using (var host = new DetachedLoopHost())
         {
             threads = StartTurns(host, 20, release.Task);
         }
@@ -23,23 +23,23 @@ public sealed class DetachedLoopHostTests
     }
 
     [Fact]
-    public void Idle_threads_end_except_for_a_spare_one()
+    public void Surplus_threads_end()
     {
-        using var host = new DetachedLoopHost(TimeSpan.FromMilliseconds(1));
+        using var host = new DetachedLoopHost();
         for (var round = 0; round < 10; round++)
         {
             var release = new TaskCompletionSource();
-            var threads = StartTurns(host, 5, release.Task);
-            Assert.Equal(5, threads.Distinct().Count());
+            var threads = StartTurns(host, 20, release.Task);
+            Assert.Equal(20, threads.Distinct().Count());
             release.SetResult();
-            Polling.Until(() => threads.Count(thread => thread.IsAlive) <= 1);
+            Polling.Until(() => threads.Count(thread => thread.IsAlive) <= DetachedLoopHost.MaxIdleThreads);
         }
     }
 
     [Fact]
     public void Threads_are_reused()
     {
-        using var host = new DetachedLoopHost(Timeout.InfiniteTimeSpan);
+        using var host = new DetachedLoopHost();
         Assert.InRange(Enumerable.Range(0, 50).SelectMany(_ => StartTurns(host, 1, Task.CompletedTask)).Distinct().Count(), 1, 49);
     }
 

@@ -132,12 +132,12 @@ internal sealed class RestorePlanner(BrokerConfig config, IObjectStore store, Hi
             var stored = ConcurrentRequests.Select([.. Enumerable.Range(0, topic.Partitions)], index =>
                 folder.ReadPositions(topic.Name, index)
             );
-            plan.Losses.AddRange(
-                stored
-                    .Index()
-                    .Where(each => each.Item is null)
-                    .Select(each => $"the offsets of any groups in {topic.Name}-{each.Index}, which has no backup")
-            );
+            if (stored.Index().Where(each => each.Item is null).Select(each => each.Index).ToList() is [_, ..] missing)
+            {
+                plan.Losses.Add(
+                    $"the offsets of any groups in the partitions of {topic.Name} without a backup: {string.Join(", ", missing)}"
+                );
+            }
 
             // The coordinator of a share partition depends on the topic ID, which may have changed.
             var positions = stored

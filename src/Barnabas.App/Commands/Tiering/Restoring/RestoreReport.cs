@@ -82,14 +82,15 @@ internal sealed class RestoreReport(RestorePlan plan, BrokerConfig config, TextW
             [
                 "Start this node. Then start the others with empty directories, and with controller.quorum.auto.join.enable=true.",
                 .. plan
-                    .Topics.Where(topic => topic.ReplicationFactor > 1)
+                    .Topics.Where(topic => topic.ReplicationFactor > 1 && !TopicNames.HoldsBrokerState(topic.Name))
                     .GroupBy(topic => topic.ReplicationFactor, topic => topic.Name)
                     .Select(topics =>
                         new ShellCommand("cluster reassign", [.. topics]).With("--replication-factor", topics.Key).WithFlag("--execute")
                     )
                     .Select(command => $"Run: {command.Format([])}"),
-                "Run: barnabas cluster rebalance --execute",
+                "Wait until the controller has added the replicas of the internal topics, and run: barnabas cluster rebalance --execute",
                 "Create any lost users and mirrors again.",
+                "Do not resync the mirrors of the lost cluster before you have saved their records, which may include the lost ones.",
                 "Restart all clients, because they remember offsets that now have other records.",
             ]
         );

@@ -34,7 +34,8 @@ internal sealed class RestoredRetention(RestorePlan plan, BrokerConfig config, b
             var value =
                 key == "cleanup.policy" ? string.Join(',', stored.Split(',', StringSplitOptions.TrimEntries).Except(["compact"])) : stored;
             var fallback = _restored.TopicDefaults.Value(key)!;
-            if ((key == "cleanup.policy" ? value != fallback : GetReach(value) > GetReach(fallback)) && settings.TryAdd(key, value))
+            var isNeeded = key is "retention.ms" or "retention.bytes" ? GetReach(value) > GetReach(fallback) : value != fallback;
+            if (isNeeded && settings.TryAdd(key, value))
             {
                 plan.Changes.Add($"The topic {topic.Name} gets {key}={value}, because this node's default is {fallback}.");
             }

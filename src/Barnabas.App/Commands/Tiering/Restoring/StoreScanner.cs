@@ -62,10 +62,14 @@ internal sealed class StoreScanner(IObjectStore store, StoreKeys keys, SegmentOb
     private IEnumerable<StoredPartition> ReadCatalogs(List<RemotePartition> named)
     {
         var folder = new BackupFolder(store, keys, plan.SourceId);
+        var listed = folder.ListCatalogs();
         var cataloged = ConcurrentRequests
-            .Select(folder.ListCatalogs(), id => (id.TopicId, id.Index, Catalog: folder.ReadCatalog(id.TopicId, id.Index)))
+            .Select(listed, id => (id.TopicId, id.Index, Catalog: folder.ReadCatalog(id.TopicId, id.Index)))
             .Where(each => each.Catalog is not null)
             .ToDictionary(each => (each.TopicId, each.Index), each => each.Catalog!);
+
+        // Even a corrupt catalog proves that its partition exists.
+        var counts = listed.GroupBy(id => id.TopicId).ToDictionary(topic => topic.Key, topic => topic.Max(id => id.Index) + 1);
 
         // A stray or copied folder must not change a topic that is known to be tiered, or give its ID a second name.
         var catalogedIds = cataloged.Keys.Select(key => key.TopicId).ToHashSet();
@@ -74,7 +78,7 @@ internal sealed class StoreScanner(IObjectStore store, StoreKeys keys, SegmentOb
             || plan.Backup.Topics.Any(topic => topic.Id == name.TopicId && (topic.Retention is not null || topic.Name != name.Topic))
         );
         return from topic in cataloged
-                .Select(each => (Name: each.Value.Topic, Id: each.Key.TopicId, Partitions: each.Key.Index + 1))
+                .Select(each => (Name: each.Value.Topic, Id: each.Key.TopicId, Partitions: counts[each.Key.TopicId]))
                 .Concat(
                     plan.Backup.Topics.Where(topic => topic.Retention is not null || named.Exists(name => name.TopicId == topic.Id))
                         .Select(topic => (topic.Name, topic.Id, topic.Partitions))

@@ -49,7 +49,9 @@ internal static class TierRestoreCommand
                 var choices = new HistoryChoices(parsed.GetValue(history) ?? []);
                 var plan = new RestorePlanner(config, store, choices, parsed.GetValue(keepExpired)).Create();
                 var report = new RestoreReport(plan, config, parsed.InvocationConfiguration.Output);
-                report.PrintPlan(store.Location);
+                report.PrintPlan(
+                    config.Text(TierSettings.PrefixKey) is [_, ..] prefix ? $"{store.Location} (prefix {prefix})" : store.Location
+                );
                 var obstacle = FindSecurityObstacle(plan, config)
                     ?? FindLongerHistory(plan, choices)
                     ?? (parsed.GetValue(force) ? null : FindSignOfLife(plan, config));

@@ -32,22 +32,28 @@ public sealed class InheritedCopyTests : RestoredNodes
         Assert.Equal("ab", Partition.Read());
     }
 
-    [Fact]
-    public async Task Corrupt_checksum_of_a_local_batch_is_not_a_conflict()
+    [Theory]
+    [InlineData(RecordBatchHeader.CrcAt), InlineData(RecordBatchHeader.CrcAt, 100), InlineData(RecordBatchHeader.MagicAt)]
+    public async Task Corrupt_local_batch_stops_neither_the_leader_nor_a_follower(params int[] positions)
     {
-        await StartAsync("");
-        Partition.Write("abc");
-        Polling.Until(() => Partition.UploadedEnd == 2);
-        await Node.Stop();
-        var path = Node.At($"data/t-0/{0:D20}.log");
-        var bytes = File.ReadAllBytes(path);
-        bytes[(bytes.Length / 2) + RecordBatchHeader.CrcAt] ^= 1;
-        File.WriteAllBytes(path, bytes);
-        await Node.Start();
+        var follower = await StartWithFollowerAsync();
+        foreach (var node in new[] { follower, Node })
+        {
+            await node.Stop();
+            var path = node.At($"data/t-0/{0:D20}.log");
+            var bytes = File.ReadAllBytes(path);
+            Array.ForEach(positions, position => bytes[(bytes.Length / 2) + position] ^= 1);
+            File.WriteAllBytes(path, bytes);
+        }
 
+        await Node.Start();
+        Partition.Write("defg");
+        Polling.Until(() => Partition.UploadedEnd == 6);
         await SetAsync("local.retention.bytes=0");
-        Polling.Until(() => Partition.LocalStart == 2);
-        Assert.Equal("abc", Partition.Read());
+        Polling.Until(() => Partition.LocalStart == 6);
+        await follower.Start();
+        AwaitIsr(1, 2);
+        Assert.Equal("abcdefg", Partition.Read());
     }
 
     [Theory]

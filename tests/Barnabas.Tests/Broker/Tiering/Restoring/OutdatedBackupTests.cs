@@ -19,20 +19,18 @@ public sealed class OutdatedBackupTests : RestoredNodes
         var backup = OpenBackups().ReadBrokers().Single();
         OpenBackups().Write(7, backup with { MetadataMs = backup.MetadataMs + HourMs, MetadataOffset = 1 });
 
-        AssertFails(
-            "latest time in 7.v1.json.gz, but a higher offset in 1.v1.json.gz",
-            RunOffline(Node, "restore", "--execute", "--force")
-        );
+        AssertFails("7.v1.json.gz has the metadata offset 1 from", RunOffline(Node, "restore", "--execute", "--force"));
         File.Delete(FindBackup().Replace("/1.v1", "/7.v1"));
         await RestoreAsync();
         Assert.Equal("abcdef", Partition.Read());
     }
 
     [Fact]
-    public async Task Time_restores_the_partitions_that_the_backup_lacks()
+    public async Task Time_restores_the_partitions_that_the_backup_lacks_despite_a_corrupt_catalog()
     {
-        await StartWithHistoryAsync(partitions: 2);
+        var id = await StartWithHistoryAsync(partitions: 2);
         await LoseDisksAsync();
+        File.WriteAllText(FindBackup().Replace("brokers", $"catalogs/{id}"), "corrupt");
         var backup = OpenBackups().ReadBrokers().Single();
         OpenBackups().Write(1, backup with { Topics = Array.ConvertAll(backup.Topics, topic => topic with { Partitions = 1 }) });
 

@@ -312,6 +312,31 @@ public sealed class RestoreTests : RestoredNodes
     }
 
     [Fact]
+    public async Task Inherited_local_retention_is_restored()
+    {
+        await StartAsync(topic: "", broker: "log.local.retention.bytes=0");
+        Partition.Write("abc");
+        Polling.Until(() => Partition.LocalStart == 2);
+        await LoseDisksAsync();
+        Configure(Node, "log.local.retention.bytes");
+
+        Assert.Contains("gets local.retention.bytes=0", await RestoreAsync());
+        Partition.Write("xyz");
+        Polling.Until(() => Partition.LocalStart == 4);
+    }
+
+    [Fact]
+    public async Task Printed_reassignment_leaves_the_internal_topics_to_the_controller()
+    {
+        await StartWithHistoryAsync();
+        await LoseDisksAsync();
+        var backup = OpenBackups().ReadBrokers().Single();
+        OpenBackups().Write(1, backup with { Topics = Array.ConvertAll(backup.Topics, topic => topic with { ReplicationFactor = 3 }) });
+
+        Assert.Contains("cluster reassign t --replication-factor", await RestoreAsync());
+    }
+
+    [Fact]
     public async Task Missing_or_corrupt_backup_is_named()
     {
         AssertFails("has no backup", RunOffline(Node, "restore"));
