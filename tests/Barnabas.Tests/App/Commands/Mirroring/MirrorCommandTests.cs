@@ -133,7 +133,7 @@ public sealed class MirrorCommandTests : MirroredClusters
     {
         await East.AssertAsync("topic create __remote_log_metadata");
         await West.AssertAsync("topic create __remote_log_metadata");
-        await West.AssertAsync($"mirror create dr --from {East.Address} --topics .*", "orders");
+        await West.AssertAsync($"mirror create dr --from {East.Address} --topics .*", "of 1 topic");
     }
 
     [Fact]
