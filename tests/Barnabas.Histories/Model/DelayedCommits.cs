@@ -38,17 +38,26 @@ internal sealed class DelayedCommits(History history, ILookup<string, OffsetObse
     // Returns null unless the commit explains a decrease. It takes effect once, in all its partitions, and before it is first visible.
     private long? FindEffectTime(Entry commit)
     {
-        var sightings =
+        var all = (
             from at in commit.Offsets
-            let all = observations[OffsetObservation.Name(commit.Group, at.Key)]
-            from read in all
-            where !read.IsCommit && read.Offset == at.Value && read.To > commit.From
-            let higher = all.Where(each => each.NewOwner is null && each.To < read.From && each.Offset > read.Offset)
-                .MaxBy(each => each.From)
-            where higher is not null || (read.NewOwner is null && !HasOtherWriter(commit, at, since: 0))
-            orderby (read.To, -higher?.From ?? 0)
-            select (read, higher);
-        if (sightings.FirstOrDefault() is not ({ } first, { } replaced))
+            from each in observations[OffsetObservation.Name(commit.Group, at.Key)]
+            select (Written: at, Seen: each)
+        ).ToList();
+        var higher = all.Where(each => each.Seen.NewOwner is null && each.Seen.Offset > each.Written.Value)
+            .Select(each => each.Seen)
+            .ToList();
+        var sightings =
+            from each in all
+            let read = each.Seen
+            where !read.IsCommit && read.Offset == each.Written.Value && read.To > commit.From
+            where
+                higher.Exists(earlier => earlier.Subject == read.Subject && earlier.To < read.From)
+                || (read.NewOwner is null && !HasOtherWriter(commit, each.Written, 0, read.To))
+            select read;
+        if (
+            sightings.MinBy(read => read.To) is not { } first
+            || higher.Where(each => each.To < first.From).MaxBy(each => each.From) is not { } replaced
+        )
         {
             return null;
         }
@@ -60,16 +69,19 @@ internal sealed class DelayedCommits(History history, ILookup<string, OffsetObse
             from at in read.Offsets
             where
                 commit.Offsets.GetValueOrDefault(at.Key, at.Value) != at.Value
-                && !HasOtherWriter(commit, at, since: Math.Max(commit.From, replaced.To))
+                && !HasOtherWriter(commit, at, Math.Max(commit.From, replaced.To), read.To)
             select at;
         return earliest < time && !survivors.Any() ? time : null;
     }
 
-    // Returns whether another commit of an offset may have taken effect after a time.
-    private bool HasOtherWriter(Entry commit, KeyValuePair<string, long> offset, long since) =>
+    // Returns whether another commit of an offset may have taken effect within a period.
+    private bool HasOtherWriter(Entry commit, KeyValuePair<string, long> offset, long start, long end) =>
         _commits[commit.Group]
             .Any(other =>
-                !ReferenceEquals(other, commit) && (other.Result == Outcome.Unknown || other.To > since) && other.Offsets.Contains(offset)
+                !ReferenceEquals(other, commit)
+                && (other.Result == Outcome.Unknown || other.To > start)
+                && other.From < end
+                && other.Offsets.Contains(offset)
             );
 
     // Returns the last moment up to a time at which the history does not prove that the group had a member.

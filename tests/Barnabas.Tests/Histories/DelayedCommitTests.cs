@@ -46,7 +46,14 @@ public sealed class DelayedCommitTests
     [Theory]
     [InlineData(2, 0), InlineData(7, 1)]
     public void Commit_takes_effect_in_all_its_partitions(long read, int regressions) =>
-        AssertRegressions(regressions, Delay(Begin().And(Q, 7)).And(Q, 2).Committed("n", "g", P, 1).And(Q, read));
+        AssertRegressions(
+            regressions,
+            Delay(Begin().And(Q, 7)).And(Q, 2).Committed("n", "g", P, 1).And(Q, read).Heartbeat("n", "", 3, Q).CommitOffset("n", "g", Q, 7)
+        );
+
+    [Fact]
+    public void Commit_may_first_be_visible_in_a_partition_that_it_advances() =>
+        AssertRegressions(0, Delay(Begin().And(Q, 1)).And(Q, 2).Committed("n", "g", Q, 2).Committed("n", "g", P, 1));
 
     [Fact]
     public void Later_decrease_in_another_partition_is_a_regression() =>
