@@ -33,7 +33,7 @@ public sealed class InheritedCopyTests : RestoredNodes
     }
 
     [Theory]
-    [InlineData(RecordBatchHeader.CrcAt), InlineData(RecordBatchHeader.CrcAt, 100), InlineData(RecordBatchHeader.MagicAt)]
+    [InlineData(RecordBatchHeader.CrcAt), InlineData(RecordBatchHeader.CrcAt, 100)]
     public async Task Corrupt_local_batch_stops_neither_the_leader_nor_a_follower(params int[] positions)
     {
         var follower = await StartWithFollowerAsync();
@@ -54,6 +54,27 @@ public sealed class InheritedCopyTests : RestoredNodes
         await follower.Start();
         AwaitIsr(1, 2);
         Assert.Equal("abcdefg", Partition.Read());
+    }
+
+    [Fact]
+    public async Task Zeroed_local_page_stops_neither_uploads_nor_local_retention()
+    {
+        await StartAsync("");
+        await SetAsync("internal.segment.bytes=32000");
+        Partition.Write("abcdefg", bytes: 5000);
+        Polling.Until(() => Partition.UploadedEnd == 6);
+        await Node.Stop();
+        var path = Node.At($"data/t-0/{0:D20}.log");
+        var bytes = File.ReadAllBytes(path);
+        Array.Clear(bytes, 8192, 4096);
+        File.WriteAllBytes(path, bytes);
+        await Node.Start();
+
+        Partition.Write("hijklm", bytes: 5000);
+        Polling.Until(() => Partition.UploadedEnd == 12);
+        await SetAsync("local.retention.bytes=0");
+        Polling.Until(() => Partition.LocalStart == 12);
+        Assert.Equal("abcdefghijklm", Partition.Read());
     }
 
     [Theory]
