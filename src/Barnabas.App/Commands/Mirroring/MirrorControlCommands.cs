@@ -73,7 +73,7 @@ internal static class MirrorControlCommands
             {
                 Console.Error.WriteLine(
                     $"warning: topic {copy.Name} has failed, so it may have the only copy of records that the source lacks. "
-                        + "A resync deletes them. To keep them, promote the topic with --force"
+                        + $"A resync deletes them. To keep them, run 'barnabas mirror promote {mirror.Name} --topics {copy.Name} --force'"
                 );
             }
 

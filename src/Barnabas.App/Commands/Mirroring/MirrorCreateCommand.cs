@@ -193,7 +193,10 @@ internal sealed class MirrorCreateCommand
 
         if (existing?.SourceClusterId is { } former && former != source.ClusterId)
         {
-            unmatched.Add($"the mirror's source was cluster {former}, not {source.ClusterId}, so its topics fail until you resync them");
+            unmatched.Add(
+                $"the mirror's source was cluster {former}, not {source.ClusterId}, so its topics fail and keep their records. "
+                    + "Promote them with --force, or save the records before a resync"
+            );
         }
 
         if (
