@@ -22,10 +22,7 @@ internal static class ReleasedProgram
         var program = System.IO.Path.Combine(folder, "artifacts", "barnabas", "barnabas");
         if (!File.Exists(program))
         {
-            var archive = $"{Directory.CreateDirectory(folder).FullName}.tar";
-            Command.Run("git", ["-C", Checkout.Root, "archive", "--output", archive, commit]).Succeeded();
-            Command.Run("tar", ["-xf", archive, "-C", folder]).Succeeded();
-            File.Delete(archive);
+            Command.Run(Checkout.At("tests/prepare-release"), [commit], limit: TimeSpan.FromMinutes(15)).Succeeded();
             Command
                 .Run(
                     "env",
