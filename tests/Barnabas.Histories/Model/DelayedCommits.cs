@@ -87,7 +87,7 @@ internal sealed class DelayedCommits(History history, ILookup<string, OffsetObse
     // Returns the last moment up to a time at which the history does not prove that the group had a member.
     private long FindLastEmptyTime(string groupId, long end)
     {
-        // An isolated coordinator still answers heartbeats, so only an acknowledged commit proves that a membership has lasted.
+        // An isolated coordinator responds to heartbeats, so only an acknowledged commit proves that a membership has lasted.
         var memberships =
             from commit in _commits[groupId]
             where commit.Result == Outcome.Ok
