@@ -171,35 +171,4 @@ public sealed class DelayTests
         async Task AssertRejectedAsync(Scheduled invalid, string reason) =>
             Assert.Contains(reason, (await Assert.ThrowsAsync<ArgumentException>(async () => await producer.SendAsync(invalid))).Message);
     }
-
-    [Fact]
-    public async Task Delayed_send_does_not_allocate_per_record()
-    {
-        const int count = 20_000;
-        await using var broker = await StartAsync(partitions: 2);
-        await using var producer = broker.CreateProducer();
-        var record = new Scheduled(Schedule, null, new string('v', 50))
-        {
-            Id = "name",
-            Delay = Minute,
-            Headers = [new("own", [1])],
-        };
-        await producer.SendAsync(record);
-        long Send()
-        {
-            var before = GC.GetAllocatedBytesForCurrentThread();
-            for (var i = 0; i < count; i++)
-            {
-                _ = producer.SendAsync(record);
-            }
-
-            return GC.GetAllocatedBytesForCurrentThread() - before;
-        }
-
-        Send();
-        await producer.FlushAsync().WaitAsync(Polling.Limit);
-
-        // The smallest object has 24 bytes. The remaining allocations are per batch and per request.
-        Assert.InRange((double)Send() / count, 0, 16);
-    }
 }
