@@ -17,14 +17,16 @@ internal readonly record struct ChangeEvent(Change Change, ChangeKind Kind, long
 /// <summary>Writes the value of an <see cref="EnvelopeField"/>.</summary>
 internal delegate void EnvelopeValue(DataWriter writer, ConnectSchema schema, in ChangeEvent change);
 
+/// <summary>The records that have the same value in a field of the <c>source</c> block.</summary>
+internal enum FieldScope
+{
+    Table,
+    Origin,
+    Row,
+}
+
 /// <summary>A field of the envelope or of its <c>source</c> block, which a flat row can have too. Immutable.</summary>
-internal sealed record EnvelopeField(
-    string Name,
-    ConnectSchema Schema,
-    EnvelopeValue Write,
-    bool IsConstant = false,
-    bool VariesByRow = false
-)
+internal sealed record EnvelopeField(string Name, ConnectSchema Schema, EnvelopeValue Write, FieldScope Scope = FieldScope.Origin)
 {
     /// <summary>The fields of the <c>transaction</c> block, which is always null.</summary>
     public static readonly EnvelopeField[] Transaction =
@@ -44,7 +46,7 @@ internal sealed record EnvelopeField(
     ];
 
     public static EnvelopeField CreateConstant(string name, ConnectSchema type, string? value) =>
-        new(name, type, (writer, schema, in _) => writer.WriteStringOrNull(schema, value), IsConstant: true);
+        new(name, type, (writer, schema, in _) => writer.WriteStringOrNull(schema, value), FieldScope.Table);
 
     public static (string Name, ConnectSchema Schema)[] Describe(EnvelopeField[] fields) =>
         Array.ConvertAll(fields, field => (field.Name, field.Schema));

@@ -56,7 +56,7 @@ internal sealed class SourceBlock
         writer.BeginStruct(Schema);
         foreach (var (field, declared) in fields.Zip(Schema.Fields))
         {
-            if (field.IsConstant)
+            if (field.Scope == FieldScope.Table)
             {
                 field.Write(writer, writer.BeginField(declared), default);
             }
@@ -87,7 +87,7 @@ internal sealed class SourceBlock
                 writer.WriteString(schema, e.Kind == ChangeKind.Read ? "true"u8 : "false"u8)
             ),
             CreateConstant("db", Text, settings.Source.Database ?? table.Schema),
-            isPostgreSql ? new("sequence", OptionalText, WriteSequence, VariesByRow: true) : CreateConstant("sequence", OptionalText, null),
+            isPostgreSql ? new("sequence", OptionalText, WriteSequence, FieldScope.Row) : CreateConstant("sequence", OptionalText, null),
             new("ts_us", OptionalNumber, (writer, schema, in e) => writer.WriteInteger(schema, e.Change.TimestampUs)),
             new("ts_ns", OptionalNumber, (writer, schema, in e) => writer.WriteInteger(schema, e.Change.TimestampUs * 1000)),
             .. isPostgreSql ? CreateWalFields(table) : CreateBinlogFields(table),
@@ -117,12 +117,13 @@ internal sealed class SourceBlock
 
     private void UpdateTemplate(in ChangeEvent change)
     {
+        _origin = null;
         _template.Reset();
         _gaps.Clear();
         foreach (var (constants, declared, field) in _steps)
         {
             _template.Buffer.WriteSpan(constants);
-            if (field.VariesByRow)
+            if (field.Scope == FieldScope.Row)
             {
                 _gaps.Add((_template.Buffer.Length, declared, field.Write));
             }
@@ -140,7 +141,7 @@ internal sealed class SourceBlock
             CreateConstant("schema", Text, table.Schema),
             CreateConstant("table", Text, table.Name),
             new("txId", OptionalNumber, (writer, schema, in e) => writer.WriteIntegerOrNull(schema, e.Change.TransactionId)),
-            new("lsn", OptionalNumber, (writer, schema, in e) => writer.WriteInteger(schema, (long)e.Change.Lsn), VariesByRow: true),
+            new("lsn", OptionalNumber, (writer, schema, in e) => writer.WriteInteger(schema, (long)e.Change.Lsn), FieldScope.Row),
             CreateConstant("xmin", OptionalNumber, null),
         ];
 
@@ -151,7 +152,7 @@ internal sealed class SourceBlock
             new("gtid", OptionalText, (writer, schema, in e) => writer.WriteStringOrNull(schema, e.Change.Gtid)),
             new("file", Text, (writer, schema, in e) => writer.WriteStringOrNull(schema, e.Change.File ?? "")),
             new("pos", Number, (writer, schema, in e) => writer.WriteInteger(schema, e.Change.FilePosition)),
-            new("row", ConnectSchema.Int32, (writer, schema, in e) => writer.WriteInteger(schema, e.Change.RowIndex), VariesByRow: true),
+            new("row", ConnectSchema.Int32, (writer, schema, in e) => writer.WriteInteger(schema, e.Change.RowIndex), FieldScope.Row),
             new("thread", OptionalNumber, (writer, schema, in e) => writer.WriteIntegerOrNull(schema, e.Change.Thread)),
             CreateConstant("query", OptionalText, null),
         ];
@@ -178,7 +179,7 @@ internal sealed class SourceBlock
         }
     }
 
-    /// <summary>All that the fields read, except those that vary by row.</summary>
+    /// <summary>The values on which the cached fields depend.</summary>
     private readonly record struct Origin(
         long TimestampUs,
         long FilePosition,
