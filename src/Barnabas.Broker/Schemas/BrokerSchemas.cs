@@ -4,6 +4,7 @@ using Barnabas.Base.Loops;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Features;
 using Barnabas.Broker.Peers;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schemas;
 using Barnabas.Log;
@@ -189,18 +190,7 @@ internal sealed class BrokerSchemas : BrokerFeature
     // The controllers of Kafka and of earlier releases reject the key, which must not prevent writes. The next write tries again.
     private void Protect(Action onSuccess, Action onFailure)
     {
-        var request = new IncrementalAlterConfigsRequest
-        {
-            Resources =
-            [
-                new()
-                {
-                    ResourceType = (sbyte)ConfigKind.Topic,
-                    ResourceName = StateTopics.Schemas,
-                    Configs = [new() { Name = StateTopics.SchemasProtectionKey, Value = "true" }],
-                },
-            ],
-        };
+        var request = UnenforcedPolicies.CreateProtection(StateTopics.Schemas, validateOnly: false);
         Dependencies.Controller.Send<IncrementalAlterConfigsResponse>(
             request,
             IncrementalAlterConfigsRequest.HighestVersion,

@@ -160,6 +160,8 @@ public sealed class MixedScheduleTests
     private static void AssertSchemasAreProtected(BrokerProcess broker)
     {
         using var client = new WireClient(broker.Port);
+        var id = client.Call<MetadataResponse>(new MetadataRequest { Topics = [new() { Name = "_schemas" }] }, 12).Topics[0].TopicId;
+        Assert.Equal(ErrorCode.PolicyViolation, Delete(new() { TopicId = id }));
         Assert.Equal(ErrorCode.PolicyViolation, Delete());
         Assert.Equal([ErrorCode.InvalidConfig, ErrorCode.InvalidConfig], Alter());
 
@@ -177,9 +179,9 @@ public sealed class MixedScheduleTests
         void AddAcl(params string[] rule) =>
             Command.Run(Checkout.Program, ["acl", "add", "User:*", .. rule, "-b", broker.Bootstrap]).Succeeded();
 
-        ErrorCode Delete()
+        ErrorCode Delete(DeleteTopicsRequest.DeleteTopicState? topic = null)
         {
-            var request = new DeleteTopicsRequest { Topics = [new() { Name = "_schemas" }], TimeoutMs = 60_000 };
+            var request = new DeleteTopicsRequest { Topics = [topic ?? new() { Name = "_schemas" }], TimeoutMs = 60_000 };
             return Assert.Single(client.Call<DeleteTopicsResponse>(request, 6).Responses).ErrorCode;
         }
 

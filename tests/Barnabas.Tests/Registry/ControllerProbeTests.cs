@@ -13,6 +13,11 @@ public sealed class ControllerProbeTests
     public void Only_a_controller_that_knows_all_keys_has_the_policies(ErrorCode error, string? message, bool hasPolicies)
     {
         var response = new IncrementalAlterConfigsResponse { Responses = [new() { ErrorCode = error, ErrorMessage = message }] };
-        Assert.Equal(hasPolicies, UnenforcedPolicies.Interpret(ErrorCode.None, response).IsNone);
+        Assert.Equal(hasPolicies, UnenforcedPolicies.Interpret(ErrorCode.None, response, isDeletion: false).IsNone);
+        Assert.Equal(error == ErrorCode.None, UnenforcedPolicies.Interpret(ErrorCode.None, response, isDeletion: true).IsNone);
     }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Probe_without_a_response_proves_nothing(bool isDeletion) =>
+        Assert.Equal(ErrorCode.RequestTimedOut, UnenforcedPolicies.Interpret(ErrorCode.RequestTimedOut, null, isDeletion).Error);
 }

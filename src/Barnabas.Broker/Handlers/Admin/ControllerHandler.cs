@@ -50,10 +50,10 @@ public abstract class ControllerHandler<TRequest, TResponse>(AdminContext contex
     /// </summary>
     private protected void ProbeController(TRequest message, string topic, Caller? caller, Action<ApiError> onResult) =>
         context.Controller.Send<IncrementalAlterConfigsResponse>(
-            UnenforcedPolicies.CreateProbe(topic),
+            UnenforcedPolicies.CreateProtection(topic, validateOnly: true),
             IncrementalAlterConfigsRequest.HighestVersion,
             GetTimeoutMs(message),
-            (failure, response) => onResult(UnenforcedPolicies.Interpret(failure, response)),
+            (failure, response) => onResult(UnenforcedPolicies.Interpret(failure, response, isDeletion: message is DeleteTopicsRequest)),
             caller
         );
 

@@ -65,8 +65,7 @@ internal sealed class SchemaValidation(BrokerContext broker, BrokerSchemas schem
     {
         if (topic == StateTopics.Schemas)
         {
-            var isProtected = TopicFlags.IsTrue(image.Configs.Find(new(ConfigKind.Topic, topic), StateTopics.SchemasProtectionKey));
-            return isProtected ? RegistryRecordPolicy.Instance : other;
+            return image.Configs.ProtectsSchemas ? RegistryRecordPolicy.Instance : other;
         }
 
         var (keys, values) = (IsSet(ValidationKeys.Key), IsSet(ValidationKeys.Value));

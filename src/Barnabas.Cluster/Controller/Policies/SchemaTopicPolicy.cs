@@ -66,7 +66,5 @@ internal sealed class SchemaTopicPolicy : TopicPolicy
     private static bool Leaves(SettingsChange change, string key, string value) =>
         change.After.GetValueOrDefault(key) is var after && after != change.Before.Find(key) && after?.Trim() != value;
 
-    private static bool IsProtected(MetadataImage image, string topic) =>
-        topic == StateTopics.Schemas
-        && TopicFlags.IsTrue(image.Configs.Find(new(ConfigKind.Topic, topic), StateTopics.SchemasProtectionKey));
+    private static bool IsProtected(MetadataImage image, string topic) => topic == StateTopics.Schemas && image.Configs.ProtectsSchemas;
 }

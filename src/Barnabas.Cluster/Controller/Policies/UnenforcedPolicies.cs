@@ -19,27 +19,30 @@ public static class UnenforcedPolicies
     public static bool NeedsPolicy(MetadataImage image, string topic, ConfigChange change) =>
         TopicPolicy.All.Any(policy => policy.MustDecide(image, topic, change));
 
-    /// <summary>Returns no error only if the result of a probe proves that the controller has the policies.</summary>
-    public static ApiError Interpret(ErrorCode failure, IncrementalAlterConfigsResponse? response) =>
+    /// <summary>
+    /// Returns no error only if the result of a probe shows that the controller has the policies. A deletion cannot be undone, so it needs
+    /// a probe that succeeded, whatever the text of an error says.
+    /// </summary>
+    public static ApiError Interpret(ErrorCode failure, IncrementalAlterConfigsResponse? response, bool isDeletion) =>
         response?.Responses switch
         {
             // The unknown key may also be one that the topic already has.
             [{ ErrorCode: ErrorCode.InvalidConfig, ErrorMessage: { } text }] when text.Contains("Unknown topic config") => new(
                 ErrorCode.InvalidConfig,
-                "This change needs a controller of Barnabas 0.2.0 or later."
+                $"This change needs a controller of Barnabas 0.2.0 or later that knows the topic's keys. It responded: {text}"
             ),
 
-            // A policy may object to the topic's other settings.
-            [{ ErrorCode: ErrorCode.None or ErrorCode.InvalidConfig }] => ApiError.None,
+            // A policy may object to the topic's other settings, which the request may correct.
+            [{ ErrorCode: ErrorCode.InvalidConfig }] when !isDeletion => ApiError.None,
             [var result] => new(result.ErrorCode, result.ErrorMessage),
             _ => new(failure == ErrorCode.None ? ErrorCode.UnknownServerError : failure, null),
         };
 
-    /// <summary>Creates a request without an effect, whose key such a controller does not know.</summary>
-    public static IncrementalAlterConfigsRequest CreateProbe(string topic) =>
+    /// <summary>Creates the request that protects a topic. Such a controller does not know its key, so it serves as a probe.</summary>
+    public static IncrementalAlterConfigsRequest CreateProtection(string topic, bool validateOnly) =>
         new()
         {
-            ValidateOnly = true,
+            ValidateOnly = validateOnly,
             Resources =
             [
                 new()

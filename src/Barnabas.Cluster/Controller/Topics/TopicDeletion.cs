@@ -90,7 +90,7 @@ public static class TopicDeletion
                 : new ApiError(ErrorCode.UnknownTopicId, "No topic has this ID. List the topics to find the current ID.");
         }
 
-        if (TopicPolicy.FindError(policy => policy.CheckDeletion(stateMachine.Image, topic.Name)) is { IsNone: false } violation)
+        if (UnenforcedPolicies.CheckDeletion(stateMachine.Image, topic.Name) is { IsNone: false } violation)
         {
             return violation;
         }
