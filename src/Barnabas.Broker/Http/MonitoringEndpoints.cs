@@ -21,6 +21,7 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
     private readonly Loop[] _loops;
     private readonly HttpServer _server;
     private Func<string?>? _getNotReadyReason;
+    private Func<Task<string?>>? _getNotSyncedReason;
     private MetricsPage? _metrics;
 
     private MonitoringEndpoints(IPEndPoint endPoint, Loop[] loops, int nodeId, OperatorLog log)
@@ -58,8 +59,10 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
     /// <summary>Enables the readiness and metrics endpoints once the node has started.</summary>
     /// <param name="metrics">The metrics page, which this object disposes.</param>
     /// <param name="getNotReadyReason">Returns why the node is not ready, or null if it is. Called on any thread.</param>
-    public void OnStarted(MetricsPage metrics, Func<string?> getNotReadyReason)
+    /// <param name="getNotSyncedReason">Returns why the node is not in sync, or null if it is. Called on any thread.</param>
+    public void OnStarted(MetricsPage metrics, Func<string?> getNotReadyReason, Func<Task<string?>> getNotSyncedReason)
     {
+        Volatile.Write(ref _getNotSyncedReason, getNotSyncedReason);
         Volatile.Write(ref _metrics, metrics);
         Volatile.Write(ref _getNotReadyReason, getNotReadyReason);
     }
@@ -76,6 +79,7 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
         {
             "/health/live" => await CheckLivenessAsync().ConfigureAwait(false),
             "/health/ready" => CheckReadiness(),
+            "/health/synced" => await CheckSyncAsync().ConfigureAwait(false),
             "/metrics" => Volatile.Read(ref _metrics) is { } metrics
                 ? new HttpReply(200, PrometheusText.ContentType, metrics.WriteAsync())
                 : HttpReply.FromText(503, "the broker is starting"),
@@ -86,6 +90,14 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
     {
         var problem = Volatile.Read(ref _getNotReadyReason) is { } getReason ? getReason() : "the broker is starting";
         return problem is null ? HttpReply.FromText(200, "ready") : HttpReply.FromText(503, problem);
+    }
+
+    private async Task<HttpReply> CheckSyncAsync()
+    {
+        var problem = Volatile.Read(ref _getNotSyncedReason) is { } getReason
+            ? await getReason().ConfigureAwait(false)
+            : "the node is starting: waiting to reach the quorum, to catch up with the metadata and to open the logs";
+        return problem is null ? HttpReply.FromText(200, "synced") : HttpReply.FromText(503, problem);
     }
 
     private async Task<HttpReply> CheckLivenessAsync()

@@ -232,7 +232,8 @@ public sealed class BrokerNode : IAsyncDisposable
             throw failure;
         }
 
-        _http?.OnStarted(CreateMetricsPage(core, _http), () => GetNotReadyReason(core));
+        string? CheckReadiness() => GetNotReadyReason(core);
+        _http?.OnStarted(CreateMetricsPage(core, _http), CheckReadiness, new SyncCheck(core, CheckReadiness).CheckAsync);
 
         // The instruments are created while the first requests are served. Nothing is lost, because the loops count from the first request
         // on.

@@ -29,6 +29,9 @@ public sealed record QuorumStatus(
     /// <summary>Whether this node is the leader.</summary>
     public bool IsLeader { get; init; }
 
+    /// <summary>Whether <see cref="Voters"/> is not known to be committed.</summary>
+    public bool HasUncommittedVoterChange { get; init; }
+
     /// <summary>
     /// The node ID of the active controller, or -1. In contrast, <see cref="LeaderId"/> keeps naming the epoch's leader after that node has
     /// failed or has lost its majority.
@@ -69,6 +72,7 @@ public sealed record QuorumStatus(
         )
         {
             IsLeader = raft.IsLeader,
+            HasUncommittedVoterChange = raft.HasUncommittedVoterChange,
             ActiveControllerId = raft.HasLiveLeader ? raft.State.LeaderId : -1,
         };
 }

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 
 namespace Barnabas.Protocol.Certificates;
 
@@ -66,7 +67,7 @@ public sealed class CertificateStore
                     "is a JCEKS store, which is not supported; convert it to PKCS12 with keytool -importkeystore -deststoretype pkcs12"
                 ),
                 _ when bytes.Length > 0 && bytes[0] == DerSequence => ReadDer(bytes, password ?? keyPassword, includeKey),
-                _ => PemStore.Read(System.Text.Encoding.UTF8.GetString(bytes), keyPassword ?? password, includeKey),
+                _ => PemStore.Read(DecodeText(bytes), keyPassword ?? password, includeKey),
             };
             return certificates.Count > 0
                 ? new CertificateStore(certificates, key)
@@ -78,9 +79,33 @@ public sealed class CertificateStore
         }
     }
 
+    /// <summary>Returns this store's certificates with the private key of a separate PEM file.</summary>
+    /// <exception cref="CertificateStoreException">The file has no valid key, or the password is wrong.</exception>
+    public CertificateStore WithKey(ReadOnlySpan<byte> pem, string? password)
+    {
+        try
+        {
+            var key = PemStore.Read(DecodeText(pem), password, includeKey: true).Key;
+            return new CertificateStore(Certificates, key ?? throw new CertificateStoreException("has no private key in PEM format"));
+        }
+        catch (CryptographicException exception)
+        {
+            throw new CertificateStoreException($"cannot be read: {exception.Message}", exception);
+        }
+    }
+
     /// <summary>Exports a private key as PKCS#8.</summary>
     internal static byte[] ExportKey(AsymmetricAlgorithm? key) =>
         key?.ExportPkcs8PrivateKey() ?? throw new CertificateStoreException("has a private key that is neither RSA nor EC");
+
+    // Windows PowerShell redirects output as UTF-16.
+    private static string DecodeText(ReadOnlySpan<byte> bytes) =>
+        bytes switch
+        {
+            [0xff, 0xfe, ..] => Encoding.Unicode.GetString(bytes),
+            [0xfe, 0xff, ..] => Encoding.BigEndianUnicode.GetString(bytes),
+            _ => Encoding.UTF8.GetString(bytes),
+        };
 
     private static (List<X509Certificate2> Certificates, byte[]? Key) ReadDer(ReadOnlySpan<byte> bytes, string? password, bool includeKey)
     {

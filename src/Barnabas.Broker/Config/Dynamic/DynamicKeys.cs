@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Config.Security;
 using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 
@@ -38,7 +39,7 @@ internal static class DynamicKeys
             && (
                 name.StartsWith("ssl.keystore.", StringComparison.Ordinal)
                 || name.StartsWith("ssl.truststore.", StringComparison.Ordinal)
-                || name == "ssl.key.password"
+                || name is "ssl.key.password" or TlsSettings.KeyLocationKey
             )
         )
         {

@@ -11,7 +11,8 @@ namespace Barnabas.Broker.Config.Loading;
 internal static class ListenerReader
 {
     private const string StartFlag = "--listen",
-        HttpKey = "barnabas.http.listen";
+        HttpKey = "barnabas.http.listen",
+        HttpAllowPublicKey = "barnabas.http.allow.public";
 
     private const string ProtectionHint = "use a loopback address, SASL_SSL, SSL with ssl.client.auth=required",
         SignedTokenHint = "it accepts unsigned tokens, so use a loopback address, sasl.oauthbearer.jwks.endpoint.url",
@@ -88,11 +89,18 @@ internal static class ListenerReader
         return listeners;
     }
 
-    /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled. The rules for public listeners apply.</summary>
+    /// <summary>Returns the HTTP endpoint, or null if HTTP is disabled.</summary>
     /// <exception cref="StartupException">The address is malformed, cannot be resolved, or is public without permission.</exception>
     public static IPEndPoint? ReadHttp(BrokerConfig config, HostResolver resolver) =>
         config.Text(HttpKey) is { Length: > 0 } text
-            ? ReadEndPoint(text, HttpKey, config.AllowPublic, "use a loopback address", config.GetOrigin(HttpKey), resolver)
+            ? ReadEndPoint(
+                text,
+                HttpKey,
+                config.AllowPublic || config.Boolean(HttpAllowPublicKey),
+                $"use a loopback address, {HttpAllowPublicKey}=true for this port alone",
+                config.GetOrigin(HttpKey),
+                resolver
+            )
             : null;
 
     /// <summary>Parses <c>PORT</c> or <c>HOST:PORT</c>.</summary>

@@ -9,6 +9,9 @@ namespace Barnabas.Broker.Config.Security;
 /// <param name="KeyPassword">The private key's password, or null if it has no separate one.</param>
 internal sealed record StoreSettings(string? Location, string? Text, string? Password, string? KeyPassword)
 {
+    /// <summary>The PEM file of the private key for a keystore that contains none, or null.</summary>
+    public string? KeyLocation { get; init; }
+
     /// <summary>Returns a description that contains no secrets.</summary>
     public override string ToString() => Location ?? "the certificates in the configuration";
 }
@@ -20,6 +23,9 @@ internal sealed record StoreSettings(string? Location, string? Text, string? Pas
 /// <param name="Ciphers"><c>ssl.cipher.suites</c>; empty for OpenSSL's defaults.</param>
 internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Truststore, string Protocols, string Ciphers)
 {
+    /// <summary>The key of <see cref="StoreSettings.KeyLocation"/>.</summary>
+    public const string KeyLocationKey = "barnabas.ssl.keystore.key.location";
+
     private const string ClientKeys = "barnabas.ssl.client.";
 
     /// <summary>Whether client certificates are requested or required.</summary>
@@ -76,8 +82,10 @@ internal sealed record TlsSettings(StoreSettings? Keystore, StoreSettings? Trust
     private static TlsSettings Read(BrokerConfig config, string listener)
     {
         string? Text(string key) => GetListenerValue(config, listener, key) is { Length: > 0 } text ? text : null;
-        return Read(Text) with
+        var settings = Read(Text);
+        return settings with
         {
+            Keystore = settings.Keystore is { } keystore ? keystore with { KeyLocation = Text(KeyLocationKey) } : null,
             AllowsOtherSubject = bool.Parse(Text("ssl.allow.dn.changes")!),
             AllowsOtherNames = bool.Parse(Text("ssl.allow.san.changes")!),
         };

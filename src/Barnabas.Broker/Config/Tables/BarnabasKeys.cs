@@ -34,6 +34,8 @@ internal static class BarnabasKeys
             The maximum backoff between two fetches of a lagging partition while producers write to the leader.
         barnabas.http.listen | string | null | read-only
             The HTTP address for health checks and metrics, as PORT (on loopback) or HOST:PORT. HTTP is disabled by default.
+        barnabas.http.allow.public | boolean | false | read-only
+            Whether barnabas.http.listen, which has no authentication, may be an address other than loopback. It affects no other port.
         barnabas.console.listen | string | null | read-only
             The address of the web console, as PORT (on loopback), HOST:PORT or off. Without a properties file, the default is 127.0.0.1:9070.
         barnabas.console.url | string | null | read-only
@@ -56,6 +58,8 @@ internal static class BarnabasKeys
             How long the schema registry retries reading or writing its topic before a request fails.
         barnabas.insecure.allow.public | boolean | false | read-only
             Whether a listener without authentication may bind to an address other than loopback.
+        barnabas.ssl.keystore.key.location | string | null | per-broker
+            The PEM file of the private key, if the keystore has only the certificate chain. Both files are reloaded when they change.
         barnabas.ssl.client.keystore.location | string | null | read-only
             The keystore for connections to other nodes, if the listener's certificate is not valid for client authentication.
         barnabas.ssl.client.keystore.password | password | null | read-only

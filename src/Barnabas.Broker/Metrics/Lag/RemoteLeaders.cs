@@ -8,8 +8,8 @@ using Barnabas.Protocol.Records;
 namespace Barnabas.Broker.Metrics.Lag;
 
 /// <summary>
-/// Requests the offsets and timestamps that a group coordinator needs to compute lag, because it rarely leads the partitions that its
-/// groups read. If a leader does not respond in time, its values remain unknown. Stateless and thread-safe.
+/// Requests what monitoring needs from the leaders on other brokers: their ISRs, and the offsets and timestamps from which lag is
+/// computed. If a leader does not respond in time, its values remain unknown. Stateless and thread-safe.
 /// </summary>
 internal sealed class RemoteLeaders(BrokerConnections brokers)
 {
@@ -90,6 +90,18 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
         }
 
         return records;
+    }
+
+    /// <summary>Returns the partitions whose ISR lacks a replica according to a broker, or null if that broker does not respond.</summary>
+    public async Task<HashSet<(string Topic, int Index)>?> FindIsrsWithoutAsync(int brokerId, int replicaId)
+    {
+        // A full listing omits the topics that this node may not describe, whereas naming them would be audited as a denial.
+        var response = await SendAsync<MetadataResponse>(brokerId, new MetadataRequest { Topics = null }).ConfigureAwait(false);
+        return response
+            ?.Topics.SelectMany(topic =>
+                topic.Partitions.Where(each => !each.IsrNodes.Contains(replicaId)).Select(each => (topic.Name!, each.PartitionIndex))
+            )
+            .ToHashSet();
     }
 
     private async Task<Dictionary<(string Topic, int Index), long>> ListOffsetsAsync(

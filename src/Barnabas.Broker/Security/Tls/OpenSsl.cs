@@ -119,6 +119,9 @@ internal static unsafe partial class OpenSsl
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_use_PrivateKey")]
     public static partial int UseKey(nint context, nint key);
 
+    [LibraryImport(Ssl, EntryPoint = "SSL_CTX_check_private_key")]
+    public static partial int CheckKey(nint context);
+
     [LibraryImport(Ssl, EntryPoint = "SSL_CTX_set_verify")]
     public static partial void SetVerify(nint context, int mode, nint callback);
 

@@ -184,7 +184,9 @@ internal sealed unsafe class TlsContext : SafeHandle
             var at = first;
             var key = OpenSsl.ReadKey(0, &at, keystore.Key!.Length);
             Check(key != 0, "OpenSSL cannot read the private key");
-            var isUsed = OpenSsl.UseKey(handle, key) == 1;
+
+            // OpenSSL keeps one certificate per algorithm, so it accepts any key whose algorithm differs from the certificate's.
+            var isUsed = OpenSsl.UseKey(handle, key) == 1 && OpenSsl.CheckKey(handle) == 1;
             OpenSsl.FreeKey(key);
             Check(isUsed, "the private key does not match the first certificate");
         }

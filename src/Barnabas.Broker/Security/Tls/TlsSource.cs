@@ -106,7 +106,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
         try
         {
-            CreateContext(settings, ReadBytes(settings.Keystore), ReadBytes(settings.Truststore)).Context.Dispose();
+            CreateContext(settings, ReadContents(settings)).Context.Dispose();
             return null;
         }
         catch (CertificateStoreException exception)
@@ -118,9 +118,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     /// <summary>Loads the stores. Returns false if nothing has changed since the last check.</summary>
     private bool Load(TlsSettings settings)
     {
-        var keystore = ReadBytes(settings.Keystore);
-        var trusted = ReadBytes(settings.Truststore);
-        var contentHash = SHA256.HashData([.. SHA256.HashData(keystore), .. SHA256.HashData(trusted)]);
+        var contents = ReadContents(settings);
+        var contentHash = contents.ComputeHash();
         if (settings == _settings && contentHash.AsSpan().SequenceEqual(_contentHash))
         {
             return false;
@@ -129,7 +128,7 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         // Invalid contents are remembered too, so that each state causes only one warning.
         _settings = settings;
         _contentHash = contentHash;
-        (var context, var loadedKeystore, _truststore) = CreateContext(settings, keystore, trusted);
+        (var context, var loadedKeystore, _truststore) = CreateContext(settings, contents);
         Volatile.Write(ref _context, context);
         _expiresAt = loadedKeystore is null ? DateTimeOffset.MaxValue : new DateTimeOffset(loadedKeystore.Certificates[0].NotAfter);
         _keystore = loadedKeystore;
@@ -147,12 +146,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     /// <summary>Validates both stores, and creates a context from them.</summary>
     private (TlsContext Context, CertificateStore? Keystore, CertificateStore? Truststore) CreateContext(
         TlsSettings settings,
-        byte[] keystoreBytes,
-        byte[] trustedBytes
+        Contents contents
     )
     {
-        var keystore = Read(settings.Keystore, keystoreBytes, requiresKey: true);
-        var trusted = Read(settings.Truststore, trustedBytes, requiresKey: false);
+        var keystore = AddKey(Read(settings.Keystore, contents.Keystore, requiresKey: true), settings.Keystore, contents.Key);
+        var trusted = Read(settings.Truststore, contents.Trusted, requiresKey: false);
         Check(settings, keystore);
         CheckNames(settings, keystore);
         return (
@@ -221,13 +219,39 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
         }
     }
 
-    private static byte[] ReadBytes(StoreSettings? store)
+    private static Contents ReadContents(TlsSettings settings)
     {
-        if (store?.Location is not { } location)
+        Contents ReadOnce() =>
+            new(ReadBytes(settings.Keystore), settings.Keystore?.KeyLocation is { } key ? ReadFile(key) : [], ReadBytes(settings.Truststore));
+
+        // A renewal between two reads would pair the previous certificate with the new key.
+        var contents = ReadOnce();
+        return contents.Key.Length == 0 || contents.Keystore.AsSpan().SequenceEqual(ReadBytes(settings.Keystore)) ? contents : ReadOnce();
+    }
+
+    // A keystore's own key has precedence, because a listener with a complete keystore also inherits the key file of the other listeners.
+    private static CertificateStore? AddKey(CertificateStore? keystore, StoreSettings? store, byte[] key)
+    {
+        if (keystore is not { Key: null } || store?.KeyLocation is null)
         {
-            return Encoding.UTF8.GetBytes(store?.Text ?? "");
+            return keystore;
         }
 
+        try
+        {
+            return keystore.WithKey(key, store.KeyPassword ?? store.Password);
+        }
+        catch (CertificateStoreException exception)
+        {
+            throw new CertificateStoreException($"{store.KeyLocation} {exception.Message}", exception);
+        }
+    }
+
+    private static byte[] ReadBytes(StoreSettings? store) =>
+        store?.Location is { } location ? ReadFile(location) : Encoding.UTF8.GetBytes(store?.Text ?? "");
+
+    private static byte[] ReadFile(string location)
+    {
         try
         {
             return File.ReadAllBytes(location);
@@ -262,5 +286,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
                     : $"{description}: the node's certificate expires on {_expiresAt:yyyy-MM-dd}; renew it before then"
             );
         }
+    }
+
+    /// <summary>The bytes of the stores and of the key file; empty where there is none. Immutable.</summary>
+    private sealed record Contents(byte[] Keystore, byte[] Key, byte[] Trusted)
+    {
+        public byte[] ComputeHash() => [.. SHA256.HashData(Keystore), .. SHA256.HashData(Key), .. SHA256.HashData(Trusted)];
     }
 }

@@ -55,11 +55,26 @@ public sealed class ListenerReaderTests
 
     [Theory]
     [InlineData("0.0.0.0:9080", "barnabas.http.listen on 0.0.0.0:9080 would be reachable from other hosts without authentication")]
-    [InlineData("0.0.0.0:9080", "; use a loopback address, or --insecure-allow-public")]
+    [InlineData("0.0.0.0:9080", "; use a loopback address, barnabas.http.allow.public=true for this port alone, or --insecure-allow-public")]
     [InlineData("localhost", "'localhost' is not PORT or HOST:PORT")]
     [InlineData("70000", "'70000' is not PORT or HOST:PORT")]
     public void Invalid_HTTP_address_is_rejected(string listen, string reason) =>
         Assert.Contains(reason, Assert.Throws<StartupException>(() => Http(listen, allowPublic: false)).Message);
+
+    [Fact]
+    [ConfigKey("barnabas.http.allow.public")]
+    public void Permission_for_public_HTTP_applies_to_no_other_port()
+    {
+        static BrokerConfig With(string key, string value) =>
+            BrokerConfig.FromSettings([new("barnabas.http.allow.public", "true"), new(key, value)]);
+        static void AssertRejected(Func<object?> read) =>
+            Assert.Contains("without authentication", Assert.Throws<StartupException>(read).Message);
+
+        Assert.Equal("0.0.0.0:9080", With("barnabas.http.listen", "0.0.0.0:9080").HttpListen?.ToString());
+        AssertRejected(() => With("listeners", "PLAINTEXT://0.0.0.0:9092").Listeners);
+        AssertRejected(() => WebServiceConfig.Read(WebService.Console, With("barnabas.console.listen", "0.0.0.0:8080")));
+        AssertRejected(() => WebServiceConfig.Read(WebService.Registry, With("barnabas.registry.listen", "0.0.0.0:8081")));
+    }
 
     [Fact]
     public void HTTP_is_disabled_by_default() => Assert.Null(BrokerConfig.FromSettings([]).HttpListen);

@@ -140,6 +140,7 @@ public sealed class ProtectingKeysTests
             // Replication throttles and explicit opt-outs.
             "replication.throttled.rate",
             "barnabas.insecure.allow.public",
+            "barnabas.http.allow.public",
             "barnabas.authorizer.shadow",
             "ssl.allow.",
             "allow.unverified.",
