@@ -7,6 +7,7 @@ using Barnabas.App.Commands.Capture;
 using Barnabas.App.Commands.Cluster;
 using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Connectors;
+using Barnabas.App.Commands.Declarations;
 using Barnabas.App.Commands.Doctor;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Commands.Migration;
@@ -97,6 +98,8 @@ internal static class CommandLine
             CertCommands.CreateCommand(),
             AclCommands.CreateCommand(),
             QuotaCommands.CreateCommand(),
+            ApplyCommand.CreateCommand(),
+            ExportCommand.CreateCommand(),
             TransactionCommands.CreateCommand(),
             LogCommands.CreateCommand(),
             BenchCommand.CreateCommand(),

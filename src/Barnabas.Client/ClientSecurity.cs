@@ -210,5 +210,5 @@ public sealed class ClientSecurity
         return new ScramMechanism(hash, Username, Password, CreateNonce, IsDelegationToken);
     }
 
-    private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
+    internal static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(NonceBytes));
 }

@@ -7,14 +7,15 @@ namespace Barnabas.App.Output;
 /// <summary>The messages around the plan of a command that changes nothing without <c>--execute</c>. Stateless.</summary>
 internal static class PlanOutput
 {
-    /// <summary>Prints the cluster that a plan applies to.</summary>
-    public static async Task PrintClusterAsync(Admin admin, ParseResult parsed, CancellationToken cancellationToken)
+    /// <summary>Prints the cluster that a plan applies to, and returns its ID.</summary>
+    public static async Task<string?> PrintClusterAsync(Admin admin, ParseResult parsed, CancellationToken cancellationToken)
     {
         var settings = ConnectionOptions.Shared.GetSettings(parsed);
 
         // Metadata has the cluster ID too, and needs no permission on the cluster.
         var cluster = await admin.Calls.GetMetadataAsync([], admin.Calls.Begin(cancellationToken)).ConfigureAwait(false);
         Console.Error.WriteLine($"Cluster {cluster.ClusterId} at {settings.Brokers} (from {settings.Origin})");
+        return cluster.ClusterId;
     }
 
     /// <summary>Returns true if the user asked to execute the plan, and otherwise says how to.</summary>

@@ -18,7 +18,12 @@ public sealed class ConfigAdmin
         DescribeAsync(resource, broker: null, cancel);
 
     /// <summary>Returns the configuration of a resource as one broker knows it, or as any broker does.</summary>
-    internal async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(ConfigResource resource, int? broker, CancellationToken cancel)
+    internal async Task<IReadOnlyList<ConfigEntry>> DescribeAsync(
+        ConfigResource resource,
+        int? broker,
+        CancellationToken cancel,
+        bool includesDocumentation = false
+    )
     {
         var request = new DescribeConfigsRequest
         {
@@ -32,6 +37,7 @@ public sealed class ConfigAdmin
                 },
             ],
             IncludeSynonyms = true,
+            IncludeDocumentation = includesDocumentation,
         };
         var reply = await _calls
             .SendAsync<DescribeConfigsResponse>(
@@ -49,7 +55,8 @@ public sealed class ConfigAdmin
     internal async Task<Dictionary<string, ItemResult<IReadOnlyList<ConfigEntry>>>> TryDescribeAsync(
         ConfigKind kind,
         IEnumerable<string> names,
-        CancellationToken cancel
+        CancellationToken cancel,
+        int? broker = null
     )
     {
         var request = new DescribeConfigsRequest
@@ -74,7 +81,7 @@ public sealed class ConfigAdmin
 
         var reply = await _calls
             .SendAsync<DescribeConfigsResponse>(
-                RequestTarget.Any,
+                broker is { } id ? new RequestTarget.Node(id) : RequestTarget.Any,
                 request,
                 response => AdminCalls.FindTransientError(response.Results.Select(each => each.ErrorCode)),
                 _calls.Begin(cancel)
@@ -248,6 +255,7 @@ public sealed class ConfigAdmin
                 : config.Value;
         return new ConfigEntry(config.Name, config.Value, source, inherited, config.IsSensitive, config.ReadOnly)
         {
+            Documentation = config.Documentation,
             Synonyms =
             [
                 .. (config.Synonyms ?? []).Select(synonym => new ConfigSynonym(synonym.Name, synonym.Value, (ConfigSource)synonym.Source)),

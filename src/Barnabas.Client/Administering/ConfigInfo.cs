@@ -99,6 +99,9 @@ public sealed record ConfigEntry(string Name, string? Value, ConfigSource Source
     /// <summary>The values at every level that sets this key, in order of precedence.</summary>
     public IReadOnlyList<ConfigSynonym> Synonyms { get; init; } = [];
 
+    /// <summary>The broker's description of the key, if it was requested. Kafka's descriptions contain HTML.</summary>
+    internal string? Documentation { get; init; }
+
     /// <summary>Whether the value is a secret, which brokers never return.</summary>
     public bool IsSensitive { get; init; } = IsSecret;
 

@@ -40,10 +40,20 @@ public sealed class QuotaAdmin
     /// exists.</param>
     /// <param name="cancel">Cancels the wait.</param>
     /// <exception cref="BarnabasException">A key or a value is invalid. Nothing was changed.</exception>
-    public async Task SetAsync(QuotaEntity entity, IReadOnlyDictionary<string, double?> values, CancellationToken cancel = default)
+    public Task SetAsync(QuotaEntity entity, IReadOnlyDictionary<string, double?> values, CancellationToken cancel = default) =>
+        SetAsync(entity, values, validateOnly: false, cancel);
+
+    /// <summary>Changes the given quotas, or only lets the controller validate the change.</summary>
+    internal async Task SetAsync(
+        QuotaEntity entity,
+        IReadOnlyDictionary<string, double?> values,
+        bool validateOnly,
+        CancellationToken cancel
+    )
     {
         var request = new AlterClientQuotasRequest
         {
+            ValidateOnly = validateOnly,
             Entries =
             [
                 new()

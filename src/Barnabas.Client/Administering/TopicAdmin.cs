@@ -56,13 +56,17 @@ public sealed class TopicAdmin
 
     /// <summary>Deletes topics and their records.</summary>
     /// <exception cref="AdminException">The topics that the exception lists were not deleted; all others were.</exception>
-    public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default)
+    public async Task DeleteAsync(IReadOnlyCollection<string> topics, CancellationToken cancel = default) =>
+        await SendDeletionAsync([.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })], cancel)
+            .ConfigureAwait(false);
+
+    /// <summary>Deletes a topic by its ID, which spares a newer topic with the same name.</summary>
+    internal Task DeleteExactAsync(TopicInfo topic, CancellationToken cancel) =>
+        SendDeletionAsync([new() { Name = null, TopicId = topic.Id }], cancel);
+
+    private async Task SendDeletionAsync(List<DeleteTopicsRequest.DeleteTopicState> topics, CancellationToken cancel)
     {
-        var request = new DeleteTopicsRequest
-        {
-            TimeoutMs = _calls.BrokerTimeoutMs,
-            Topics = [.. topics.Select(topic => new DeleteTopicsRequest.DeleteTopicState { Name = topic })],
-        };
+        var request = new DeleteTopicsRequest { TimeoutMs = _calls.BrokerTimeoutMs, Topics = topics };
         var (reply, wasRetried) = await _calls
             .SendChangeAsync<DeleteTopicsResponse>(
                 request,
@@ -71,7 +75,11 @@ public sealed class TopicAdmin
             )
             .ConfigureAwait(false);
         var failures = new AdminFailureCollector();
-        foreach (var topic in (reply.Responses ?? []).Where(topic => !wasRetried || topic.ErrorCode != ErrorCode.UnknownTopicOrPartition))
+        foreach (
+            var topic in (reply.Responses ?? []).Where(topic =>
+                !wasRetried || topic.ErrorCode is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId)
+            )
+        )
         {
             failures.Check(topic.Name ?? $"{topic.TopicId}", topic.ErrorCode, topic.ErrorMessage);
         }
@@ -84,11 +92,16 @@ public sealed class TopicAdmin
     /// of keys to partitions.
     /// </summary>
     /// <exception cref="BarnabasException">The topic does not exist, or already has at least that many partitions.</exception>
-    public async Task SetPartitionCountAsync(string topic, int count, CancellationToken cancel = default)
+    public Task SetPartitionCountAsync(string topic, int count, CancellationToken cancel = default) =>
+        SetPartitionCountAsync(topic, count, validateOnly: false, cancel);
+
+    /// <summary>Increases the number of partitions, or only lets the controller validate the change.</summary>
+    internal async Task SetPartitionCountAsync(string topic, int count, bool validateOnly, CancellationToken cancel)
     {
         var deadline = _calls.Begin(cancel);
         var request = new CreatePartitionsRequest
         {
+            ValidateOnly = validateOnly,
             TimeoutMs = _calls.BrokerTimeoutMs,
             Topics =
             [
@@ -109,7 +122,10 @@ public sealed class TopicAdmin
                 deadline
             )
             .ConfigureAwait(false);
-        await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);
+        if (!validateOnly)
+        {
+            await WaitForLeadersAsync(new Dictionary<string, int> { [topic] = count }, deadline).ConfigureAwait(false);
+        }
     }
 
     /// <summary>
@@ -124,7 +140,23 @@ public sealed class TopicAdmin
     {
         var deadline = _calls.Begin(cancel);
         await _calls.FindLeadersAsync([.. before.Keys], deadline).ConfigureAwait(false);
-        return (await TryDeleteRecordsAsync(before, deadline).ConfigureAwait(false)).GetValues();
+        try
+        {
+            return (await TryDeleteRecordsAsync(before, deadline).ConfigureAwait(false)).GetValues();
+        }
+        catch (AdminException exception)
+        {
+            throw new AdminException([.. exception.Failures.Select(Explain)]);
+        }
+
+        // The response has no field for a message.
+        static AdminFailure Explain(AdminFailure failure) =>
+            failure.Error == ErrorCode.PolicyViolation
+                ? failure with
+                {
+                    Message = $"the topic's cleanup.policy does not include delete, or it is a mirror topic ({failure.Message})",
+                }
+                : failure;
     }
 
     /// <summary>Returns the log start offset of each partition.</summary>
@@ -200,20 +232,21 @@ public sealed class TopicAdmin
         return (reply.Topics ?? []).Select(topic => ItemResult.Create(topic.Name!, topic.ErrorCode, null, ToInfo(topic))).ToDictionary();
     }
 
-    /// <summary>Lets the controller validate a topic without creating it. An existing topic passes.</summary>
+    /// <summary>Lets the controller validate a topic with its new dependencies, without creating it. An existing topic passes.</summary>
     /// <exception cref="AdminException">The topic cannot be created.</exception>
-    internal Task ValidateAsync(NewTopic topic, CancellationToken cancellationToken) =>
+    internal Task ValidateAsync(NewTopic topic, CancellationToken cancellationToken, IEnumerable<NewTopic>? dependencies = null) =>
         _calls.SendAsync<CreateTopicsResponse>(
             RequestTarget.Any,
             new CreateTopicsRequest
             {
                 TimeoutMs = _calls.BrokerTimeoutMs,
-                Topics = [ToRequest(topic)],
+                Topics = [.. (dependencies ?? []).Append(topic).Select(ToRequest)],
                 ValidateOnly = true,
             },
             topic.Name,
             response =>
-                AdminCalls.GetSingle(response.Topics) is { ErrorCode: not ErrorCode.TopicAlreadyExists } result
+                AdminCalls.GetSingle(response.Topics?.FindAll(each => each.Name == topic.Name))
+                    is { ErrorCode: not ErrorCode.TopicAlreadyExists } result
                     ? (result.ErrorCode, result.ErrorMessage)
                     : (ErrorCode.None, null),
             _calls.Begin(cancellationToken)

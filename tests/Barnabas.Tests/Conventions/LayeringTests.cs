@@ -60,7 +60,7 @@ public sealed class LayeringTests
         ["Barnabas.Connect"] = ["Npgsql"],
         ["Barnabas.Schemas"] = ["protobuf-net.Reflection"],
         ["Barnabas.WebConsole"] = ["RazorSlices"],
-        ["Barnabas.App"] = ["AWSSDK.S3", "AWSSDK.SecurityToken", "System.CommandLine"],
+        ["Barnabas.App"] = ["AWSSDK.S3", "AWSSDK.SecurityToken", "System.CommandLine", "YamlDotNet"],
     };
 
     private static readonly Dictionary<string, string[]> ForbiddenNamespaces = new()

@@ -131,7 +131,8 @@ internal static class AclCommands
 
     private static Argument<string> Resource() => new("resource") { Description = $"{AclSyntax.Resources}. A trailing * matches a prefix" };
 
-    private static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) =>
+    /// <summary>Returns the settings of the authorizer from the configuration of a broker.</summary>
+    public static AuthorizerSettings ReadAuthorizerSettings(IReadOnlyDictionary<string, string> broker) =>
         new(
             broker
                 .GetValueOrDefault("super.users", "")
@@ -143,7 +144,8 @@ internal static class AclCommands
     private static bool IsTrue(IReadOnlyDictionary<string, string> broker, string key) =>
         broker.GetValueOrDefault(key, "").Equals("true", StringComparison.OrdinalIgnoreCase);
 
-    private static async Task<bool> SupportsCidrHostsAsync(Admin admin, CancellationToken cancellationToken) =>
+    /// <summary>Whether the host of an ACL may be a CIDR range.</summary>
+    public static async Task<bool> SupportsCidrHostsAsync(Admin admin, CancellationToken cancellationToken) =>
         (await admin.Cluster.ListFeaturesAsync(cancellationToken).ConfigureAwait(false)).Any(feature =>
             feature is { Name: "metadata.version", Level: >= 32 }
         );

@@ -97,7 +97,7 @@ internal static class AuthorizationHint
             ("user add" or "user password" or "user remove" or "acl add" or "acl remove", _) => ["Alter"],
             ("config set" or "config unset" or "quota set" or "quota remove", _) => ["AlterConfigs", "DescribeConfigs"],
             ("config get" or "quota list" or "cert show", _) => ["DescribeConfigs"],
-            ("acl explain" or "doctor" or "topic describe", "cluster" or "topic") => ["Describe", "DescribeConfigs"],
+            ("apply" or "export" or "acl explain" or "doctor" or "topic describe", "cluster" or "topic") => ["Describe", "DescribeConfigs"],
             ("schedule list", _) => ["Read"],
             ("schedule cancel" or "schedule commit" or "schedule rollback", _) => ["Write", "Read"],
             ("schedule create", _) => ["Create"],

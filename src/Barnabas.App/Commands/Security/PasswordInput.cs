@@ -34,7 +34,8 @@ internal static class PasswordInput
             : throw new ArgumentException("the passwords do not match");
     }
 
-    private static string ReadFirstLine(string path)
+    /// <summary>Returns the first line of a file, or of standard input for <c>-</c>.</summary>
+    public static string ReadFirstLine(string path)
     {
         using var file = InputFile.Open(path, new InputOptions { SplitsAtCarriageReturn = true });
         try

@@ -135,27 +135,26 @@ public static class AclChanges
         $"A request may change at most {MaxRecordsPerRequest} ACLs. Split it into several requests."
     );
 
-    private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version)
-    {
-        var problem = FindInvalidField(requested);
-        if (problem is not null)
-        {
-            return new ApiError(ErrorCode.InvalidRequest, problem);
-        }
+    private static ApiError Validate(CreateAclsRequest.AclCreation requested, MetadataVersion version) =>
+        FindInvalidField(requested) is { } problem
+            ? new ApiError(ErrorCode.InvalidRequest, problem)
+            : ValidateHost(requested.Host, version.HasCidrAcls);
 
-        if (!requested.Host.Contains('/', StringComparison.Ordinal))
+    /// <summary>Validates the host of a new ACL.</summary>
+    public static ApiError ValidateHost(string host, bool hasNetworks)
+    {
+        if (!host.Contains('/', StringComparison.Ordinal))
         {
             return ApiError.None;
         }
 
-        return !version.HasCidrAcls
+        return !hasNetworks
                 ? new ApiError(
                     ErrorCode.UnsupportedVersion,
-                    $"The host {requested.Host} is a CIDR range, which ACLs support only from metadata.version 32. "
+                    $"The host {host} is a CIDR range, which ACLs support only from metadata.version 32. "
                         + "Use an IP address, or upgrade metadata.version."
                 )
-            : !AclHost.TryReadNetwork(requested.Host, out _, out _)
-                ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {requested.Host}")
+            : !AclHost.TryReadNetwork(host, out _, out _) ? new ApiError(ErrorCode.InvalidRequest, $"Invalid network {host}")
             : ApiError.None;
     }
 

@@ -1,0 +1,70 @@
+using System.Globalization;
+using Barnabas.Cluster.Topics;
+using Barnabas.Operations.Mirroring;
+using Barnabas.Protocol;
+using Barnabas.Protocol.Mirroring;
+using Barnabas.Protocol.Schedules;
+
+namespace Barnabas.App.Commands.Declarations;
+
+/// <summary>Defines which topics and topic keys a resource file manages. Stateless.</summary>
+internal static class TopicRules
+{
+    /// <summary>The topic keys that name the topics to which a schedule topic writes.</summary>
+    public static readonly string[] DestinationKeys = [ScheduleSettings.TargetKey, ScheduleSettings.CheckTopicKey];
+
+    /// <summary>The topic key for each key of a schedule's entry.</summary>
+    public static IReadOnlyDictionary<string, string> ScheduleFields { get; } =
+        new OrderedDictionary<string, string>
+        {
+            ["target"] = ScheduleSettings.TargetKey,
+            ["delayMs"] = ScheduleSettings.DelayKey,
+            ["maxDelayMs"] = ScheduleSettings.MaxDelayKey,
+            ["checkTopic"] = ScheduleSettings.CheckTopicKey,
+            ["checkAfterMs"] = ScheduleSettings.CheckAfterKey,
+            ["checkIntervalMs"] = ScheduleSettings.CheckIntervalKey,
+            ["checkAttempts"] = ScheduleSettings.CheckAttemptsKey,
+        };
+
+    /// <summary>Whether a topic holds the state of the brokers, the registry, a capture or a copy-mode mirror.</summary>
+    public static bool IsInternal(string topic) =>
+        TopicNames.HoldsBrokerState(topic)
+        || topic == StateTopics.Schemas
+        || topic.StartsWith("_capture.", StringComparison.Ordinal)
+        || topic.StartsWith(CopyMirrors.StateTopicPrefix, StringComparison.Ordinal);
+
+    /// <summary>Whether a name is conventional for the state of another program, such as Kafka Streams, Connect or MirrorMaker.</summary>
+    public static bool LooksInternal(string topic) =>
+        topic is ['_', ..] or "connect-configs" or "connect-offsets" or "connect-status"
+        || topic.EndsWith("-changelog", StringComparison.Ordinal)
+        || topic.EndsWith("-repartition", StringComparison.Ordinal)
+        || topic.EndsWith(".internal", StringComparison.Ordinal);
+
+    /// <summary>Whether a key holds state that the cluster or another command maintains.</summary>
+    public static bool IsManagedKey(string key) =>
+        key.StartsWith(MirrorKeys.Prefix, StringComparison.Ordinal)
+        || key.EndsWith(".throttled.replicas", StringComparison.Ordinal)
+        || key == TieredTopics.HistoryKey;
+
+    /// <summary>Compares two values of a key. Brokers report numbers, booleans and lists in their own spelling.</summary>
+    public static bool AreEqual(string key, string declared, string? reported) =>
+        declared == reported
+        || (reported is not null && !DestinationKeys.Contains(key) && Normalize(declared).SequenceEqual(Normalize(reported)));
+
+    private static IEnumerable<object> Normalize(string value) =>
+        value
+            .Split(',', StringSplitOptions.TrimEntries)
+            .Select(
+                object (item) =>
+                    item switch
+                    {
+                        _ when long.TryParse(item, CultureInfo.InvariantCulture, out var whole) => whole,
+                        _ when double.TryParse(item, NumberStyles.Float, CultureInfo.InvariantCulture, out var real) => real == (int)real
+                            ? (object)(long)real
+                            : real,
+                        _ when bool.TryParse(item, out var flag) => flag,
+                        _ => item,
+                    }
+            )
+            .Distinct();
+}
