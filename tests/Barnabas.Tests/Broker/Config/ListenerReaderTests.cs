@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.Config;
 
