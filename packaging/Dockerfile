@@ -1,11 +1,13 @@
 # The image starts the broker with --insecure-allow-public: without authentication, any client can read, write and delete.
+# "./package image" builds the same image without Docker. It reads PACKAGES and the instructions after the last RUN from this file.
 FROM debian:12-slim
+ARG PACKAGES="base-files bash ca-certificates coreutils dash grep hostname libc-bin libgssapi-krb5-2 libssl3 libzstd1 mawk sed tar tzdata"
 RUN apt-get update \
- && apt-get install --yes --no-install-recommends ca-certificates libssl3 \
+ && apt-get install --yes --no-install-recommends $PACKAGES \
  && rm -rf /var/lib/apt/lists/*
 COPY . /opt/barnabas
 RUN /opt/barnabas/container/layout
-ENV PATH=/opt/barnabas:/opt/kafka/bin:$PATH
+ENV PATH=/opt/barnabas:/opt/kafka/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 USER 1000:1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data

@@ -48,7 +48,7 @@ publish -o "$folder"
 cp LICENSE NOTICE packaging/server.properties "$folder"
 packaging/notices.sh "$runtime" "microsoft.aspnetcore.app.runtime.$platform" >"$folder/THIRD-PARTY-NOTICES.txt"
 if [[ $platform == linux-x64 || $platform == linux-arm64 ]]; then
-  cp packaging/barnabas.service packaging/Dockerfile "$folder"
+  cp packaging/barnabas.service packaging/Dockerfile packaging/compose.yaml "$folder"
   cp -r packaging/container "$folder"
 fi
 

@@ -305,11 +305,7 @@ public sealed class ScriptTests : IDisposable
     [PeerFact(Need.Linux)]
     public void Package_builds_supported_targets_and_reports_the_others()
     {
-        Directory.CreateDirectory(GetPath("checkout/packaging"));
-        WriteScript("checkout/packaging/archive.sh", "echo $1 >>\"$CALLS\"; [ $1 != osx-x64 ]");
-        WriteScript("checkout/packaging/nuget.sh", "echo nuget >>\"$CALLS\"");
-        WriteScript("bin/uname", "echo Linux aarch64");
-        WriteScript("bin/gcc", "");
+        WritePackagingScripts(failing: "osx-x64");
         Assert.Equal(
             "package: cannot build linux-x64: it cannot be built on Linux aarch64\n",
             Run("checkout/package", "nuget", "linux-x64")
@@ -317,8 +313,29 @@ public sealed class ScriptTests : IDisposable
         Assert.False(File.Exists(GetPath("calls")));
 
         var output = Run("checkout/package");
-        Assert.Equal(["linux-arm64", "linux-musl-x64", "osx-arm64", "osx-x64", "win-x64", "win-arm64", "nuget"], ReadCalls());
+        Assert.Equal(
+            ["nuget", "linux-arm64", "linux-musl-x64", "osx-arm64", "osx-x64", "win-x64", "win-arm64", "image", "deb", "chart"],
+            ReadCalls()
+        );
         Assert.Matches("^package: skipped linux-x64: .*\npackage: failed to build osx-x64: .*\n$", output);
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Image_and_Debian_package_share_one_archive_and_get_checksums()
+    {
+        WritePackagingScripts(failing: "none");
+        Assert.Equal("", Run("checkout/package", "image", "chart", "deb"));
+        Assert.Equal(["linux-arm64", "image", "deb", "chart"], ReadCalls());
+        WriteScript("bin/verify", "cd checkout/artifacts/packages && LC_ALL=C sha256sum --check SHA256SUMS");
+        Assert.Equal("a.deb: OK\na.tar: OK\na.tgz: OK\n", Run("bin/verify"));
+    }
+
+    [PeerFact(Need.Linux)]
+    public void Earlier_archive_is_not_repackaged_after_a_failed_build()
+    {
+        WritePackagingScripts(failing: "linux-arm64");
+        Assert.EndsWith("skipped deb: it needs the archive for linux-arm64\n", Run("checkout/package", "deb"));
+        Assert.Equal(["linux-arm64"], ReadCalls());
     }
 
     [Fact]
@@ -330,6 +347,19 @@ public sealed class ScriptTests : IDisposable
         using var process = Programs.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         Assert.Equal("true", process.StandardOutput.ReadToEnd().Trim());
         Assert.True(process.WaitForExit(Polling.Limit));
+    }
+
+    private void WritePackagingScripts(string failing)
+    {
+        Directory.CreateDirectory(GetPath("checkout/packaging"));
+        WriteScript("checkout/packaging/archive.sh", $"echo $1 >>\"$CALLS\"; [ $1 != {failing} ]");
+        foreach (var (name, file) in new[] { ("nuget", "a.nupkg"), ("image", "a.tar"), ("deb", "a.deb"), ("chart", "a.tgz") })
+        {
+            WriteScript($"checkout/packaging/{name}.sh", $"echo {name} | tee artifacts/packages/{file} >>\"$CALLS\"");
+        }
+
+        WriteScript("bin/uname", "echo Linux aarch64");
+        Array.ForEach(["gcc", "dpkg-deb", "mmdebstrap", "fakeroot", "jq", "helm"], tool => WriteScript($"bin/{tool}", ""));
     }
 
     private string Build(string kind) => Run([new("BARNABAS_BUILD", kind)], "checkout/barnabas", "version");
