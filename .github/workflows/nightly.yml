@@ -32,6 +32,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
+      - uses: mamba-org/setup-micromamba@v2 # Helm, Kubernetes, MySQL and SeaweedFS come from conda-forge.
       - name: Download Apache Kafka
         shell: bash
         run: |

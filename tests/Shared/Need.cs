@@ -75,6 +75,9 @@ public enum Need
     /// <summary>The archive from <c>./package linux-arm64</c>, and qemu-aarch64 with the arm64 C library.</summary>
     Arm64,
 
+    /// <summary>Root on Linux on x64, and the programs that build, inspect and run the image and the Debian package.</summary>
+    PackageTools,
+
     /// <summary>The shellcheck command.</summary>
     ShellCheck,
 
@@ -211,6 +214,10 @@ public static class Needs
                 && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
                 && IsOnPath("qemu-aarch64")
                 && Directory.Exists("/usr/aarch64-linux-gnu/lib"),
+            Need.PackageTools => IsMet(Need.LinuxX64)
+                && IsMet(Need.Root)
+                && Directory.Exists(Path.Combine(DebianModules, "yaml"))
+                && "mmdebstrap umoci runc skopeo socat curl ip lintian man zsh fish".Split(' ').All(IsOnPath),
             Need.ShellCheck => IsOnPath("shellcheck"),
             Need.Actionlint => IsOnPath("actionlint"),
             Need.PythonCheckers => IsOnPath("flake8") && IsOnPath("mypy"),
@@ -244,6 +251,7 @@ public static class Needs
             Need.Kafka44 => "needs a JDK 17 or later and an unpacked download of Apache Kafka 4.4: KAFKA44_HOME=DIRECTORY ./test --full",
             Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test --full",
             Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
+            Need.PackageTools => "needs root, runc and other tools on Debian on x64: sudo ./test --long --install-clients",
             Need.DpkgQuery => "runs on Debian and its derivatives only",
             Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",
             Need.SystemCallFilter => "needs systemd-analyze and libseccomp: sudo apt-get install systemd libseccomp2",

@@ -17,7 +17,7 @@ public sealed class ContainerTests
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Default_configuration_has_listeners_for_the_host_and_for_other_containers()
     {
-        using var container = new Container([], EntryPoint);
+        using var container = Container.Start([], EntryPoint);
         container.WaitFor(RunningMessage);
         Assert.StartsWith("barnabas: unauthenticated listeners of this container let any client read, write and delete", container.Output);
         AssertRoundTrip(container, "localhost:9092");
@@ -33,7 +33,7 @@ public sealed class ContainerTests
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_of_the_Apache_Kafka_image()
     {
-        using var container = new Container(
+        using var container = Container.Start(
             [
                 "KAFKA_NODE_ID=1",
                 "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
@@ -62,7 +62,7 @@ public sealed class ContainerTests
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_of_the_Confluent_image()
     {
-        using var container = new Container(
+        using var container = Container.Start(
             [
                 "KAFKA_NODE_ID=1",
                 "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT",
@@ -88,7 +88,7 @@ public sealed class ContainerTests
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Starts_with_the_environment_that_Aspire_sets()
     {
-        using var container = new Container(
+        using var container = Container.Start(
             [
                 "KAFKA_LISTENERS=PLAINTEXT://localhost:29092,CONTROLLER://localhost:29093,PLAINTEXT_HOST://0.0.0.0:9092,"
                     + "PLAINTEXT_INTERNAL://0.0.0.0:9093",
@@ -108,7 +108,7 @@ public sealed class ContainerTests
     [BrokerFact(Need.Linux, Need.Root, Need.Kcat, Need.NativeProgram)]
     public void Mounted_configuration_file_is_used()
     {
-        using var container = new Container([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {EntryPoint}");
+        using var container = Container.Start([], "sh", "-c", $"until [ -f /tmp/go ]; do sleep 0.1; done; exec {EntryPoint}");
         File.WriteAllText(
             container.At("mnt/shared/config/server.properties"),
             "listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n" + "advertised.listeners=PLAINTEXT://localhost:9092\nlog.dirs=/tmp/logs\n"
@@ -129,9 +129,9 @@ public sealed class ContainerTests
     )]
     public void Defaults_do_not_replace_a_SASL_listener(params string[] environment)
     {
-        using var container = new Container([.. environment, "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512"], EntryPoint);
+        using var container = Container.Start([.. environment, "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-512"], EntryPoint);
         container.WaitFor(RunningMessage);
-        Assert.NotEqual(0, container.Run(default, "kcat", "-b", "localhost:9092", "-L", "-m", "2").ExitCode);
+        Assert.NotEqual(0, container.RunClient(default, "kcat", "-b", "localhost:9092", "-L", "-m", "2").ExitCode);
         container.WaitFor("before authenticating");
     }
 
@@ -188,7 +188,7 @@ public sealed class ContainerTests
                     "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
                     "KAFKA_CONTROLLER_QUORUM_VOTERS=1@localhost:9094",
                 ];
-        using var container = new Container(
+        using var container = Container.Start(
             [
                 .. listeners,
                 "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
@@ -212,7 +212,10 @@ public sealed class ContainerTests
 
     private static void AssertRoundTrip(Container container, string address)
     {
-        container.Run(Encoding.ASCII.GetBytes("hello\n"), "kcat", "-b", address, "-P", "-t", "greetings").Succeeded();
-        Assert.StartsWith("hello\n", container.Run(default, "kcat", "-b", address, "-C", "-t", "greetings", "-e", "-q").Succeeded().Text);
+        container.RunClient(Encoding.ASCII.GetBytes("hello\n"), "kcat", "-b", address, "-P", "-t", "greetings").Succeeded();
+        Assert.StartsWith(
+            "hello\n",
+            container.RunClient(default, "kcat", "-b", address, "-C", "-t", "greetings", "-e", "-q").Succeeded().Text
+        );
     }
 }

@@ -11,7 +11,8 @@ public sealed class SnippetTests
     private static readonly (string Page, string Text, string Reason)[] NotRun =
     [
         ("docs/deploy/systemd.md", "sudo systemctl enable", "needs systemd; a test runs the other lines, and then the unit's command"),
-        ("docs/deploy/docker.md", "docker build", "needs Docker; ContainerTests build the image's file system and run it without Docker"),
+        ("docs/deploy/docker.md", "docker load", "needs Docker; ImageTests read the image with skopeo and run it with runc"),
+        ("docs/deploy/docker.md", "docker compose", "needs Docker; ComposeTests run the file's services with runc"),
         ("docs/deploy/docker.md", "new KafkaContainer(", "needs Docker; ContainerTests start the image as Testcontainers does"),
         ("docs/deploy/docker.md", "new KafkaBuilder(", "needs Docker; ContainerTests start the image as Testcontainers does"),
         ("docs/deploy/docker.md", "image: barnabas", "needs Docker; a test starts a broker with its environment variables"),
