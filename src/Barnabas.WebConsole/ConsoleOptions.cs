@@ -1,5 +1,6 @@
 using System.Net.Security;
 using Barnabas.Client;
+using Barnabas.WebConsole.Visitors;
 
 namespace Barnabas.WebConsole;
 
@@ -20,6 +21,9 @@ internal sealed record ConsoleOptions
 
     /// <summary>The SASL mechanisms for signing in, in order of preference. Without any, visitors do not sign in.</summary>
     public IReadOnlyList<SaslMechanism> Mechanisms { get; init; } = [];
+
+    /// <summary>The key with which several consoles accept each other's sign-ins, or null.</summary>
+    public SessionKey? SessionKey { get; init; }
 
     /// <summary>The principal of visitors who do not sign in.</summary>
     public string SharedPrincipal { get; init; } = "User:ANONYMOUS";

@@ -11,6 +11,7 @@ using Barnabas.Client;
 using Barnabas.Client.Options;
 using Barnabas.Protocol.Certificates;
 using Barnabas.WebConsole;
+using Barnabas.WebConsole.Visitors;
 
 namespace Barnabas.App.Web;
 
@@ -42,6 +43,12 @@ internal sealed class ConsoleCommand
             + $"{ConnectionOptions.FileOption}, then {RegistryConnection.Variable}, then none",
     };
 
+    private readonly Option<string?> _sessionKey = new("--session-key")
+    {
+        Description = "A file with a random secret. Consoles with the same secret accept each other's sign-ins",
+        HelpName = "FILE",
+    };
+
     private readonly Option<bool> _readOnly = new("--read-only") { Description = "Reject every change" };
 
     private readonly Option<bool> _allowPublic = new("--insecure-allow-public")
@@ -62,6 +69,7 @@ internal sealed class ConsoleCommand
             self._url,
             self._tls,
             self._registry,
+            self._sessionKey,
             self._readOnly,
             self._allowPublic,
         };
@@ -132,6 +140,7 @@ internal sealed class ConsoleCommand
             SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
             GetCertificate = certificate is null ? null : () => certificate,
             Url = url,
+            SessionKey = parsed.GetValue(_sessionKey) is { } keyFile ? SessionKey.Read(_sessionKey.Name, keyFile) : null,
             IsReadOnly = parsed.GetValue(_readOnly),
             HostNames =
                 HostAndPort.TryParse(parsed.GetValue(_listen) ?? "", out var address) && address.Host is not ("0.0.0.0" or "::")

@@ -9,15 +9,17 @@ using Barnabas.Broker.Security.Tls;
 using Barnabas.Client;
 using Barnabas.Protocol.Certificates;
 using Barnabas.WebConsole;
+using Barnabas.WebConsole.Visitors;
 
 namespace Barnabas.App.Web;
 
 /// <summary>
 /// The web console of a node, which acts through one of the node's listeners like any other client. Owned by the main thread.
 /// </summary>
-internal sealed class NodeConsole(BrokerConfig config, BoundService bound, Uri? url)
+internal sealed class NodeConsole(BrokerConfig config, BoundService bound, Uri? url, SessionKey? sessionKey)
 {
-    private const string UrlKey = "barnabas.console.url";
+    private const string UrlKey = "barnabas.console.url",
+        SessionKeyLocation = "barnabas.console.session.key.location";
 
     private static readonly (string Name, SaslMechanism Mechanism)[] PreferredMechanisms =
     [
@@ -34,14 +36,21 @@ internal sealed class NodeConsole(BrokerConfig config, BoundService bound, Uri? 
     /// <exception cref="StartupException">The settings are invalid, or the configured address cannot be bound.</exception>
     public static NodeConsole? Bind(BrokerConfig config, OperatorLog log)
     {
-        try
+        var url = Read(UrlKey, ConsoleOptions.ParseUrl);
+        var sessionKey = Read(SessionKeyLocation, SessionKey.Read);
+        return BoundService.Bind(config, WebService.Console, log) is { } bound ? new(config, bound, url, sessionKey) : null;
+
+        T? Read<T>(string key, Func<string, string, T> parse)
+            where T : class
         {
-            var url = config.HasConsole && config.Text(UrlKey) is { Length: > 0 } text ? ConsoleOptions.ParseUrl(UrlKey, text) : null;
-            return BoundService.Bind(config, WebService.Console, log) is { } bound ? new(config, bound, url) : null;
-        }
-        catch (ArgumentException error)
-        {
-            throw new StartupException($"{config.GetOrigin(UrlKey)}: {error.Message}", error);
+            try
+            {
+                return config.HasConsole && config.Text(key) is { Length: > 0 } text ? parse(key, text) : null;
+            }
+            catch (Exception error) when (error is ArgumentException or PlatformNotSupportedException)
+            {
+                throw new StartupException($"{config.GetOrigin(key)}: {error.Message}", error);
+            }
         }
     }
 
@@ -79,6 +88,7 @@ internal sealed class NodeConsole(BrokerConfig config, BoundService bound, Uri? 
             GetCertificate = bound.FindCertificate(node),
             Url = url,
             HostNames = [.. clients.Prepend(settings.Listener).Select(listener => listener.Advertised.Host)],
+            SessionKey = sessionKey,
             IsReadOnly = config.Boolean("barnabas.console.read.only"),
         };
     }

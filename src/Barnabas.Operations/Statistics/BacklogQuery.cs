@@ -14,7 +14,6 @@ namespace Barnabas.Operations.Statistics;
 /// </summary>
 internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
 {
-    private const sbyte ReadCommitted = 1;
     private const long NoOffset = -1;
 
     private readonly ConcurrentDictionary<int, MissingNode> _missing = new();
@@ -206,46 +205,9 @@ internal sealed class BacklogQuery(AdminCalls calls, Deadline deadline)
         }
     }
 
-    private async Task<Dictionary<TopicPartition, (ErrorCode Error, long Offset)>> ListOffsetsAsync(
+    private Task<Dictionary<TopicPartition, (ErrorCode Error, long Offset)>> ListOffsetsAsync(
         int leader,
         PartitionBacklog[] positions,
         long timestamp
-    )
-    {
-        var request = new ListOffsetsRequest
-        {
-            ReplicaId = -1,
-            IsolationLevel = ReadCommitted,
-            TimeoutMs = calls.BrokerTimeoutMs,
-            Topics =
-            [
-                .. positions
-                    .Select(each => each.Partition)
-                    .Distinct()
-                    .GroupBy(partition => partition.Topic)
-                    .Select(topic => new ListOffsetsRequest.ListOffsetsTopic
-                    {
-                        Name = topic.Key,
-                        Partitions =
-                        [
-                            .. topic.Select(each => new ListOffsetsRequest.ListOffsetsPartition
-                            {
-                                PartitionIndex = each.Partition,
-                                Timestamp = timestamp,
-                            }),
-                        ],
-                    }),
-            ],
-        };
-        var response = await calls
-            .SendAsync<ListOffsetsResponse>(new RequestTarget.Node(leader), request, _ => ErrorCode.None, deadline)
-            .ConfigureAwait(false);
-        var offsets = new Dictionary<TopicPartition, (ErrorCode Error, long Offset)>();
-        foreach (var topic in response.Topics)
-        {
-            topic.Partitions.ForEach(each => offsets[new TopicPartition(topic.Name, each.PartitionIndex)] = (each.ErrorCode, each.Offset));
-        }
-
-        return offsets;
-    }
+    ) => LeaderOffsets.ListAsync(calls, leader, positions.Select(each => each.Partition), timestamp, readsCommitted: true, deadline);
 }

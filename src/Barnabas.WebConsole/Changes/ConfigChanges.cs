@@ -1,6 +1,7 @@
 using Barnabas.Client.Administering;
 using Barnabas.Operations.Text;
 using Barnabas.Operations.Topics;
+using Barnabas.WebConsole.Pages;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
 
@@ -27,7 +28,7 @@ internal static class ConfigChanges
         var key = visit.Require("key");
         var entries = await visit.RequireAsync(
             new($"the configuration of {kind} {resource.Name}", $"DescribeConfigs on {aclResource}"),
-            token => visit.Admin.Configs.DescribeAsync(resource, token)
+            token => visit.Admin.Configs.DescribeAsync(resource, broker: null, token, includesDocumentation: true)
         );
         var entry = entries.FirstOrDefault(each => each.Name == key && !each.IsSensitive)
             ?? throw new PageException(StatusCodes.Status404NotFound, $"The {kind} has no key {key} that the console can change.");
@@ -67,7 +68,7 @@ internal static class ConfigChanges
             IsReviewed = true,
             Fields =
             [
-                new("value", key) { Value = entry.Value },
+                new("value", key) { Value = entry.Value, Hint = ConfigGrid.Describe(entry) },
                 new("unset", "Remove the override instead, and inherit the value", FieldKind.Checkbox),
                 .. resource.Kind == ConfigKind.Broker
                     ? [new("all", "Change the default of all brokers instead", FieldKind.Checkbox)]

@@ -14,6 +14,8 @@ namespace Barnabas.WebConsole.Changes;
 /// <summary>Resets the offsets of a group, and deletes a group. Both need a group without members. Stateless.</summary>
 internal static class GroupChanges
 {
+    private const string AllTopics = "*";
+
     public static async Task<Change> ResetOffsetsAsync(Visit visit)
     {
         var group = await visit.RequireGroupAsync();
@@ -21,8 +23,16 @@ internal static class GroupChanges
             visit.Admin.Groups.GetOffsetsAsync(group.Id, token)
         );
         var topics = committed.Keys.Select(each => each.Topic).Distinct().Order(StringComparer.Ordinal).ToList();
-        return new Change("Reset offsets", GetParent(group), $"Read on group:{group.Id} and on topic:{visit.Get("topic")}", () =>
-            PlanResetAsync(visit, group, committed)
+        var names = $"{visit.Get("topic")},{visit.Get("others")}"
+            .Split([',', ' '], StringSplitOptions.RemoveEmptyEntries)
+            .SelectMany(name => name == AllTopics ? topics : [name])
+            .Distinct()
+            .ToList();
+        return new Change(
+            "Reset offsets",
+            GetParent(group),
+            $"Read on group:{group.Id} and on {Figures.List(names.Select(name => $"topic:{name}"))}",
+            () => PlanResetAsync(visit, group, names, committed)
         )
         {
             IsReviewed = true,
@@ -30,8 +40,9 @@ internal static class GroupChanges
             Fields =
             [
                 topics.Count > 0
-                    ? Field.Choice("topic", "Topic", topics.Select(topic => (topic, topic)))
+                    ? Field.Choice("topic", "Topic", topics.Select(topic => (topic, topic)).Append((AllTopics, "All topics of the group")))
                     : new("topic", "Topic") { IsRequired = true, IsShort = true },
+                new("others", "Additional topics") { IsShort = true, Placeholder = "separated by commas" },
                 new("partition", "Partition") { IsShort = true, Placeholder = "all" },
                 Field.Choice(
                     "to",
@@ -89,22 +100,33 @@ internal static class GroupChanges
     private static async Task<ChangePlan> PlanResetAsync(
         Visit visit,
         GroupInfo group,
+        List<string> names,
         IReadOnlyDictionary<TopicPartition, GroupOffset> committed
     )
     {
         RejectIfActive(group);
-        var topic = await visit.RequireTopicAsync();
         var to = visit.Require("to");
-        var only = (int?)visit.GetNumber("partition", max: topic.Partitions.Count - 1);
+        var only = (int?)visit.GetNumber("partition");
         var number = ReadResetValue(visit, to);
-        long? FindCommitted(int partition) => committed.GetValueOrDefault(new(topic.Name, partition))?.Offset;
+        long? FindCommitted(TopicPartition partition) => committed.GetValueOrDefault(partition)?.Offset;
 
         // A confirmation applies the offsets that the visitor saw, although the end of the log and the time have moved.
         var targets = visit.Form?[ChangeFlow.ReviewedField] is [{ } reviewed]
-            ? OffsetRange.Parse(reviewed).ToDictionary(range => range.Partition, range => range.Start)
-            : await FindTargetsAsync(visit, topic, only, to, number, FindCommitted);
-        var command = new ShellCommand("group seek", group.Id)
-            .With("--topic", topic.Name)
+            ? ParseTargets(reviewed)
+            : (await Task.WhenAll(names.Select(name => FindTargetsAsync(visit, name, to, number, FindCommitted))))
+                .SelectMany(each => each)
+                .ToDictionary();
+        if (targets.Count == 0)
+        {
+            throw new ArgumentException(
+                names.Count == 0 ? "The topic is missing." : "The group has no committed offset to shift in these partitions."
+            );
+        }
+
+        var command = targets
+            .Keys.Select(each => each.Topic)
+            .Distinct()
+            .Aggregate(new ShellCommand("group seek", group.Id), (seek, topic) => seek.With("--topic", topic))
             .With("--partition", only)
             .With(to == "shift" ? "--shift-by" : "--to", to == "time" ? RecordTime.Format(number!.Value) : (object?)number ?? to)
             .WithFlag("--execute");
@@ -112,12 +134,12 @@ internal static class GroupChanges
         {
             await visit.Visitor.Operator.Groups.SetOffsetsAsync(
                 group.Id,
-                targets.ToDictionary(each => new TopicPartition(topic.Name, each.Key), each => new GroupOffset(each.Value))
+                targets.ToDictionary(each => each.Key, each => new GroupOffset(each.Value))
             );
             return new($"Reset the offsets of {Plural.Format(targets.Count, "partition")}");
         })
         {
-            Reviewed = OffsetRange.Format(targets.Select(each => new OffsetRange(each.Key, each.Value, each.Value))),
+            Reviewed = FormatTargets(targets),
             Details = new Grid(
                 "Plan",
                 ["Partition", Column.Number("Current offset"), Column.Number("New offset"), "Effect"],
@@ -125,7 +147,7 @@ internal static class GroupChanges
                     .. targets.Select(
                         Cell[] (each) =>
                             [
-                                $"{topic.Name}-{each.Key}",
+                                $"{each.Key}",
                                 Figures.Exact(FindCommitted(each.Key)) ?? Cell.None,
                                 Figures.Exact(each.Value),
                                 (each.Value - FindCommitted(each.Key)) switch
@@ -140,6 +162,25 @@ internal static class GroupChanges
             ),
         };
     }
+
+    private static string FormatTargets(Dictionary<TopicPartition, long> targets) =>
+        string.Join(
+            ' ',
+            targets
+                .GroupBy(each => each.Key.Topic, each => new OffsetRange(each.Key.Partition, each.Value, each.Value))
+                .Select(topic => $"{topic.Key}:{OffsetRange.Format(topic)}")
+        );
+
+    private static Dictionary<TopicPartition, long> ParseTargets(string text) =>
+        text.Split(' ')
+            .Select(topic =>
+                topic.Split(':') is [_, _] parts ? parts : throw new ArgumentException("The plan is malformed. Review it again.")
+            )
+            .SelectMany(
+                parts => OffsetRange.Parse(parts[1]),
+                (parts, range) => (new TopicPartition(parts[0], range.Partition), range.Start)
+            )
+            .ToDictionary();
 
     private static long? ReadResetValue(Visit visit, string to)
     {
@@ -161,34 +202,34 @@ internal static class GroupChanges
         return visit.GetNumber("at", min: to == "shift" ? -long.MaxValue : 0, max: long.MaxValue);
     }
 
-    private static async Task<Dictionary<int, long>> FindTargetsAsync(
+    private static async Task<Dictionary<TopicPartition, long>> FindTargetsAsync(
         Visit visit,
-        TopicInfo topic,
-        int? only,
+        string name,
         string to,
         long? number,
-        Func<int, long?> findCommitted
+        Func<TopicPartition, long?> findCommitted
     )
     {
+        var topic = await visit.RequireNamedTopicAsync(name);
+        var only = visit.GetNumber("partition", max: topic.Partitions.Count - 1);
         List<int> partitions =
         [
             .. topic
                 .Partitions.Select(each => each.Partition)
-                .Where(each => (only ?? each) == each && (to != "shift" || findCommitted(each) is not null)),
+                .Where(each => (only ?? each) == each && (to != "shift" || findCommitted(new(name, each)) is not null)),
         ];
         var reader = new TopicReader(visit.Admin, topic, readsCommitted: false, visit.Options.CallTimeout);
 
         // The end is read first: a record that arrives between the two requests must not be skipped.
         var logs = await reader.GetRangesAsync(partitions, visit.CancellationToken);
         var byTime = to == "time" ? await reader.FindOffsetsAsync(partitions, number!.Value, visit.CancellationToken) : null;
-        return partitions.Count == 0 ? throw new ArgumentException("The group has no committed offset to shift in these partitions.")
-            : logs.Count < partitions.Count || byTime?.Count < partitions.Count
-                ? throw new PageException(
-                    StatusCodes.Status504GatewayTimeout,
-                    $"The leaders of some partitions of {topic.Name} do not respond."
-                )
+        return logs.Count < partitions.Count || byTime?.Count < partitions.Count
+            ? throw new PageException(
+                StatusCodes.Status504GatewayTimeout,
+                $"The leaders of some partitions of {topic.Name} do not respond."
+            )
             : logs.ToDictionary(
-                log => log.Partition,
+                log => new TopicPartition(name, log.Partition),
                 log =>
                     (long)
                         Int128.Clamp(
@@ -197,7 +238,7 @@ internal static class GroupChanges
                                 "start" => log.Start,
                                 "end" => log.End,
                                 "time" => byTime![log.Partition] < 0 ? log.End : byTime[log.Partition],
-                                "shift" => (Int128)findCommitted(log.Partition)!.Value + number!.Value,
+                                "shift" => (Int128)findCommitted(new(name, log.Partition))!.Value + number!.Value,
                                 _ => number!.Value,
                             },
                             log.Start,

@@ -79,6 +79,8 @@ internal static class TopicChanges
         InternalTopicGuard.CheckRecordDeletion(topic.Name);
         return new Change("Delete records", GetParent(topic), $"Delete on topic:{topic.Name}", async () =>
         {
+            await RecordDeletion.CheckAsync(visit.Admin, [topic.Name], visit.CancellationToken);
+
             // Records that arrive after the review are not deleted.
             var logs =
                 visit.Form?[ChangeFlow.ReviewedField].ToString().Split(' ') is [var id, var reviewed] && id == $"{topic.Id}"

@@ -1,3 +1,4 @@
+using Barnabas.WebConsole.Changes;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Views;
 using Barnabas.WebConsole.Visitors;
@@ -14,20 +15,20 @@ internal static class PageWriter
     /// <summary>Whether a script requests the content of a page that the browser already shows.</summary>
     public static bool IsRefresh(HttpRequest request) => request.Headers.ContainsKey("X-Fragment");
 
-    public static Task SendAsync(Visit visit, Section section, Page page)
+    public static async Task SendAsync(Visit visit, Section section, Page page)
     {
+        page = await ChangeLinks.FilterAsync(visit, page);
         Block[] outcome = visit.Visitor.Outcomes.Find(visit.Get(ChangeOutcomes.Parameter)) is { } notice ? [notice] : [];
         page = page with
         {
             Blocks = [.. outcome, .. visit.Problems, .. page.Blocks],
-            Actions = visit.FilterActions(page.Actions),
             RefreshSeconds =
                 visit.IsWaiting && visit.Form is null ? 1
                 : visit.WasDenied && page.RefreshSeconds > 0 ? DeniedRefreshSeconds
                 : page.RefreshSeconds,
         };
         var frame = new Frame(page, section, visit.Visitor.Principal, visit.Visitor.HasCookie, visit.Options.IsReadOnly);
-        return SendAsync(visit.Http, page.Status, IsRefresh(visit.Http.Request) ? PageView.Create(page) : FrameView.Create(frame));
+        await SendAsync(visit.Http, page.Status, IsRefresh(visit.Http.Request) ? PageView.Create(page) : FrameView.Create(frame));
     }
 
     public static async Task SendAsync(HttpContext http, int status, RazorSlice view)

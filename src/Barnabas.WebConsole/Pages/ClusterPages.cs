@@ -170,11 +170,7 @@ internal static class ClusterPages
                         new(Column.Number("Started"), each => Figures.Age(each.Started), each => each.Started),
                         new(Column.Number("Timeout"), each => Figures.Duration(each.Timeout.TotalSeconds)),
                         new(Column.Actions, each =>
-                            Cell.From(
-                                visit.FilterActions(
-                                    Link.Change("Abort", Links.To("abort-transaction", ("transaction", each.Id)), Tone.Danger)
-                                )
-                            )
+                            Cell.From([Link.Change("Abort", Links.To("abort-transaction", ("transaction", each.Id)), Tone.Danger)])
                         )
                     ).ToGrid(new("check", "No transaction that you may describe is open.")),
             ]

@@ -23,13 +23,11 @@ internal static class ClusterReads
         visit.RequireAsync(new("the topics", "Describe on the topics"), visit.Admin.Topics.ListAsync);
 
     /// <summary>Describes the topic that the request names.</summary>
-    public static Task<TopicInfo> RequireTopicAsync(this Visit visit, string parameter = "topic")
-    {
-        var name = visit.Require(parameter);
-        return visit.RequireAsync(new($"the topic {name}", $"Describe on topic:{name}"), token =>
-            visit.Admin.Topics.DescribeAsync(name, token)
-        );
-    }
+    public static Task<TopicInfo> RequireTopicAsync(this Visit visit, string parameter = "topic") =>
+        visit.RequireNamedTopicAsync(visit.Require(parameter));
+
+    public static Task<TopicInfo> RequireNamedTopicAsync(this Visit visit, string name) =>
+        visit.RequireAsync(new($"the topic {name}", $"Describe on topic:{name}"), token => visit.Admin.Topics.DescribeAsync(name, token));
 
     /// <summary>Describes the group that the request names.</summary>
     public static Task<GroupInfo> RequireGroupAsync(this Visit visit)

@@ -1,4 +1,6 @@
 using System.Globalization;
+using System.Net;
+using System.Text.RegularExpressions;
 using Barnabas.Client.Administering;
 using Barnabas.WebConsole.Ui;
 using Barnabas.WebConsole.Visitors;
@@ -6,7 +8,7 @@ using Barnabas.WebConsole.Visitors;
 namespace Barnabas.WebConsole.Pages;
 
 /// <summary>The configuration of a topic or a broker, with the source of each value. Stateless.</summary>
-internal static class ConfigGrid
+internal static partial class ConfigGrid
 {
     /// <summary>Returns the table, or null if the configuration cannot be read.</summary>
     /// <param name="visit">The request.</param>
@@ -17,7 +19,7 @@ internal static class ConfigGrid
     {
         var entries = await visit.ReadAsync(
             new($"the configuration of {resource.Kind.ToString().ToLowerInvariant()} {resource.Name}", $"DescribeConfigs on {aclResource}"),
-            token => visit.Admin.Configs.DescribeAsync(resource, token)
+            token => visit.Admin.Configs.DescribeAsync(resource, broker: null, token, includesDocumentation: true)
         );
         return entries is null
             ? null
@@ -29,11 +31,21 @@ internal static class ConfigGrid
                 new("Key", entry => Cell.Code(entry.Name), entry => entry.Name),
                 new("Value", FormatValue),
                 new("Source", entry => FormatSource(entry.Source), entry => entry.Source),
+                new("Description", entry => Describe(entry) is { } text ? new Cell("") { Detail = text } : Cell.None),
                 new(Column.Actions, entry =>
-                    Cell.From(entry.IsReadOnly || entry.IsSensitive ? [] : visit.FilterActions(Link.Change("Edit", getEditUrl(entry.Name))))
+                    Cell.From(entry.IsReadOnly || entry.IsSensitive ? [] : [Link.Change("Edit", getEditUrl(entry.Name))])
                 )
             ).ToGrid(new("search", "There is no configuration."));
     }
+
+    /// <summary>Returns the broker's description of a key as plain text, or null if it has none.</summary>
+    public static string? Describe(ConfigEntry entry) =>
+        entry.Documentation is { Length: > 0 } text
+            ? WebUtility.HtmlDecode(Markup().Replace(text, tag => tag.Groups["block"].Success ? " " : ""))
+            : null;
+
+    [GeneratedRegex(@"`|</?(a|b|i|em|code|strong|(?<block>p|br|ul|ol|li|pre))\b[^<>]*>")]
+    private static partial Regex Markup();
 
     private static Cell FormatValue(ConfigEntry entry) =>
         entry.IsSensitive ? Cell.Muted("(secret)") : Cell.Code(entry.Value) with { Detail = FormatWithUnit(entry) };

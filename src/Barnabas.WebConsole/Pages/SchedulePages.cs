@@ -133,11 +133,8 @@ internal static class SchedulePages
             $"{record.Checks}",
             Cell.From(
                 record.Name is not { Length: > 0 } || !Utf8.IsValid(record.Name) ? []
-                : record.State == ScheduledRecordState.Waiting ? visit.FilterActions(Resolve("Cancel", ScheduleHeaders.Cancel, Tone.Danger))
-                : visit.FilterActions(
-                    Resolve("Commit", ScheduleHeaders.Commit, Tone.None),
-                    Resolve("Roll back", ScheduleHeaders.Rollback, Tone.Danger)
-                )
+                : record.State == ScheduledRecordState.Waiting ? [Resolve("Cancel", ScheduleHeaders.Cancel, Tone.Danger)]
+                : [Resolve("Commit", ScheduleHeaders.Commit, Tone.None), Resolve("Roll back", ScheduleHeaders.Rollback, Tone.Danger)]
             ),
         ];
     }

@@ -32,13 +32,11 @@ internal static class SecurityPages
                 new("User", user => user.Name, user => user.Name),
                 new("Mechanisms", user => string.Join(", ", user.Mechanisms.Select(Wording.ScramName))),
                 new(Column.Actions, user =>
-                    Cell.From(
-                        visit.FilterActions(
-                            new Link("ACLs", Links.To("acls", ("q", $"User:{user.Name}"))),
-                            Link.Change("Change password", Links.To("set-password", ("existing", user.Name))),
-                            Link.Change("Remove", Links.To("remove-user", ("user", user.Name)), Tone.Danger)
-                        )
-                    )
+                    Cell.From([
+                        new Link("ACLs", Links.To("acls", ("q", $"User:{user.Name}"))),
+                        Link.Change("Change password", Links.To("set-password", ("existing", user.Name))),
+                        Link.Change("Remove", Links.To("remove-user", ("user", user.Name)), Tone.Danger),
+                    ])
                 )
             ).ToGrid(new EmptyState("user", "The cluster has no SCRAM user.") { Command = visit.Format(new("user add", "alice")) });
         return Create("users", [grid], Link.Change("Add user", "set-password", Tone.Accent));
@@ -78,22 +76,20 @@ internal static class SecurityPages
                 new("Resource", acl => Cell.Code(AclSyntax.FormatResource(acl)), AclSyntax.FormatResource),
                 new("Host", acl => Cell.Code(acl.Host)),
                 new(Column.Actions, acl =>
-                    Cell.From(
-                        visit.FilterActions(
-                            Link.Change(
-                                "Remove",
-                                Links.To(
-                                    "remove-acl",
-                                    ("principal", acl.Principal),
-                                    ("operation", acl.Operation),
-                                    ("resource", AclSyntax.FormatResource(acl)),
-                                    ("host", acl.Host),
-                                    ("deny", acl.IsDenial ? 1 : null)
-                                ),
-                                Tone.Danger
-                            )
-                        )
-                    )
+                    Cell.From([
+                        Link.Change(
+                            "Remove",
+                            Links.To(
+                                "remove-acl",
+                                ("principal", acl.Principal),
+                                ("operation", acl.Operation),
+                                ("resource", AclSyntax.FormatResource(acl)),
+                                ("host", acl.Host),
+                                ("deny", acl.IsDenial ? 1 : null)
+                            ),
+                            Tone.Danger
+                        ),
+                    ])
                 )
             ).ToGrid(new("security", "There is no ACL to show."));
     }
@@ -178,21 +174,19 @@ internal static class SecurityPages
                     each => each.Value
                 ),
                 new(Column.Actions, each =>
-                    Cell.From(
-                        visit.FilterActions(
-                            Link.Change(
-                                "Edit",
-                                Links.To(
-                                    "set-quota",
-                                    ("user", FormatEntity(each.Entity.User)),
-                                    ("client", FormatEntity(each.Entity.ClientId)),
-                                    ("ip", FormatEntity(each.Entity.Ip)),
-                                    ("key", each.Key),
-                                    ("limit", each.Value)
-                                )
+                    Cell.From([
+                        Link.Change(
+                            "Edit",
+                            Links.To(
+                                "set-quota",
+                                ("user", FormatEntity(each.Entity.User)),
+                                ("client", FormatEntity(each.Entity.ClientId)),
+                                ("ip", FormatEntity(each.Entity.Ip)),
+                                ("key", each.Key),
+                                ("limit", each.Value)
                             )
-                        )
-                    )
+                        ),
+                    ])
                 )
             ).ToGrid(new("clients", "No quota is set, so no client is throttled."));
         return Create("quotas", [grid], Link.Change("Set quota", "set-quota", Tone.Accent));

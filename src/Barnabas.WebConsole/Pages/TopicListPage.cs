@@ -15,8 +15,9 @@ internal static class TopicListPage
         var dirsTask = visit.ReadLogDirsAsync();
         var tiersTask = ReadTiersAsync();
         var marksTask = ReadMarksAsync();
+        var countsTask = ReadCountsAsync();
         var isStaleTask = visit.LacksControllerAsync();
-        await Task.WhenAll(topicsTask, summaryTask, dirsTask, tiersTask, marksTask, isStaleTask);
+        await Task.WhenAll(topicsTask, summaryTask, dirsTask, tiersTask, marksTask, countsTask, isStaleTask);
         var summary = summaryTask.Result;
         var tiers = tiersTask.Result;
         var sizes = new PartitionSizes(dirsTask.Result);
@@ -39,6 +40,7 @@ internal static class TopicListPage
             ),
             new(Column.Number("Partitions"), topic => Figures.Count(topic.Partitions.Count), topic => topic.Partitions.Count),
             new(Column.Number("Replicas"), topic => StateCells.ReplicationFactor(topic.Partitions), topic => CountReplicas(topic)),
+            new(Column.Number("Records"), topic => Figures.Count(countsTask.Result[topic.Name]), topic => countsTask.Result[topic.Name]),
             new(
                 Column.Number(tiers is null ? "Size" : "Local size"),
                 topic => Figures.Bytes(sizes.Find(topic)),
@@ -53,7 +55,7 @@ internal static class TopicListPage
                 ),
             summary is null
                 ? null
-                : new(Column.Number("Records"), topic => Figures.Rate(GetRates(topic)?.RecordsIn), topic => GetRates(topic)?.RecordsIn),
+                : new(Column.Number("Rate"), topic => Figures.Rate(GetRates(topic)?.RecordsIn), topic => GetRates(topic)?.RecordsIn),
             summary is null
                 ? null
                 : new(Column.Number("In"), topic => Figures.ByteRate(GetRates(topic)?.BytesIn), topic => GetRates(topic)?.BytesIn),
@@ -71,13 +73,18 @@ internal static class TopicListPage
             new("Application", visit.Link(("internal", null), ("page", null))) { IsCurrent = !visit.Has("internal") },
             new("All", visit.Link(("internal", 1), ("page", null))) { IsCurrent = visit.Has("internal") },
         ];
-        return new Page("Topics", [grid with { Choices = choices }])
+        return new Page(
+            "Topics",
+            [grid with { Choices = choices, Note = "Records counts offsets, including transaction markers and compacted records." }]
+        )
         {
             Badges = [Cell.Badge(Figures.Count(topics.Count)!)],
             Actions = [Link.Change("Create topic", "create-topic", Tone.Accent)],
         };
 
         async Task<Dictionary<string, string>> ReadMarksAsync() => await MirrorsPage.ReadMarksAsync(visit, await topicsTask);
+
+        async Task<Dictionary<string, long?>> ReadCountsAsync() => await RecordCounts.ReadAsync(visit, await topicsTask);
 
         async Task<TierReport?> ReadTiersAsync() => await summaryTask is { HasTieredTopics: true } ? await visit.ReadTiersAsync() : null;
 

@@ -36,7 +36,7 @@ public sealed record Link(string Text, string Url, Tone Tone = Tone.None)
     /// <summary>Whether this is the selected tab or choice.</summary>
     public bool IsCurrent { get; init; }
 
-    /// <summary>Whether the link leads to a change, which a read-only console hides.</summary>
+    /// <summary>Whether the link leads to a change, which is hidden from a visitor who may not make it.</summary>
     public bool IsChange { get; private init; }
 
     /// <summary>Creates a link to a change.</summary>

@@ -1,6 +1,5 @@
 using System.Buffers.Text;
 using System.Net;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using Barnabas.Client;
@@ -19,6 +18,7 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     private const int MaxCredentialLength = 16 << 10;
 
     private readonly SignInThrottle _throttle = new(options.Time);
+    private readonly SessionCookies _cookies = new(options);
 
     // Each attempt has a client, which costs threads.
     private readonly SemaphoreSlim _attempts = new(8);
@@ -34,7 +34,7 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
     public async Task<Visitor?> FindVisitorAsync(HttpContext http, bool isActive)
     {
         var visitor =
-            options.Mechanisms.Count == 0 ? visitors.GetShared() : await VerifyAsync(FindByCookie(http)) ?? await FindByHeaderAsync(http);
+            options.Mechanisms.Count == 0 ? visitors.GetShared() : await FindByCookieAsync(http, isActive) ?? await FindByHeaderAsync(http);
         if (isActive)
         {
             visitor?.MarkActive();
@@ -70,8 +70,10 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
         var isPost = HttpMethods.IsPost(http.Request.Method);
         var next = GetLocalUrl(http.Request.Query["next"]);
         var form = new SignInForm(Links.To(Path, ("next", next)), PasswordMechanisms.Any());
-        if (isPost && FindByCookie(http) is { } previous)
+        if (isPost && _cookies.Find(http) is { } ended)
         {
+            _cookies.End(ended);
+            var previous = visitors.Find(ended.Secret);
             visitors.Remove(visitor => visitor == previous);
         }
 
@@ -87,13 +89,14 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
 
                 var fields = await http.Request.ReadFormAsync();
                 form = form with { User = fields["user"].ToString() };
-                var cookie = Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(32));
-                visitors.Add($"cookie {cookie}", await AuthenticateAsync(http, form.User, fields["password"].ToString(), hasCookie: true));
-                SetCookie(http, cookie);
+                var password = fields["password"].ToString();
+                var (session, cookie) = _cookies.Create(form.User, password);
+                visitors.Add(session.Secret, await AuthenticateAsync(http, form.User, password, hasCookie: true));
+                _cookies.Begin(http, session, cookie);
             }
             else if (isPost)
             {
-                SetCookie(http, null);
+                _cookies.Clear(http);
             }
 
             http.Response.StatusCode = StatusCodes.Status303SeeOther;
@@ -111,9 +114,6 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
             ? text
             : null;
 
-    // Browsers share cookies among the ports of a host.
-    private static string GetCookieName(HttpContext http) => $"barnabas-{http.Connection.LocalPort}";
-
     // The name is only displayed. The broker derives the principal itself, from the token that it has validated.
     private static string GetTokenSubject(string token)
     {
@@ -128,14 +128,35 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
         }
     }
 
-    // Without a Path attribute, the cookie applies to the directory that the browser sees, including a proxy's prefix.
-    private void SetCookie(HttpContext http, string? value) =>
-        http.Response.Headers.SetCookie =
-            $"{GetCookieName(http)}={value}; HttpOnly; SameSite=Strict{(value is null ? "; Max-Age=0" : "")}"
-            + (http.Request.IsHttps || options.Url?.Scheme == Uri.UriSchemeHttps ? "; Secure" : "");
+    private async Task<Visitor?> FindByCookieAsync(HttpContext http, bool isActive)
+    {
+        if (_cookies.Find(http) is not { } session)
+        {
+            return null;
+        }
 
-    private Visitor? FindByCookie(HttpContext http) =>
-        http.Request.Cookies[GetCookieName(http)] is { } cookie ? visitors.Find($"cookie {cookie}") : null;
+        // The throttle does not apply to sealed credentials, because they were valid once and a rejection ends the session.
+        var visitor = await VerifyAsync(visitors.Find(session.Secret));
+        if (
+            visitor is null
+            && session.Credentials is var (user, password)
+            && await ConnectAsync(http, user, password, PasswordMechanisms, hasCookie: true) is { } restored
+        )
+        {
+            visitor = visitors.Add(session.Secret, restored);
+        }
+
+        if (visitor is null)
+        {
+            _cookies.End(session);
+        }
+        else if (isActive)
+        {
+            _cookies.MarkActive(http, session);
+        }
+
+        return visitor;
+    }
 
     private async Task<Visitor?> FindByHeaderAsync(HttpContext http)
     {
@@ -183,6 +204,21 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
             );
         }
 
+        var visitor = await ConnectAsync(http, user, secret, mechanisms, hasCookie)
+            ?? throw new PageException(StatusCodes.Status401Unauthorized, "The cluster does not accept these credentials.");
+        _throttle.OnSuccess(address);
+        return visitor;
+    }
+
+    /// <summary>Returns a new visitor, or null if the cluster rejects the credentials with every mechanism.</summary>
+    private async Task<Visitor?> ConnectAsync(
+        HttpContext http,
+        string user,
+        string secret,
+        IEnumerable<SaslMechanism> mechanisms,
+        bool hasCookie
+    )
+    {
         await _attempts.WaitAsync(http.RequestAborted);
         try
         {
@@ -191,7 +227,6 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
                 var visitor = new Visitor(options, $"User:{user}", Authenticate, visitors.Slots) { HasCookie = hasCookie };
                 if (await IsAcceptedAsync(visitor))
                 {
-                    _throttle.OnSuccess(address);
                     return visitor;
                 }
 
@@ -204,7 +239,7 @@ internal sealed class SignIn(ConsoleOptions options, VisitorStore visitors)
             _attempts.Release();
         }
 
-        throw new PageException(StatusCodes.Status401Unauthorized, "The cluster does not accept these credentials.");
+        return null;
     }
 
     private static async Task<bool> IsAcceptedAsync(Visitor visitor)

@@ -98,10 +98,6 @@ internal sealed class Visit(HttpContext http, string path, IFormCollection? form
             ]
         );
 
-    /// <summary>Removes the links to changes if the console is read-only.</summary>
-    public IReadOnlyList<Link> FilterActions(params IEnumerable<Link> links) =>
-        [.. links.Where(link => !link.IsChange || !options.IsReadOnly)];
-
     /// <summary>Formats a command for this cluster.</summary>
     public string Format(ShellCommand command) => command.Format(options.ConnectionArguments);
 

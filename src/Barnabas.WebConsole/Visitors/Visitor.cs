@@ -34,6 +34,7 @@ internal sealed class Visitor : IAsyncDisposable
         _authenticate = authenticate;
         Slots = new StreamSlots(searches: 2, tails: 8, nodeSlots);
         Cache = new ReadCache(options.Time);
+        Outcomes = new ChangeOutcomes(options, principal);
         Admin = CreateAdmin();
         MarkActive();
     }
@@ -88,7 +89,7 @@ internal sealed class Visitor : IAsyncDisposable
 
     public StreamSlots Slots { get; }
 
-    public ChangeOutcomes Outcomes { get; } = new();
+    public ChangeOutcomes Outcomes { get; }
 
     /// <summary>Cancelled when the visitor signs out or expires.</summary>
     public CancellationToken Ended => _ended.Token;

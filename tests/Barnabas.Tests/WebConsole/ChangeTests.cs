@@ -15,6 +15,56 @@ public sealed class ChangeTests(TestConsole console, CommandShell shell) : IClas
     public void Dispose() => _browser.Dispose();
 
     [Fact]
+    public async Task Topic_list_counts_the_retained_records_and_keys_have_descriptions()
+    {
+        var topic = await console.CreateTopicAsync(2, "a", "b", "c", "d", "e");
+        await console.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 1 });
+        Assert.Equal("4", Assert.Single((await _browser.GetAsync($"topics?q={topic}&sort=-records")).Rows)[4]);
+        var settings = await _browser.GetAsync($"topic-config?topic={topic}&q=remote.storage.enable");
+        Assert.Contains("uploaded to remote storage", settings.Text);
+        Assert.Contains("uploaded to remote storage", (await _browser.GetAsync(settings.FindLink("Edit"))).Text);
+    }
+
+    [Fact]
+    public async Task Purging_a_compacted_topic_names_the_cleanup_policy()
+    {
+        var topic = await console.CreateTopicAsync();
+        await console.Admin.Configs.SetAsync(
+            ConfigResource.Topic(topic),
+            new Dictionary<string, string?> { ["cleanup.policy"] = "compact" }
+        );
+        await _browser.GetUntilAsync($"purge-topic?topic={topic}", "is compacted");
+        Assert.Contains("is compacted", (await InProcessCommands.RunAsync(["topic", "purge", topic, "-b", console.Brokers])).Errors);
+        var error = await Assert.ThrowsAsync<AdminException>(() =>
+            console.Admin.Topics.DeleteRecordsAsync(new Dictionary<TopicPartition, long> { [new(topic, 0)] = 0 })
+        );
+        Assert.Contains("cleanup.policy does not include delete", error.Message);
+    }
+
+    [Fact]
+    public async Task Offsets_of_several_topics_are_reset_as_reviewed()
+    {
+        var topics = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => console.CreateTopicAsync(1, "a", "b")));
+        await Task.WhenAll(topics.Select(topic => console.CreateGroupAsync(topic, 1, "several")));
+        var review = await _browser.SubmitAsync("reset-offsets?group=several", "Review", ("topic", topics[0]), ("others", topics[2]));
+        AssertCommand(
+            await _browser.SubmitAsync(review, "Reset offsets"),
+            $"group seek several --topic {topics[0]} --topic {topics[2]} --to start --execute"
+        );
+        Assert.Equal([0, 1, 0], await ReadOffsetsAsync());
+        review = await _browser.SubmitAsync("reset-offsets?group=several", "Review", ("topic", "*"), ("to", "end"));
+        await console.ProduceAsync(topics[1], 1, "after the review");
+        await _browser.SubmitAsync(review, "Reset offsets");
+        Assert.Equal([2, 2, 2], await ReadOffsetsAsync());
+
+        async Task<List<long>> ReadOffsetsAsync()
+        {
+            var offsets = await console.Admin.Groups.GetOffsetsAsync("several");
+            return [.. topics.Select(topic => offsets[new(topic, 0)].Offset)];
+        }
+    }
+
+    [Fact]
     public async Task Topic_is_created_configured_grown_and_deleted()
     {
         var page = await _browser.SubmitAsync(

@@ -44,6 +44,8 @@ internal static class BarnabasKeys
             The listener through which the visitors of the web console act. Defaults to the first client listener that it can use.
         barnabas.console.tls | boolean | null | read-only
             Whether the web console uses HTTPS, with the keystore of its listener. Defaults to true if that listener uses TLS.
+        barnabas.console.session.key.location | string | null | read-only
+            A file with a random secret. Web consoles with the same secret accept each other's sign-ins, so a load balancer needs no affinity.
         barnabas.console.read.only | boolean | false | read-only
             Whether the web console rejects every change.
         barnabas.registry.listen | string | null | read-only
