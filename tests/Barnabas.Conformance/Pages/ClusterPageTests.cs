@@ -1,3 +1,4 @@
+using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Barnabas.Conformance.Support;
@@ -95,6 +96,34 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal("hello\n", _runner.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
     }
 
+    [BrokerFact(Need.PrivateNetwork)]
+    public async Task Viewer_uses_the_console_of_every_node()
+    {
+        int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
+        StartCluster(isStatic: true, ports);
+        _runner.Run($"echo {PageRunner.Password} | {Snippets.With("docs/deploy/cluster.md", "user add viewer")}");
+        CreateTopic("orders", "1,2,3");
+        using var authority = X509CertificateLoader.LoadCertificateFromFile(_runner.At("/etc/barnabas/authority.pem"));
+        var trust = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust,
+            CustomTrustStore = { authority },
+            RevocationMode = X509RevocationMode.NoCheck,
+        };
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false, SslOptions = { CertificateChainPolicy = trust } });
+        foreach (var url in ports.Select((port, index) => $"https://127.0.0.{index + 1}:{port}"))
+        {
+            Assert.Contains("Sign in", await http.GetStringAsync($"{url}/topics"));
+            await http.PostAsync(
+                $"{url}/sign-in",
+                new FormUrlEncodedContent([new("user", "viewer"), new("password", PageRunner.Password)])
+            );
+            await Polling.Until(async () =>
+                (await (await http.GetAsync($"{url}/topics")).Content.ReadAsStringAsync()).Contains(">orders<")
+            );
+        }
+    }
+
     private static string MapHosts(string text) =>
         ExampleHost()
             .Replace(text, host =>
@@ -118,7 +147,7 @@ public sealed partial class ClusterPageTests : IDisposable
         _runner.AssertRoundTrip(AsAdmin, topic);
     }
 
-    private ChildProcess[] StartCluster(bool isStatic)
+    private ChildProcess[] StartCluster(bool isStatic, int[]? consolePorts = null)
     {
         _runner.Run($"mkdir -p /etc/barnabas\n{MapHosts(Snippets.With("docs/deploy/cluster.md", "cert node"))}mv *.pem /etc/barnabas");
         _runner.Write("admin.properties", MapHosts(Snippets.With("docs/deploy/cluster.md", "security.protocol=SSL")));
@@ -133,10 +162,14 @@ public sealed partial class ClusterPageTests : IDisposable
         for (var node = 1; node <= nodes.Length; node++)
         {
             var path = node == 1 ? "/etc/barnabas/server.properties" : $"server-{node}.properties";
+            var console = consolePorts is null
+                ? ""
+                : Snippets.With("docs/deploy/cluster.md", "barnabas.console.listen=").Replace("9070", $"{consolePorts[node - 1]}");
+            var own = (console + sections[0]).Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}");
+            var settings = string.Join('\n', (own + sections[1]).Split('\n').DistinctBy(line => line.Split('=')[0]));
             _runner.Write(
                 path,
-                MapHosts(sections[0].Replace("node.id=1", $"node.id={node}").Replace("kafka1", $"kafka{node}")),
-                MapHosts(sections[1].Replace("0.0.0.0:90", $"0.0.0.0:9{node - 1}").Replace("/var/lib/barnabas/data", $"data-{node}"))
+                MapHosts(settings.Replace("0.0.0.0:909", $"0.0.0.0:9{node - 1}9").Replace("/var/lib/barnabas/data", $"data-{node}"))
             );
             nodes[node - 1] = _runner.Launch($"barnabas start {path} --strict");
         }
