@@ -96,7 +96,7 @@ public sealed partial class ClusterPageTests : IDisposable
         Assert.Equal("hello\n", _runner.Run($"barnabas consume greetings --from start -n 1 {AsAdmin}"));
     }
 
-    [BrokerFact(Need.PrivateNetwork)]
+    [BrokerFact(Need.PrivateNetwork, Need.LongRun)]
     public async Task Viewer_uses_the_console_of_every_node()
     {
         int[] ports = [Ports.Take(), Ports.Take(), Ports.Take()];
