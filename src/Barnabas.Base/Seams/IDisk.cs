@@ -68,6 +68,9 @@ public interface IDisk
     /// <summary>Returns an opaque key that is equal for all paths to the same location, whether through links or mounts.</summary>
     string GetIdentity(string path) => RealPath(path);
 
+    /// <summary>Returns whether the system reserves a name for a device, so that no file or directory can have it. Never blocks.</summary>
+    bool IsReservedName(string name) => false;
+
     /// <summary>Deletes a file if it exists.</summary>
     void Delete(string path);
 

@@ -6,6 +6,7 @@ using Barnabas.Broker.Faults;
 using Barnabas.Broker.Http;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement.FileCaching;
+using Barnabas.Broker.LogManagement.WindowsFiles;
 using Barnabas.Broker.Metrics;
 using Barnabas.Broker.Metrics.Prometheus;
 using Barnabas.Broker.Network;
@@ -78,7 +79,7 @@ public sealed class BrokerNode : IAsyncDisposable
     {
         _options = options;
         _disk = new CachingDisk(
-            options.Disk,
+            WindowsDisk.WrapIfNeeded(options.Disk),
             (int)(options.Config.LongOrNull("barnabas.log.max.open.files") ?? DescriptorReserve.DefaultMaxOpenFiles)
         )
         {

@@ -65,7 +65,8 @@ internal sealed class MetadataStage
         {
             ValidateCapacity = CheckCapacity,
             GetPartitionAccount = network.Listeners.Quotas.GetMutationAccount,
-            IgnoresNameCase = directories.Logs.Any(directory => directory.IgnoresCase),
+            IgnoresNameCase = directories.Logs.DefaultIfEmpty(directories.Metadata).Any(directory => directory.IgnoresCase),
+            IsReservedName = dependencies.Disk.IsReservedName,
         };
         Driver = CreateDriver(settings, joinsVoters);
         var authorizer = !config.Authorization.IsEnabled

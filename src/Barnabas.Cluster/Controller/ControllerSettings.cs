@@ -69,6 +69,9 @@ public sealed record ControllerSettings
     /// <summary>Whether this node's disk cannot store two topics whose names differ only in letter case.</summary>
     public bool IgnoresNameCase { get; init; }
 
+    /// <summary>Returns whether this node's system reserves a directory name for a device.</summary>
+    public Predicate<string> IsReservedName { get; init; } = static _ => false;
+
     /// <summary>delete.topic.enable.</summary>
     public bool CanDeleteTopics { get; init; } = true;
 

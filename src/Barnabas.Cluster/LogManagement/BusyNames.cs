@@ -4,8 +4,8 @@ namespace Barnabas.Cluster.LogManagement;
 
 /// <summary>
 /// The partitions that have no replica, but whose directory is being created, recovered or renamed. A topic that is recreated with the same
-/// name must wait for them. So must one whose name differs only in letter case, because some disks give both the same directory. Owned by
-/// the loop of <see cref="LocalReplicas"/>.
+/// name must wait for them. So must one whose name differs only in letter case, because some disks give both the same directory. On such
+/// disks, a move also holds its name. Owned by the loop of <see cref="LocalReplicas"/>.
 /// </summary>
 internal sealed class BusyNames
 {

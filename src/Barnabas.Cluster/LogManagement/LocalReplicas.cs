@@ -42,7 +42,7 @@ public sealed class LocalReplicas
         Assignments = new DirectoryAssignments(dependencies, () => _image);
         Placer = new ReplicaPlacer(dependencies, Assignments, () => _image);
         _opener = new ReplicaOpener(this, _disposal, _busy, dependencies);
-        Moves = new LocalMoves(this, _disposal, dependencies);
+        Moves = new LocalMoves(this, _disposal, _busy, dependencies);
         foreach (var directory in dependencies.Directories.All)
         {
             directory.Health.OutOfSpace = replica => Post(() => Rewind(replica, directory));

@@ -48,7 +48,7 @@ internal sealed class DirectoryLock : IDisposable
         }
         catch (IOException)
         {
-            // Windows cannot delete an open file. The empty file is harmless.
+            // The empty file is harmless.
         }
         finally
         {

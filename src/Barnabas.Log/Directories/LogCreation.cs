@@ -1,7 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Log.Recovery;
-using Barnabas.Log.Segments;
 
 namespace Barnabas.Log.Directories;
 
@@ -15,12 +14,8 @@ internal static class LogCreation
     internal static List<OpenedLog> Run(IDisk disk, string root, (string Name, NewLog Log)[] logs, long startOffset, long nowMs)
     {
         var paths = Array.ConvertAll(logs, log => Path.Join(root, log.Name));
-        var added = Array.FindAll(paths, path => !disk.DirectoryExists(path));
-        foreach (var (path, (_, log)) in paths.Zip(logs).Where(_ => added.Length < paths.Length))
-        {
-            ThrowIfForeign(disk, path, log);
-        }
-
+        var names = new PartitionNameCheck(disk, root);
+        var added = paths.Where((_, i) => !names.Verify(logs[i].Name, logs[i].Log.Partition, logs[i].Log.TopicId)).ToArray();
         var opened = new List<OpenedLog>(logs.Length);
         try
         {
@@ -53,27 +48,6 @@ internal static class LogCreation
             // The retry may choose another log directory, and the next startup would then find each partition twice.
             Array.ForEach(e is ResourceExhaustedException ? added : [], disk.DeleteDirectory);
             throw;
-        }
-    }
-
-    // An interrupted creation leaves a directory without records, which the retry adopts.
-    private static void ThrowIfForeign(IDisk disk, string path, NewLog log)
-    {
-        if (!disk.DirectoryExists(path))
-        {
-            return;
-        }
-
-        var isOwn = PartitionMetadataFile.Read(disk, path, out _) is { } topicId
-            ? topicId == log.TopicId
-            : !disk.List(path).Any(entry => entry.Length > 0 && SegmentNames.TryParse(entry.Name, SegmentNames.Data, out _));
-        if (!isOwn)
-        {
-            throw new PartitionNameException(
-                log.Partition,
-                $"{path} already holds the records of another topic. If the names of the topics differ only in letter case, this disk "
-                    + "cannot store both: delete the new topic, and choose another name. Otherwise, move the directory elsewhere"
-            );
         }
     }
 

@@ -281,6 +281,7 @@ public sealed class LogDirectory : IDisposable
     /// </summary>
     public OpenedLog CreateFuture(TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs)
     {
+        VerifyName(partition, topicId);
         var name = DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix);
         return LogCreation.Run(_disk, Path, [(name, new NewLog(partition, topicId, config))], startOffset, nowMs)[0];
     }
@@ -314,6 +315,7 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs)
     {
         var path = GetPath(copy.Partition.ToString());
+        VerifyName(copy.Partition, topicId: null);
         FaultPoint.Here("promote.before-rename");
         _disk.Rename(copy.DirectoryPath, path);
         FaultPoint.Here("promote.before-directory-sync");
@@ -412,6 +414,7 @@ public sealed class LogDirectory : IDisposable
             return null;
         }
 
+        VerifyName(partition, topicId: null);
         _disk.Rename(match, GetPath(name));
         _disk.SyncDirectory(Path);
         return OpenLog(partition, GetPath(name), config, nowMs, isClean: false);
@@ -469,6 +472,9 @@ public sealed class LogDirectory : IDisposable
         _disk.SyncDirectory(to);
         _disk.DeleteDirectory(from);
     }
+
+    private void VerifyName(TopicPartition partition, Uuid? topicId) =>
+        new PartitionNameCheck(_disk, Path).Verify(partition.ToString(), partition, topicId);
 
     private string GetPath(string name) => System.IO.Path.Join(Path, name);
 }

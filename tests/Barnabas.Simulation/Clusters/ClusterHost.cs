@@ -49,7 +49,7 @@ internal sealed class ClusterHost
             world.Faults.Add(Drift);
         }
 
-        Disk = new SimDisk(Clock, world.Random.Split());
+        Disk = new SimDisk(Clock, world.Random.Split(), world.IsWindows);
         WholeClusterBugs.Prepare(world.Bug, Disk);
         Wire = new SimTransport(world.Clock, world.Events, world.Random.Split()) { Peers = world.Network };
         world.Network.Join(world.GetHostName(id), Wire);

@@ -92,6 +92,7 @@ internal sealed class WholeClusterWorld
             : (neighbor.Clock, neighbor.Network, neighbor.Trace, neighbor.Faults);
         Prefix = neighbor is null ? "" : "west-";
         Settings = (settings?.ToArray() ?? []).UnionBy(SimJournal.GetSettings(SimJournal.IsOn(seed)), pair => pair.Key).ToDictionary();
+        IsWindows = WindowsRules.AppliesTo(seed);
         Shape = shape ?? new HostShape();
         Store = new SimObjectStore(this, new Randomness(seed ^ 0x5708E));
         (Kind, MaxLagMs, Bug, Size) = (kind, maxLagMs, bug, kind == ClusterKind.FiveNodes ? 5 : 3);
@@ -179,6 +180,9 @@ internal sealed class WholeClusterWorld
     public long MaxLagMs { get; }
 
     public HostShape Shape { get; }
+
+    /// <summary>Whether the disks follow <see cref="WindowsRules"/>.</summary>
+    public bool IsWindows { get; }
 
     /// <summary>The second tier, which the brokers use if their settings enable it.</summary>
     public SimObjectStore Store { get; }

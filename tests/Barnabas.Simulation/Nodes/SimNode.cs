@@ -5,6 +5,7 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Coordinators;
 using Barnabas.Broker.LogManagement.FileCaching;
+using Barnabas.Broker.LogManagement.WindowsFiles;
 using Barnabas.Broker.Membership.Bootstrap;
 using Barnabas.Broker.Network;
 using Barnabas.Broker.Node;
@@ -205,7 +206,8 @@ internal sealed class SimNode
     {
         var random = environment.Randomness;
         environment.Disk.CanSyncFileSystem = random.Chance(0.5);
-        return new CachingDisk(environment.Disk, capacity: random.Chance(0.5) ? 1 + random.Next(8) : 10_000, minSharedSync: 6);
+        IDisk disk = environment.Disk.Windows is null ? environment.Disk : new WindowsDisk(environment.Disk);
+        return new CachingDisk(disk, capacity: random.Chance(0.5) ? 1 + random.Next(8) : 10_000, minSharedSync: 6);
     }
 
     private void Load()

@@ -41,7 +41,7 @@ internal sealed class SimWorld
         _schedule = random.Split();
         _process = random.Split();
         Events = new SimEvents(Clock);
-        Disk = new SimDisk(Clock, random.Split());
+        Disk = new SimDisk(Clock, random.Split(), WindowsRules.AppliesTo(seed));
         Wire = new SimTransport(Clock, Events, random.Split());
         Loops = new SimLoops(Clock, random.Split(), Trace);
         var environment = new SimEnvironment

@@ -8,11 +8,14 @@ namespace Barnabas.Simulation.Seams;
 /// file's last writes are missing or torn, and a directory's last changes are undone. Owned by the world, and outlives the simulated
 /// process.
 /// </summary>
-internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
+internal sealed class SimDisk(SimClock clock, Randomness random, bool isWindows = false) : IDisk
 {
     private readonly HashSet<string> _locks = new(StringComparer.Ordinal);
     private readonly SimFolder _root = new();
     private long _epoch;
+
+    /// <summary>The rules for the running process's open files, or null on Unix. With them, the disk also ignores letter case.</summary>
+    public WindowsRules? Windows { get; private set; } = isWindows ? new() : null;
 
     /// <summary>The number of operations so far.</summary>
     public long Operations { get; private set; }
@@ -72,6 +75,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     public void Restart(bool isPowerLoss)
     {
         _locks.Clear();
+        Windows = Windows is null ? null : new();
         _epoch++;
         DelayedWrites.Clear();
         HasCrashed = false;
@@ -115,6 +119,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
             file.Truncate(0, Operations);
         }
 
+        Windows?.OnOpened(file);
         return new SimFile(this, file, path, _epoch);
     }
 
@@ -131,7 +136,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
         var folder = _root;
         foreach (var name in SplitPath(path))
         {
-            var next = folder.Find(name);
+            var next = folder.Find(GetStoredName(folder, name));
             if (next is null)
             {
                 next = new SimFolder();
@@ -168,6 +173,13 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
             throw new FileNotFoundException($"rename {from}: no such file or directory", from);
         }
 
+        Windows?.VerifyClosed(node as SimFolder, from);
+        Windows?.VerifyClosed(target.Find(newName), to);
+        if (Windows is not null && target.Find(newName) is SimFolder)
+        {
+            throw new IOException($"rename {from}: {to} already exists");
+        }
+
         if (ReferenceEquals(folder, target))
         {
             folder.Rename(name, newName);
@@ -183,9 +195,10 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     public void Delete(string path)
     {
         Begin("unlink", path);
-        if (Find(path) is SimInode)
+        if (Find(path) is SimInode file)
         {
             var (folder, name) = GetParent(path);
+            Windows?.OnDeleted(folder, name, file);
             folder.Set(name, null);
         }
     }
@@ -196,6 +209,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
         Begin("rmdir", path);
         if (Find(path) is SimFolder folder)
         {
+            Windows?.VerifyClosed(folder, path);
             foreach (var (name, _) in folder.Entries.ToList())
             {
                 folder.Set(name, null);
@@ -310,7 +324,7 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
         SimEntry? node = _root;
         foreach (var name in SplitPath(path))
         {
-            node = (node as SimFolder)?.Find(name);
+            node = node is SimFolder folder ? folder.Find(name) ?? folder.Find(GetStoredName(folder, name)) : null;
         }
 
         return node;
@@ -322,8 +336,15 @@ internal sealed class SimDisk(SimClock clock, Randomness random) : IDisk
     private (SimFolder Folder, string Name) GetParent(string path)
     {
         var at = path.TrimEnd('/').LastIndexOf('/');
-        return (GetFolder(path[..Math.Max(0, at)]), path[(at + 1)..]);
+        var (folder, name) = (GetFolder(path[..Math.Max(0, at)]), path[(at + 1)..]);
+        Windows?.VerifyName(folder, name, path);
+        return (folder, GetStoredName(folder, name));
     }
+
+    private string GetStoredName(SimFolder folder, string name) =>
+        Windows is null
+            ? name
+            : folder.Entries.FirstOrDefault(entry => entry.Key.Equals(name, StringComparison.OrdinalIgnoreCase)).Key ?? name;
 
     private void SyncTree(SimEntry entry, string path)
     {

@@ -5,6 +5,8 @@ namespace Barnabas.Simulation.Seams;
 /// <summary>An open file of a <see cref="SimDisk"/>. Valid until the process that opened it exits.</summary>
 internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long epoch) : IDiskFile
 {
+    private WindowsRules? _windows = disk.Windows;
+
     /// <inheritdoc/>
     public string Path => path;
 
@@ -85,5 +87,9 @@ internal sealed class SimFile(SimDisk disk, SimInode inode, string path, long ep
     }
 
     /// <inheritdoc/>
-    public void Dispose() { }
+    public void Dispose()
+    {
+        _windows?.OnClosed(inode);
+        _windows = null;
+    }
 }

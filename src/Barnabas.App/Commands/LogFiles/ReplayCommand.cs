@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Barnabas.Broker.LogManagement.WindowsFiles;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Log.Directories;
 
@@ -38,7 +39,7 @@ internal static class ReplayCommand
 
     private static void Replay(string path, bool discardsMissing)
     {
-        var disk = new FileDisk();
+        var disk = WindowsDisk.WrapIfNeeded(new FileDisk());
         if (!disk.FileExists(Path.Join(path, MetaProperties.FileName)))
         {
             throw new IOException(

@@ -142,6 +142,9 @@ internal sealed class CachingDisk(IDisk disk, int capacity, int minSharedSync = 
     public void SetReadOnly(string path) => disk.SetReadOnly(path);
 
     /// <inheritdoc/>
+    public bool IsReservedName(string name) => disk.IsReservedName(name);
+
+    /// <inheritdoc/>
     public string RealPath(string path) => disk.RealPath(path);
 
     /// <inheritdoc/>

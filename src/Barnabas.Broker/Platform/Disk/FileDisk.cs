@@ -10,6 +10,10 @@ namespace Barnabas.Broker.Platform.Disk;
 /// </summary>
 public sealed class FileDisk : IDisk
 {
+    private const int SharingViolation = unchecked((int)0x80070020),
+        AccessDenied = unchecked((int)0x80070005),
+        DirectoryNotEmpty = unchecked((int)0x80070091),
+        MaxRetryDelayMs = 2048;
     private readonly bool _native;
 
     /// <summary>Selects the fastest calls for this system, unless <paramref name="portable"/> forces the .NET calls.</summary>
@@ -68,7 +72,7 @@ public sealed class FileDisk : IDisk
         {
             try
             {
-                Guard("rename", from, p => Directory.Move(p, to));
+                Change("rename", from, p => Directory.Move(p, to));
             }
             catch (IOException e) when (e.HResult == FileDiskNative.CrossDevice)
             {
@@ -77,7 +81,7 @@ public sealed class FileDisk : IDisk
         }
         else
         {
-            Guard("rename", from, p => File.Move(p, to, overwrite: true));
+            Change("rename", from, p => File.Move(p, to, overwrite: true));
         }
     }
 
@@ -104,7 +108,7 @@ public sealed class FileDisk : IDisk
     {
         try
         {
-            Guard("unlink", path, File.Delete);
+            Change("unlink", path, File.Delete);
         }
         catch (DirectoryNotFoundException)
         {
@@ -117,7 +121,7 @@ public sealed class FileDisk : IDisk
     {
         try
         {
-            Guard("rmdir", path, static p => Directory.Delete(p, recursive: true));
+            Change("rmdir", path, static p => Directory.Delete(p, recursive: true));
         }
         catch (DirectoryNotFoundException)
         {
@@ -195,13 +199,30 @@ public sealed class FileDisk : IDisk
 
             Guard(call, path, action);
         }
-        catch (UnauthorizedAccessException e)
+        catch (Exception e) when (e is UnauthorizedAccessException or { HResult: SharingViolation or AccessDenied or DirectoryNotEmpty })
         {
             throw new DiskAccessException($"{call} {path}: {e.Message}", e);
         }
         catch (Exception e) when (e is NotSupportedException or ArgumentException)
         {
             throw new IOException($"{call} {path}: {e.Message}", e);
+        }
+    }
+
+    // Windows denies a change while another program, such as a virus scanner, has a file open. The retries take about four seconds.
+    private static void Change(string call, string path, Action<string> action)
+    {
+        for (var delayMs = 1; ; delayMs *= 2)
+        {
+            try
+            {
+                Guard(call, path, action);
+                return;
+            }
+            catch (DiskAccessException) when (OperatingSystem.IsWindows() && delayMs <= MaxRetryDelayMs)
+            {
+                Thread.Sleep(delayMs);
+            }
         }
     }
 

@@ -100,7 +100,9 @@ internal sealed class FileDiskLock : IDisposable
     {
         try
         {
-            return new FileDiskLock(identity, -1, new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            // The holder may delete the file. Outside Windows, that needs no permission, and only FileShare.None is exclusive.
+            var share = OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None;
+            return new FileDiskLock(identity, -1, new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, share));
         }
         catch (IOException e) when (e is not (FileNotFoundException or DirectoryNotFoundException))
         {

@@ -2,6 +2,7 @@ using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.WindowsFiles;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
 using Barnabas.Cluster.Controller;
@@ -65,7 +66,10 @@ public static class OfflineController
     public static void BecomeOnlyVoter(BrokerConfig config)
     {
         using var directory = Open(config);
-        QuorumRecovery.Run(CreateNodeDependencies(config, directory, new FileDisk()), SystemClock.Instance.WallMs);
+        QuorumRecovery.Run(
+            CreateNodeDependencies(config, directory, WindowsDisk.WrapIfNeeded(new FileDisk())),
+            SystemClock.Instance.WallMs
+        );
     }
 
     private static LogDirectory Open(BrokerConfig config)

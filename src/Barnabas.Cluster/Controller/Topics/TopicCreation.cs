@@ -29,6 +29,7 @@ public static class TopicCreation
     {
         var image = new RequestImage(stateMachine.Image);
         var isExcessive = CountPartitions(stateMachine.Settings, request) > MaxPartitionsPerRequest;
+        var names = new DirectoryNameCheck(stateMachine.Settings, stateMachine.Image);
         var created = 0;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var duplicates = new HashSet<string>(request.Topics.Where(topic => !seen.Add(topic.Name)).Select(topic => topic.Name));
@@ -45,10 +46,11 @@ public static class TopicCreation
             var error =
                 duplicates.Contains(topic.Name) ? new ApiError(ErrorCode.InvalidRequest, "Duplicate topic name.")
                 : isExcessive ? ExcessivePartitions
-                : Create(stateMachine, image, topic, decision, result, ref created);
+                : Create(stateMachine, image, names, topic, decision, result, ref created);
             if (error.IsNone)
             {
                 image.Accept(decision.Records[before..]);
+                names.Add(topic.Name);
             }
 
             if (!error.IsNone || request.ValidateOnly)
@@ -76,6 +78,7 @@ public static class TopicCreation
     private static ApiError Create(
         ControllerStateMachine stateMachine,
         RequestImage requestImage,
+        DirectoryNameCheck names,
         CreateTopicsRequest.CreatableTopic topic,
         Decision<MetadataRecord> decision,
         CreateTopicsResponse.CreatableTopicResult result,
@@ -83,7 +86,7 @@ public static class TopicCreation
     )
     {
         var image = stateMachine.Image;
-        var error = CheckName(image, topic.Name, stateMachine.Settings.IgnoresNameCase);
+        var error = CheckName(image, names, topic.Name);
         if (!error.IsNone)
         {
             return error;
@@ -132,7 +135,7 @@ public static class TopicCreation
             TopicPolicy.All.Max(policy => policy.GetMinDefaultPartitions(stateMachine.Image, topic))
         );
 
-    private static ApiError CheckName(MetadataImage image, string name, bool ignoresCase)
+    private static ApiError CheckName(MetadataImage image, DirectoryNameCheck names, string name)
     {
         if (name == TopicNames.ClusterMetadata)
         {
@@ -149,14 +152,9 @@ public static class TopicCreation
             return new ApiError(ErrorCode.TopicAlreadyExists, $"Topic '{name}' already exists.");
         }
 
-        if (
-            ignoresCase && image.Topics.All.FirstOrDefault(topic => topic.Name.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } twin
-        )
+        if (names.Validate(name) is { } reason)
         {
-            return new ApiError(
-                ErrorCode.InvalidTopicException,
-                $"The names '{name}' and '{twin.Name}' differ only in letter case, which the broker's disk ignores. Choose another name."
-            );
+            return new ApiError(ErrorCode.InvalidTopicException, reason);
         }
 
         return TopicNames.FindCollision(name, image.Topics) is { } other

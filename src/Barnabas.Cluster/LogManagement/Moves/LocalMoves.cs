@@ -19,14 +19,18 @@ public sealed class LocalMoves
     private readonly Dictionary<TopicPartition, ReplicaMove> _running = [];
     private readonly Dictionary<TopicPartition, Action> _continuations = [];
     private readonly Dictionary<TopicPartition, ReplicaDirectory> _preferredDirectories = [];
+
+    // Null unless a disk ignores letter case. Another topic could then be created at the destination while the future log is renamed.
+    private readonly BusyNames? _busy;
     private ReplicaMove[] _published = [];
 
-    internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, LocalReplicasDependencies dependencies)
+    internal LocalMoves(LocalReplicas replicas, DirectoryDisposal disposal, BusyNames busy, LocalReplicasDependencies dependencies)
     {
         _replicas = replicas;
         _disposal = disposal;
         _directories = dependencies.Directories;
         _moves = dependencies.Moves;
+        _busy = _directories.All.Any(directory => directory.Files.IgnoresCase) ? busy : null;
     }
 
     /// <summary>The moves in progress. Thread-safe.</summary>
@@ -134,6 +138,10 @@ public sealed class LocalMoves
                 WhenEnded(partition, () => MoveTo(partition, to));
             }
         }
+        else if (_busy?.Contains(partition) == true)
+        {
+            _busy.Wait(partition, () => MoveTo(partition, to));
+        }
         else if (_replicas.Table.Find(partition.Topic, partition.Partition) is { } replica && _directories.GetDirectory(replica) != to)
         {
             Run(new ReplicaMove(replica, _directories.GetDirectory(replica), to));
@@ -143,6 +151,7 @@ public sealed class LocalMoves
     private void Run(ReplicaMove move)
     {
         _running[move.Source.Partition] = move;
+        _busy?.Add(move.Source.Partition);
         move.To.PartitionCount++;
         Publish();
         _moves.Start(move, result => _replicas.Post(() => OnMoveEnded(move, result)));
@@ -178,6 +187,7 @@ public sealed class LocalMoves
     {
         _running.Remove(partition);
         Publish();
+        _busy?.Release(partition);
         if (_continuations.Remove(partition, out var continuation))
         {
             continuation();

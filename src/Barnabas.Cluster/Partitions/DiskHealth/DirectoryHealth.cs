@@ -2,6 +2,7 @@ using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Base.Seams;
 using Barnabas.Log;
+using Barnabas.Log.Directories;
 
 namespace Barnabas.Cluster.Partitions.DiskHealth;
 
@@ -46,7 +47,10 @@ public sealed class DirectoryHealth(string path, Action<string, IOException> fai
     /// inaccessible affect only their partition.
     /// </summary>
     public static bool IsDiskFailure(Exception error) =>
-        error is IOException and not (CorruptLogException or FileNotFoundException or DirectoryNotFoundException or DiskAccessException);
+        error
+            is IOException
+                and not (CorruptLogException or FileNotFoundException or DirectoryNotFoundException or DiskAccessException)
+                and not PartitionNameException;
 
     /// <summary>Writes a log's staged batches, and records their size and latency. Runs on the log's shard.</summary>
     /// <exception cref="IOException">The disk failed or is full.</exception>

@@ -255,6 +255,25 @@ public sealed class ContainmentTests : IAsyncLifetime
         await _node.Start();
         var result = await InProcessCommands.RunAsync(["topic", "create", "T", "--brokers", $"127.0.0.1:{_node.Port}"]);
         Assert.Contains("'T' and 't' differ only in letter case", result.Errors);
+
+        string[] names = ["Orders", "orders", "__Cluster_Metadata", "__Transaction_State"];
+        var request = new CreateTopicsRequest
+        {
+            TimeoutMs = 60_000,
+            Topics =
+            [
+                .. names.Select(name => new CreateTopicsRequest.CreatableTopic
+                {
+                    Name = name,
+                    NumPartitions = 1,
+                    ReplicationFactor = 1,
+                }),
+            ],
+        };
+        using var client = new WireClient(_node.Port);
+        var topics = client.Call<CreateTopicsResponse>(request, 7).Topics;
+        Assert.Equal(ErrorCode.None, topics[0].ErrorCode);
+        Assert.All(topics[1..], topic => Assert.Contains("differ only in letter case", topic.ErrorMessage));
     }
 
     private static void Throw(string path, Exception exception)

@@ -3,6 +3,7 @@ using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.LogManagement.Startup;
+using Barnabas.Broker.LogManagement.WindowsFiles;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform;
 using Barnabas.Broker.Platform.Disk;
@@ -23,7 +24,7 @@ namespace Barnabas.App.Commands.Tiering.Restoring;
 /// </summary>
 internal sealed class RestoreWriter(BrokerConfig config, IObjectStore store, RestorePlan plan)
 {
-    private readonly FileDisk _disk = new();
+    private readonly IDisk _disk = WindowsDisk.WrapIfNeeded(new FileDisk());
     private readonly long _nowMs = SystemClock.Instance.WallMs;
 
     // The metadata directory is last, because its marker must exist throughout the restore.
