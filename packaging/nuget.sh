@@ -18,6 +18,7 @@ packaging/notices.sh >$notices
 for library in Client Client.Avro Client.JsonSchema Client.Protobuf Extensions.Hosting Embedded Embedded.Registry; do
   pack "packaging/Barnabas.$library"
 done
+pack src/Barnabas.Aspire.Hosting
 
 # Users install one package that only refers to the platform packages: a native executable and a managed fallback.
 if [[ $(uname -sm) == 'Linux x86_64' ]] && linker=$(command -v gcc || command -v clang); then

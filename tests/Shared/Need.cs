@@ -60,6 +60,9 @@ public enum Need
     /// <summary>Chromium, and Node.js with the packages of tests/Browser.</summary>
     Browser,
 
+    /// <summary>Wine for 64-bit programs.</summary>
+    Wine,
+
     /// <summary>The strace command.</summary>
     Strace,
 
@@ -176,6 +179,7 @@ public static class Needs
                 or Need.ConfluentPython
                 or Need.KafkaPython
                 or Need.Node
+                or Need.Wine
                 or Need.Strace
                 or Need.OldProcessor
                 or Need.Prometheus
@@ -206,6 +210,7 @@ public static class Needs
             Need.KafkaPython => Directory.Exists(Path.Combine(DebianModules, "kafka")),
             Need.Node => IsOnPath("node") && Directory.Exists(Checkout.At("tests/Barnabas.Conformance/clients/node/node_modules")),
             Need.Browser => IsOnPath("node") && IsOnPath("chromium") && Directory.Exists(Checkout.At("tests/Browser/node_modules")),
+            Need.Wine => IsMet(Need.LinuxX64) && IsOnPath("wine") && IsOnPath("wineserver"),
             Need.Strace => IsOnPath("strace"),
             Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
             Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),

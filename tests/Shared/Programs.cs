@@ -10,6 +10,7 @@ public static class Programs
         ["java"] = Need.Kafka,
         ["kcat"] = Need.Kcat,
         ["node"] = Need.Node,
+        ["wine"] = Need.Wine,
         ["strace"] = Need.Strace,
         ["prometheus"] = Need.Prometheus,
         ["promtool"] = Need.Prometheus,

@@ -13,6 +13,7 @@ public sealed class LayeringTests
     private static readonly Dictionary<string, string[]> References = new()
     {
         ["Barnabas.Base"] = [],
+        ["Barnabas.Aspire.Hosting"] = [],
         ["Barnabas.Schemas"] = [],
         ["Barnabas.Messages.Generator"] = [],
         ["Barnabas.Messages"] = ["Barnabas.Base", "Barnabas.Messages.Generator"],
@@ -53,6 +54,7 @@ public sealed class LayeringTests
             "Microsoft.Extensions.Hosting.Abstractions",
             "Microsoft.Extensions.Logging.Abstractions",
         ],
+        ["Barnabas.Aspire.Hosting"] = ["Aspire.Hosting", "Nerdbank.MessagePack"],
         ["Barnabas.Client.Avro"] = ["Apache.Avro"],
         ["Barnabas.Client.Protobuf"] = ["Google.Protobuf"],
         ["Barnabas.Cluster"] = ["System.IO.Hashing"],
