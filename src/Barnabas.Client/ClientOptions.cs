@@ -288,7 +288,7 @@ public abstract class ClientOptions
             RetryBackoffMs = RetryBackoffMs,
             MaxBackoffMs = Math.Max(MaxBackoffMs, Math.Max(ReconnectBackoffMs, RetryBackoffMs)),
             MaxMetadataAgeMs = MaxMetadataAgeMs,
-            Tls = Security.ToTls(),
+            Tls = Security.ToTls(warn),
             Sasl = Security.ToSasl(),
             OnWarning = warn,
             MaxHandshakeDisconnects = MaxHandshakeDisconnects,

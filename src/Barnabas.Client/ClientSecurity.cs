@@ -172,7 +172,7 @@ public sealed class ClientSecurity
 
     internal TlsProperties Tls { get; } = new();
 
-    internal Func<string, SslClientAuthenticationOptions>? ToTls()
+    internal Func<string, SslClientAuthenticationOptions>? ToTls(Action<string>? warn = null)
     {
         if (!UseTls)
         {
@@ -180,7 +180,7 @@ public sealed class ClientSecurity
         }
 
         CryptoLibrary.Check("TLS needs");
-        return TlsSettings.From(this);
+        return TlsSettings.From(this, warn);
     }
 
     internal ISaslMechanism? ToSasl() =>

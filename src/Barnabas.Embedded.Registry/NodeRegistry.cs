@@ -1,5 +1,4 @@
 using System.Net;
-using System.Net.Security;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Embedding;
 using Barnabas.Broker.Logging;
@@ -35,8 +34,7 @@ internal sealed class NodeRegistry : INodeService
     public void Start(BrokerNode node)
     {
         var settings = WebServiceConfig.Read(WebService.Registry, node.Core.Metadata.Config, $"{IPAddress.Loopback}:{_port}")!;
-        var certificate = settings.UsesTls ? TlsSettings.CreateContext(node.FindTls(settings.Listener)!.Stores.Keystore!) : null;
-        Func<SslStreamCertificateContext>? getCertificate = certificate is null ? null : () => certificate;
+        var getCertificate = settings.UsesTls ? TlsSettings.Follow(() => node.FindTls(settings.Listener)!.Stores.Keystore!) : null;
         var socket = ListenSocket.Open(settings.EndPoint, Backlog);
         _port = ((IPEndPoint)socket.LocalEndPoint!).Port;
         PayloadValidator.Attach(node.Core);

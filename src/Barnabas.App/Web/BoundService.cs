@@ -1,12 +1,11 @@
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Barnabas.Broker;
 using Barnabas.Broker.Config;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.Node;
 using Barnabas.Broker.Platform.Sockets;
-using Barnabas.Protocol.Certificates;
+using Barnabas.Client.Options;
 
 namespace Barnabas.App.Web;
 
@@ -42,11 +41,6 @@ internal sealed record BoundService(WebServiceConfig Settings, Socket Socket)
     }
 
     /// <summary>Returns a function for the listener's current certificate, or null without TLS.</summary>
-    public Func<SslStreamCertificateContext>? FindCertificate(BrokerNode node)
-    {
-        var contexts = new ConditionalWeakTable<CertificateStore, SslStreamCertificateContext>();
-        return Settings.UsesTls
-            ? () => contexts.GetValue(node.FindTls(Settings.Listener)!.Stores.Keystore!, Client.Options.TlsSettings.CreateContext)
-            : null;
-    }
+    public Func<SslStreamCertificateContext>? FindCertificate(BrokerNode node) =>
+        Settings.UsesTls ? TlsSettings.Follow(() => node.FindTls(Settings.Listener)!.Stores.Keystore!) : null;
 }

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net.Security;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Commands;
 using Barnabas.App.Commands.Schemas;
@@ -8,8 +7,6 @@ using Barnabas.Broker.Config;
 using Barnabas.Broker.Config.Loading;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Client;
-using Barnabas.Client.Options;
-using Barnabas.Protocol.Certificates;
 using Barnabas.WebConsole;
 using Barnabas.WebConsole.Visitors;
 
@@ -33,6 +30,12 @@ internal sealed class ConsoleCommand
     private readonly Option<string?> _tls = new("--tls")
     {
         Description = "Use HTTPS, with the key and the certificate from this PEM file",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string?> _tlsKey = new("--tls-key")
+    {
+        Description = "The PEM file of the private key, if the file of --tls has only certificates. Both are reloaded when they change",
         HelpName = "FILE",
     };
 
@@ -68,6 +71,7 @@ internal sealed class ConsoleCommand
             self._listen,
             self._url,
             self._tls,
+            self._tlsKey,
             self._registry,
             self._sessionKey,
             self._readOnly,
@@ -76,19 +80,6 @@ internal sealed class ConsoleCommand
         ConnectionOptions.Shared.AddTo(command);
         command.SetCheckedAction(self.RunAsync);
         return command;
-    }
-
-    private static SslStreamCertificateContext ReadCertificate(string file)
-    {
-        try
-        {
-            var store = CertificateStore.Read(File.ReadAllBytes(file), password: null);
-            return store.Key is null ? throw new ArgumentException($"--tls {file} has no private key") : TlsSettings.CreateContext(store);
-        }
-        catch (CertificateStoreException error)
-        {
-            throw new ArgumentException($"--tls {file} {error.Message}", error);
-        }
     }
 
     private static SaslMechanism[] GetSignInMechanisms(ClientSecurity security) =>
@@ -105,7 +96,7 @@ internal sealed class ConsoleCommand
         var url = parsed.GetValue(_url) is { } text ? ConsoleOptions.ParseUrl(_url.Name, text) : null;
         var client = await connection.ReadAsync<AdminOptions>(parsed, cancellationToken).ConfigureAwait(false);
         var mechanisms = GetSignInMechanisms(client.Security);
-        var certificate = parsed.GetValue(_tls) is { } file ? ReadCertificate(file) : null;
+        var certificate = ConsoleCertificate.Open(parsed.GetValue(_tls), parsed.GetValue(_tlsKey), warning => ErrorOutput.Report(warning));
         var endPoint = ListenerReader.ReadEndPoint(
             parsed.GetValue(_listen) ?? WebService.Console.DefaultListen,
             "the console",
@@ -138,7 +129,7 @@ internal sealed class ConsoleCommand
             ],
             Mechanisms = mechanisms,
             SharedPrincipal = Commands.Security.AuthorizationHint.GetPrincipal(mechanisms.Length == 0 ? client.Security : new()),
-            GetCertificate = certificate is null ? null : () => certificate,
+            GetCertificate = certificate is null ? null : certificate.Get,
             Url = url,
             SessionKey = parsed.GetValue(_sessionKey) is { } keyFile ? SessionKey.Read(_sessionKey.Name, keyFile) : null,
             IsReadOnly = parsed.GetValue(_readOnly),

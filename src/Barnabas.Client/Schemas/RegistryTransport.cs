@@ -1,4 +1,5 @@
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Barnabas.Client.Options;
@@ -19,7 +20,13 @@ internal sealed class RegistryTransport(
     // A response is in memory several times while it is parsed.
     private static readonly long MaxResponseBytes = Math.Min(64 << 20, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 32);
 
-    private readonly HttpClient[] _clients = Array.ConvertAll(urls, url => CreateClient(url, tls, timeout, usesProxy));
+    // The TLS options of an HttpClient are fixed, so a renewal replaces it. The previous one completes its requests, and then its idle
+    // connections expire.
+    private readonly ReloadedFiles<HttpClient>[] _clients = Array.ConvertAll(urls, url =>
+        TlsSettings.Watch(url.Scheme == Uri.UriSchemeHttps ? tls : new(), options =>
+            CreateClient(url, options(url.IdnHost), timeout, usesProxy)
+        )
+    );
     private volatile int _preferred;
 
     /// <summary>Parses URLs that are separated by commas. An error never quotes them, because they may contain a password.</summary>
@@ -51,7 +58,7 @@ internal sealed class RegistryTransport(
             request.Content = body is null ? null : new StringContent(body, new MediaTypeHeaderValue(MediaType));
             try
             {
-                using var response = await _clients[index].SendAsync(request, cancellationToken).ConfigureAwait(false);
+                using var response = await _clients[index].Get().SendAsync(request, cancellationToken).ConfigureAwait(false);
                 _preferred = index;
                 return Read(
                     (int)response.StatusCode,
@@ -78,9 +85,9 @@ internal sealed class RegistryTransport(
         );
     }
 
-    public void Dispose() => Array.ForEach(_clients, client => client.Dispose());
+    public void Dispose() => Array.ForEach(_clients, client => client.Latest.Dispose());
 
-    private static HttpClient CreateClient(Uri url, ClientSecurity tls, TimeSpan timeout, bool usesProxy) =>
+    private static HttpClient CreateClient(Uri url, SslClientAuthenticationOptions tls, TimeSpan timeout, bool usesProxy) =>
         new(
             new SocketsHttpHandler
             {
@@ -88,7 +95,7 @@ internal sealed class RegistryTransport(
                 UseCookies = false,
                 UseProxy = usesProxy && !url.IsLoopback,
                 PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-                SslOptions = url.Scheme == Uri.UriSchemeHttps ? TlsSettings.From(tls)(url.IdnHost) : new(),
+                SslOptions = url.Scheme == Uri.UriSchemeHttps ? tls : new(),
             }
         )
         {

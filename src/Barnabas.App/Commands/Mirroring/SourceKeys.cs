@@ -107,11 +107,12 @@ internal static class SourceKeys
 
         if (Read(security.CertificateFile, security.Tls.CertificatePem) is [_, ..] certificate)
         {
-            var store = CertificateStore.Read(
-                Read(security.KeyFile, security.Tls.KeyPem) is [_, ..] key ? [.. certificate, (byte)'\n', .. key] : certificate,
-                security.KeystorePassword ?? security.KeyPassword,
-                security.KeyPassword
-            );
+            var store = CertificateStore.Read(certificate, security.KeystorePassword ?? security.KeyPassword, security.KeyPassword);
+            if (store.Key is null)
+            {
+                store = store.WithKey(Read(security.KeyFile, security.Tls.KeyPem), security.KeyPassword ?? security.KeystorePassword);
+            }
+
             keys["ssl.keystore.type"] = "PEM";
             keys["ssl.keystore.certificate.chain"] = Export(store.Chain);
             keys["ssl.keystore.key"] = PemEncoding.WriteString("PRIVATE KEY", store.Key);

@@ -20,7 +20,7 @@ public sealed class KeyFileTests : IDisposable
     [Theory]
     [InlineData("")]
     [InlineData("listener.name.ssl.")]
-    [ConfigKey(KeyLocation)]
+    [ConfigKey("barnabas.ssl.keystore.key.location")]
     public async Task Renewed_Secret_is_used_by_the_listener_the_connections_to_peers_and_HTTPS(string prefix)
     {
         await using var node = await TestNode.Start(
