@@ -30,6 +30,9 @@ public enum Need
     /// <summary>Permission to mount an overlay file system, as containers use, on a temporary folder.</summary>
     Overlay,
 
+    /// <summary>Permission to limit memory and CPU. See <see cref="ControlGroup"/>.</summary>
+    ControlGroups,
+
     /// <summary>The executable, built with Native AOT.</summary>
     NativeProgram,
 
@@ -200,6 +203,7 @@ public static class Needs
             Need.PrivateNetwork => Environment.GetEnvironmentVariable("BARNABAS_PRIVATE_NETWORK") == "1",
             Need.Root => Environment.IsPrivilegedProcess,
             Need.Overlay => CanOverlay.Value,
+            Need.ControlGroups => ControlGroup.CanCreate("memory") && ControlGroup.CanCreate("cpu"),
             Need.NativeProgram => File.Exists(Checkout.ProgramPath) && !File.Exists(Checkout.ProgramPath + ".dll"),
             Need.Kafka => ApacheKafka.Has43 && IsOnPath("java"),
             Need.Kafka44 => ApacheKafka.Has44 && IsOnPath("java"),
@@ -249,6 +253,7 @@ public static class Needs
             Need.PrivateNetwork => "needs a network namespace: ./test on Linux with iproute2, as root or with user namespaces",
             Need.Actionlint => "needs actionlint: sudo ./test --install-clients with micromamba",
             Need.Root => "needs root: sudo ./test --full",
+            Need.ControlGroups => "needs root, and the memory and CPU controllers of cgroup v1: sudo ./test --long",
             Need.Overlay => "needs root and permission to mount an overlay file system: sudo ./test --full",
             Need.NativeProgram => "needs the native executable, which requires gcc or clang: BARNABAS_BUILD=native ./barnabas version",
             Need.Kafka or Need.KafkaStreams =>

@@ -1,4 +1,5 @@
 using Barnabas.Broker.Config.Loading;
+using Barnabas.Broker.Platform;
 
 namespace Barnabas.App.Start;
 
@@ -50,6 +51,7 @@ internal sealed record StartArguments(
             IsStrict = IsStrict,
             User = User,
             Tls = Tls,
+            MemoryBytes = ProcessSizes.MemoryBytes,
             HasConsole = true,
             IsLocalClusterNode = IsMember,
         };

@@ -27,6 +27,11 @@ internal static class StartCommand
         var parent = arguments.IsMember ? new ParentPipe(signals) : null;
         GcTrigger.Start();
         OutOfMemoryGuard.Install();
+        if (ProcessSizes.MemoryBytes < ProcessSizes.AmpleBytes)
+        {
+            MemoryLimit.ReduceFragmentation();
+        }
+
         var isJson = Console.IsOutputRedirected;
         var minLevel =
             arguments.Verbose ? LogLevel.Debug

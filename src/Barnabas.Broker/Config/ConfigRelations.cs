@@ -262,7 +262,9 @@ internal static class ConfigRelations
             );
         }
 
-        if (config.Long(QueuedBytes) > 0 && config.Long(QueuedBytes) < config.Long(MaxRequestBytes))
+        // As in Kafka, this rule applies to a configured limit. A derived one may be lower, because one request at a time may exceed it.
+        var isDerived = config.GetOrigin(QueuedBytes) == MemoryProfile.Origin;
+        if (!isDerived && config.Long(QueuedBytes) > 0 && config.Long(QueuedBytes) < config.Long(MaxRequestBytes))
         {
             return new ConfigConflict(
                 [QueuedBytes, MaxRequestBytes],

@@ -88,6 +88,9 @@ public sealed record NetworkLimits
     /// <summary>The bytes that one connection may send per turn, so that a busy connection does not delay the others.</summary>
     public const int MaxSentBytesPerTurn = 1024 * 1024;
 
+    /// <summary>How long a client may pause in the middle of a request while the memory for requests is scarce.</summary>
+    public const long MaxRequestPauseUs = 10_000_000;
+
     /// <summary>The maximum number of request objects that one loop keeps for reuse.</summary>
     public const int MaxPooledRequests = 512;
 }

@@ -10,14 +10,14 @@ internal static class FrameBlocks
 
     private static readonly BufferPool[] Pools =
     [
-        new(4 * 1024, 256),
-        new(16 * 1024, 64),
-        new(64 * 1024, 32),
-        new(256 * 1024, 32),
-        new(ReadBlockBytes, 16),
-        new(1024 * 1024, 16),
-        new(4 * 1024 * 1024, 3),
-        new(16 * 1024 * 1024, 2),
+        new(4 * 1024, Scale(256)),
+        new(16 * 1024, Scale(64)),
+        new(64 * 1024, Scale(32)),
+        new(256 * 1024, Scale(32)),
+        new(ReadBlockBytes, Scale(16)),
+        new(1024 * 1024, Scale(16)),
+        new(4 * 1024 * 1024, Scale(3)),
+        new(16 * 1024 * 1024, Scale(2)),
     ];
 
     /// <summary>Returns a buffer of at least this size. Buffers above the largest pool size are not pooled.</summary>
@@ -51,4 +51,7 @@ internal static class FrameBlocks
         lease.Release();
         return bigger;
     }
+
+    // The idle blocks take up to 80 MiB, so a heap limit below 1 GiB reduces them in proportion.
+    private static int Scale(int blocks) => (int)Math.Min(blocks, (blocks * GC.GetGCMemoryInfo().TotalAvailableMemoryBytes) >> 30);
 }

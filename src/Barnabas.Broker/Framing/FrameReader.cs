@@ -76,6 +76,9 @@ internal sealed class FrameReader(ReadBlock block, RequestAdmission admission, i
     /// <summary>Whether buffered input remains for <see cref="TryNext"/>. It must be consumed before the socket is read again.</summary>
     public bool HasInput => _windowStart < _windowEnd || (_partial is not null && _partialFilled == _partialLength);
 
+    /// <summary>Whether the reader holds memory for a frame whose remaining bytes it has not received.</summary>
+    public bool IsIncomplete => _partial is not null && _partialFilled < _partialLength;
+
     /// <summary>Whether the length prefix looks like the start of a TLS ClientHello.</summary>
     public bool LooksLikeTls => _length >> 16 == TlsHandshakePrefix;
 

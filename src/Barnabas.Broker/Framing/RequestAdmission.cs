@@ -20,6 +20,12 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     /// <summary>Whether the byte limit is reached, so that no new frame may be read.</summary>
     public bool IsAtByteLimit => Bytes >= maxBytes;
 
+    /// <summary>Whether at least half of the byte limit is used.</summary>
+    public bool IsScarce => Bytes >= maxBytes / 2;
+
+    /// <summary>Whether a frame has the permission to exceed the byte limit.</summary>
+    public bool HasFrameOverLimit => Volatile.Read(ref _frameOverLimit) is not null;
+
     /// <summary>Whether the request limit is reached, so that no new request may start.</summary>
     public bool IsAtRequestLimit => Requests >= maxRequests;
 

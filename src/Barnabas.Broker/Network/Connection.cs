@@ -99,6 +99,12 @@ public sealed class Connection : ITransportEvents
 
     internal bool IsStalled { get; set; }
 
+    /// <summary>Whether a request has arrived in part, and the broker is ready for the rest.</summary>
+    internal bool IsAwaitingRestOfFrame => !IsClosed && _frames.IsIncomplete && _socket.Reading;
+
+    /// <summary>Since when the broker has waited for more of an incomplete request.</summary>
+    internal long LastPartialUs { get; private set; }
+
     /// <summary>Whether the broker is shutting down: the connection starts no more requests and closes after its last response.</summary>
     internal bool IsDraining { get; private set; }
 
@@ -292,14 +298,24 @@ public sealed class Connection : ITransportEvents
         {
             case ReceiveOutcome.Received:
                 ProcessFrames();
+                WatchIncompleteFrame();
                 break;
             case ReceiveOutcome.Stalled:
                 _socket.Reading = false;
-                _network.Stall(this);
+                _network.Stall(this, growsFrame: _frames.IsIncomplete);
                 break;
             case ReceiveOutcome.Ended:
                 Close(null);
                 break;
+        }
+    }
+
+    private void WatchIncompleteFrame()
+    {
+        if (IsAwaitingRestOfFrame)
+        {
+            LastPartialUs = _network.Loop.NowUs;
+            _network.WatchIncompleteFrames();
         }
     }
 
@@ -385,6 +401,7 @@ public sealed class Connection : ITransportEvents
         else if (!_socket.Reading)
         {
             _socket.Reading = true;
+            WatchIncompleteFrame();
         }
     }
 

@@ -25,6 +25,7 @@ internal sealed class NetworkLoop
     private readonly ActionTask _resumeTask;
     private readonly WakeTask _wake;
     private readonly ActionTimer _idleTimer;
+    private readonly ActionTimer _pauseTimer;
     private TlsHandshakes? _handshakes;
     private Connection? _oldest;
     private Connection? _newest;
@@ -37,6 +38,7 @@ internal sealed class NetworkLoop
         _resumeTask = new ActionTask(ResumeDeferred);
         _wake = new WakeTask(this);
         _idleTimer = new ActionTimer(CloseIdle);
+        _pauseTimer = new ActionTimer(ClosePaused);
         loop.TurnEnd = EndTurn;
     }
 
@@ -119,6 +121,7 @@ internal sealed class NetworkLoop
         if (Count == 0)
         {
             Loop.Timers.Cancel(_idleTimer);
+            Loop.Timers.Cancel(_pauseTimer);
             _whenEmpty?.Invoke();
             _whenEmpty = null;
         }
@@ -147,7 +150,9 @@ internal sealed class NetworkLoop
     }
 
     /// <summary>Suspends the connection until the shared limits have capacity.</summary>
-    public void Stall(Connection connection)
+    /// <param name="connection">The connection.</param>
+    /// <param name="growsFrame">Whether it needs a larger buffer, for which the capacity below the limit was too small.</param>
+    public void Stall(Connection connection, bool growsFrame = false)
     {
         Loop.CheckOwned();
         if (!connection.IsStalled)
@@ -158,9 +163,18 @@ internal sealed class NetworkLoop
 
         // The limits are checked again after requesting a wake-up, so that capacity that is released concurrently is not missed.
         Admission.AnnounceWaiting();
-        if (!Admission.IsAtByteLimit && !Admission.IsAtRequestLimit)
+        if (growsFrame ? !Admission.HasFrameOverLimit : !Admission.IsAtByteLimit && !Admission.IsAtRequestLimit)
         {
             WakeStalled();
+        }
+    }
+
+    /// <summary>Schedules a check for abandoned requests if memory is scarce, because they would stall every other connection.</summary>
+    public void WatchIncompleteFrames()
+    {
+        if (!_pauseTimer.IsSet && Admission.IsScarce)
+        {
+            Loop.Timers.Set(_pauseTimer, Loop.NowUs + NetworkLimits.MaxRequestPauseUs);
         }
     }
 
@@ -297,6 +311,23 @@ internal sealed class NetworkLoop
 
         connection.Older = null;
         connection.Newer = null;
+    }
+
+    private void ClosePaused()
+    {
+        var connections = new List<Connection>();
+        VisitConnections(connections.Add);
+        foreach (var connection in connections.Where(each => each.IsAwaitingRestOfFrame && Admission.IsScarce))
+        {
+            if (Loop.NowUs - connection.LastPartialUs >= NetworkLimits.MaxRequestPauseUs)
+            {
+                connection.Close("it stopped sending in the middle of a request, and half of queued.max.request.bytes is in use");
+            }
+            else
+            {
+                WatchIncompleteFrames();
+            }
+        }
     }
 
     private void CloseIdle()

@@ -19,7 +19,7 @@ internal static class BlockingWork
         // health checks and sockets.
         var next = -1;
         var threads = Enumerable
-            .Range(0, Math.Max(MinThreads, Environment.ProcessorCount))
+            .Range(0, Math.Max(MinThreads, ProcessSizes.Threads))
             .Select(_ => new Thread(() =>
             {
                 while (Interlocked.Increment(ref next) is var index && index < count)

@@ -88,7 +88,7 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
         {
             if (!Shared.TryGetValue(kind, out var threads))
             {
-                Shared.Add(kind, threads = new SharedThreads(kind, ioThreads > 0 ? ioThreads : Environment.ProcessorCount, onSlowTurn));
+                Shared.Add(kind, threads = new SharedThreads(kind, ioThreads > 0 ? ioThreads : ProcessSizes.Threads, onSlowTurn));
             }
 
             threads.Users++;

@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
+using Barnabas.Broker.Platform;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
@@ -94,7 +95,7 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
     {
         var replica = part.Replica!;
         var config = replica.State.Config;
-        return new BatchRules
+        var rules = new BatchRules
         {
             Topic = replica.Partition.Topic,
             Partition = replica.Partition.Partition,
@@ -112,6 +113,14 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
             StoredCompressionLevel = config.StoredCompressionLevel,
             ValidatesCompressedRecords = validatesCompressedRecords(),
         };
+
+        // Recompression and compaction hold a whole batch, so one that the heap cannot hold would stop every replica.
+        return SkipsClientLimits || ProcessSizes.MemoryBytes >= ProcessSizes.AmpleBytes
+            ? rules
+            : rules with
+            {
+                MaxDecompressedBytes = (int)Math.Max(ProcessSizes.MemoryBytes / 12, config.MaxMessageBytes),
+            };
     }
 
     private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)

@@ -46,7 +46,7 @@ internal static class ConfigurationPage
 
         Later sources in this list override earlier ones:
 
-        1. The defaults.
+        1. The defaults. Those of some buffers are lower under a [memory limit](../deploy/resource-limits.md).
         2. The properties file.
         3. Environment variables, named as in Kafka's container images: `KAFKA_LOG_DIRS` sets `log.dirs`. Two underscores stand for an
            underscore, and three for a hyphen. `CLUSTER_ID` sets the ID of a new cluster.

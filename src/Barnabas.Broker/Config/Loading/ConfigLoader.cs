@@ -76,6 +76,11 @@ public static class ConfigLoader
             SingleNodeProfile.AddRequired(settings);
         }
 
+        if (inputs.MemoryBytes is { } memoryBytes)
+        {
+            MemoryProfile.Apply(settings, memoryBytes);
+        }
+
         var config = Create(settings, KafkaEnvironment.NewClusterId(inputs.Environment), inputs.Review);
         StartFlags.Check(inputs, config);
 

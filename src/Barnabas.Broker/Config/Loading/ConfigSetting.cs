@@ -49,6 +49,9 @@ public sealed class ConfigInputs
     /// <summary>Whether the node belongs to a local cluster, in which the default ports of the consoles count up.</summary>
     internal bool IsLocalClusterNode { get; init; }
 
+    /// <summary>The memory in which the default buffers and caches must fit, or null for no limit.</summary>
+    internal long? MemoryBytes { get; init; }
+
     /// <summary>Whether <c>--strict</c> was given, which turns warnings about unknown keys into errors.</summary>
     public bool IsStrict { get; init; }
 

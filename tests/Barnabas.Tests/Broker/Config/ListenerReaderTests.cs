@@ -56,7 +56,10 @@ public sealed class ListenerReaderTests
 
     [Theory]
     [InlineData("0.0.0.0:9080", "barnabas.http.listen on 0.0.0.0:9080 would be reachable from other hosts without authentication")]
-    [InlineData("0.0.0.0:9080", "; use a loopback address, barnabas.http.allow.public=true for this port alone, or --insecure-allow-public")]
+    [InlineData(
+        "0.0.0.0:9080",
+        "; use a loopback address, barnabas.http.allow.public=true for this port alone, or --insecure-allow-public"
+    )]
     [InlineData("localhost", "'localhost' is not PORT or HOST:PORT")]
     [InlineData("70000", "'70000' is not PORT or HOST:PORT")]
     public void Invalid_HTTP_address_is_rejected(string listen, string reason) =>
