@@ -218,7 +218,7 @@ public sealed class BrokerNode : IAsyncDisposable
                 OpensController = _options.OpensController,
                 CheckProcessCapacity = ProcessCapacity.CheckNewPartitions,
                 IsLowOnMemory = static () => MemoryMonitor.IsLow,
-                MemoryBytes = _options.MemoryBytes ?? GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+                MemoryBytes = _options.MemoryBytes ?? ProcessSizes.MemoryBytes,
                 Opening = WrapHandlers,
                 CreateObjectStore = () => _options.CreateObjectStore(_options.Config, _options.Disk),
                 LogOverrides = _options.LogOverrides,
@@ -279,7 +279,8 @@ public sealed class BrokerNode : IAsyncDisposable
                 Failures = core.ContainedFailures,
                 Files = _disk,
                 Quotas = core.Network.Quotas,
-                Authorities = core.Authorities,
+                Tls = core.Tls,
+                Directories = [.. core.Metadata.Directories.Logs.Append(core.Metadata.Directories.Metadata).DistinctBy(each => each.Path)],
                 Broker = core.Broker is { } broker
                     ? new BrokerMetricsDependencies(
                         broker.Logs.Replicas.Table,

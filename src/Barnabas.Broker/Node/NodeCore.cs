@@ -51,9 +51,6 @@ internal sealed class NodeCore
     /// <inheritdoc cref="NetworkStage.Failures"/>
     public ContainedFailures ContainedFailures => _network.Failures;
 
-    /// <summary>When each trusted CA was last used by a peer; null if the node does not use TLS.</summary>
-    public CaUsageTracker? Authorities => _network.Tls?.CaUsage;
-
     /// <summary>The keys and certificates, or null without TLS.</summary>
     public TlsManager? Tls => _network.Tls;
 

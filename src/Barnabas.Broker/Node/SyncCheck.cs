@@ -27,8 +27,7 @@ internal sealed class SyncCheck(NodeCore core, Func<string?> getNotReadyReason)
         {
             var metadata = core.Metadata;
             var image = metadata.Driver.Publisher.Image;
-            problem =
-                CheckBroker(broker)
+            problem = CheckBroker(broker)
                 ?? CheckIsrs(image, metadata.Config.NodeId, metadata.Lifecycle.BrokerEpoch)
                 ?? await CheckLeadersAsync(image, broker.Statistics.Sources.Leaders).ConfigureAwait(false);
         }

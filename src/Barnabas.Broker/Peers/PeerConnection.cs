@@ -350,6 +350,7 @@ internal sealed class PeerConnection : ITransportEvents
         var start = _out.Length;
         _out.WriteInt32(0);
         call.Write(_out, _shared.ClientId);
+        _shared.Traffic?.OnRequest(_out.Length - start);
         System.Buffers.Binary.BinaryPrimitives.WriteInt32BigEndian(_out.At(start, sizeof(int)), _out.Length - start - sizeof(int));
     }
 
@@ -417,6 +418,7 @@ internal sealed class PeerConnection : ITransportEvents
         }
 
         _sent.Dequeue();
+        _shared.Traffic?.OnResponse(sizeof(int) + frame.Length);
         call.Timer?.Cancel();
         try
         {

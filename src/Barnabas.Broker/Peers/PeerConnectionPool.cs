@@ -36,6 +36,9 @@ internal sealed class PeerConnectionPool(ITransport transport, Loop loop, Random
     /// <summary>The maximum response size. Larger responses are rejected before they are read.</summary>
     public int MaxResponseBytes { get; init; } = 100 * 1024 * 1024;
 
+    /// <summary>Counts the traffic, or null.</summary>
+    public PeerTraffic? Traffic { get; init; }
+
     public ReadBlock Block { get; } = new();
 
     /// <summary>

@@ -24,6 +24,9 @@ internal sealed class QuorumContext(MetadataNodeDependencies dependencies, Loop 
     /// <inheritdoc cref="QuorumDriver.Publisher"/>
     public MetadataPublisher Publisher { get; } = new();
 
+    /// <inheritdoc cref="QuorumDriver.Counters"/>
+    public QuorumCounters Counters { get; } = new();
+
     /// <summary>The Raft node, metadata log and controller. Set when the log is loaded.</summary>
     public MetadataNode Node { get; set; } = null!;
 

@@ -125,6 +125,9 @@ public sealed class QuorumDriver
 
     internal QuorumDriverDependencies Dependencies => _dependencies;
 
+    /// <summary>The counters for the metrics. Any thread may read them.</summary>
+    internal QuorumCounters Counters => _context.Counters;
+
     internal MetadataNode Node => _context.Node;
 
     /// <summary>The name of the listener that this node uses for the quorum.</summary>
@@ -318,6 +321,7 @@ public sealed class QuorumDriver
     private void PublishStatus()
     {
         _context.Status = QuorumStatus.From(Node.Raft, NowMs);
+        Counters.Update(Node.Raft, Loop.NowUs);
         if (!HasOtherVoters && Status.Voters.Voters.Any(voter => voter.Key.Id != Node.Raft.Settings.Self.Key.Id))
         {
             _context.HasOtherVoters = true;

@@ -29,6 +29,9 @@ public sealed record QuorumStatus(
     /// <summary>Whether this node is the leader.</summary>
     public bool IsLeader { get; init; }
 
+    /// <summary>The node ID in this node's stored vote, or -1.</summary>
+    public int VotedId { get; init; } = -1;
+
     /// <summary>Whether <see cref="Voters"/> is not known to be committed.</summary>
     public bool HasUncommittedVoterChange { get; init; }
 
@@ -72,6 +75,7 @@ public sealed record QuorumStatus(
         )
         {
             IsLeader = raft.IsLeader,
+            VotedId = raft.State.Voted?.Id ?? -1,
             HasUncommittedVoterChange = raft.HasUncommittedVoterChange,
             ActiveControllerId = raft.HasLiveLeader ? raft.State.LeaderId : -1,
         };

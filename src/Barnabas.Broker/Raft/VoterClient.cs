@@ -31,6 +31,7 @@ internal sealed class VoterClient(
     )
     {
         Authentication = peers.Credentials,
+        Traffic = context.Counters.Traffic,
     };
 
     /// <summary>Sends a message without retrying; the Raft node resends lost messages.</summary>

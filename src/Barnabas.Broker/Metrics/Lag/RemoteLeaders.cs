@@ -17,6 +17,7 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     public const int MaxPositions = 50_000;
 
     private const int TimeoutMs = 1000,
+        ListingTimeoutMs = 5000,
         MaxFetchesPerPosition = 16;
     private const sbyte ReadUncommitted = 0,
         ReadCommitted = 1;
@@ -96,7 +97,8 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     public async Task<HashSet<(string Topic, int Index)>?> FindIsrsWithoutAsync(int brokerId, int replicaId)
     {
         // A full listing omits the topics that this node may not describe, whereas naming them would be audited as a denial.
-        var response = await SendAsync<MetadataResponse>(brokerId, new MetadataRequest { Topics = null }).ConfigureAwait(false);
+        var response = await SendAsync<MetadataResponse>(brokerId, new MetadataRequest { Topics = null }, ListingTimeoutMs)
+            .ConfigureAwait(false);
         return response
             ?.Topics.SelectMany(topic =>
                 topic.Partitions.Where(each => !each.IsrNodes.Contains(replicaId)).Select(each => (topic.Name!, each.PartitionIndex))
@@ -192,13 +194,13 @@ internal sealed class RemoteLeaders(BrokerConnections brokers)
     }
 
     // The additional timeout is needed because the broker's loops stop at shutdown, after which nothing would complete the request.
-    private async Task<TResponse?> SendAsync<TResponse>(int brokerId, IMessage request)
+    private async Task<TResponse?> SendAsync<TResponse>(int brokerId, IMessage request, int timeoutMs = TimeoutMs)
         where TResponse : class, IMessage<TResponse>
     {
         var response = new TaskCompletionSource<TResponse?>(TaskCreationOptions.RunContinuationsAsynchronously);
-        brokers.Send<TResponse>(brokerId, request, TimeoutMs, response.SetResult);
+        brokers.Send<TResponse>(brokerId, request, timeoutMs, response.SetResult);
         await ((Task)response.Task)
-            .WaitAsync(TimeSpan.FromMilliseconds(2 * TimeoutMs))
+            .WaitAsync(TimeSpan.FromMilliseconds(2 * timeoutMs))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return response.Task.IsCompleted ? await response.Task.ConfigureAwait(false) : null;
     }

@@ -16,6 +16,7 @@ using Barnabas.Cluster.Journal;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Log.Directories;
 
 namespace Barnabas.Broker.Metrics.Prometheus;
 
@@ -39,8 +40,11 @@ internal sealed record MetricsDependencies(
     /// <summary>The broker's components; null on a dedicated controller.</summary>
     public BrokerMetricsDependencies? Broker { get; init; }
 
-    /// <summary>The last use of each trusted CA; null if the node does not use TLS.</summary>
-    public CaUsageTracker? Authorities { get; init; }
+    /// <summary>The certificates; null if the node does not use TLS.</summary>
+    public TlsManager? Tls { get; init; }
+
+    /// <summary>The log directories and the metadata directory, each once.</summary>
+    public required IReadOnlyList<LogDirectory> Directories { get; init; }
 
     /// <summary>The audit log, which counts denials and failed authentications.</summary>
     public required AuditLog Audit { get; init; }
@@ -83,6 +87,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
     private readonly SemaphoreSlim _scrapeLock = new(1);
     private readonly RequestFamilies _requests = new(dependencies.Network, dependencies.Loops);
     private readonly QuotaFamilies _quotas = new(dependencies.Quotas);
+    private readonly QuorumFamilies _quorum = new(dependencies.Quorum);
+    private readonly DiskFamilies _disks = new(dependencies.Directories);
     private readonly GroupLagReader? _groups = dependencies.Broker is { } broker
         ? new GroupLagReader(broker.Groups, broker.Replicas, broker.Leaders, dependencies.Clock)
         : null;
@@ -101,6 +107,8 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         {
             _requests.Write(text);
             _quotas.Write(text, dependencies.Clock.MonotonicUs);
+            _quorum.Write(text);
+            await _disks.WriteAsync(text).ConfigureAwait(false);
             if (_groups is not null)
             {
                 groups = new GroupSampleFactory(dependencies.ClusterId).Create(await _groups.ReadAsync().ConfigureAwait(false));
@@ -139,7 +147,6 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             WriteSecurity,
             WriteFailures,
             text => WriteController(text, image),
-            WriteQuorum,
             text => WriteCluster(text, image),
         ];
 
@@ -218,8 +225,17 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             "Number of failed TLS handshakes"
         );
         Gauge(text, "barnabas_tls_handshakes_open", dependencies.Network.PendingHandshakeCount, "Number of TLS handshakes in progress");
+        if (dependencies.Tls is { } tls)
+        {
+            text.Begin("barnabas_tls_certificate_expiry_timestamp_seconds", MetricKind.Gauge, "Time when a certificate or its CA expires");
+            foreach (var (use, expiry) in tls.GetExpiries())
+            {
+                text.Add(MetricLabels.Create(("use", use)), expiry.ToUnixTimeSeconds());
+            }
+        }
+
         var nowMs = dependencies.Clock.WallMs;
-        if (dependencies.Authorities?.GetAll(nowMs) is { Count: > 0 } uses)
+        if (dependencies.Tls?.CaUsage.GetAll(nowMs) is { Count: > 0 } uses)
         {
             text.Begin(
                 "barnabas_tls_authority_last_used_timestamp_seconds",
@@ -306,18 +322,6 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
             isActive ? dependencies.Changes.UncleanElections : 0,
             "Number of unclean leader elections"
         );
-    }
-
-    private void WriteQuorum(PrometheusText text)
-    {
-        const string Prefix = "kafka_server_raftmetrics_";
-        var status = dependencies.Quorum.Status;
-        Gauge(text, Prefix + "current_leader", status.ActiveControllerId, "Node ID of the quorum leader, or -1");
-        Gauge(text, Prefix + "current_epoch", status.LeaderEpoch, "Current epoch of the quorum");
-        Gauge(text, Prefix + "high_watermark", status.HighWatermark, "High watermark of the metadata log");
-        Gauge(text, Prefix + "log_end_offset", status.EndOffset, "Log end offset of the metadata log");
-        text.Begin(Prefix + "current_state", MetricKind.Gauge, "1 for this node's current role in the quorum");
-        text.Add(MetricLabels.Create(("current_state", status.Role)), 1);
     }
 
     private void WriteCluster(PrometheusText text, MetadataImage image)

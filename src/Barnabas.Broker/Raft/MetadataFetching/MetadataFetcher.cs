@@ -88,6 +88,7 @@ internal sealed class MetadataFetcher
         _connections = new PeerConnectionPool(peers.Transport, context.Loop, peers.Randomness, $"raft-client-{Self.Id}")
         {
             Authentication = peers.Credentials,
+            Traffic = context.Counters.Traffic,
         };
         _retryTimer = new LoopTimer(context.Loop, () => EndFetch(null));
         Search = new LeaderSearch(context, executor, peers);
@@ -352,6 +353,7 @@ internal sealed class MetadataFetcher
         _compared = CurrentLeader;
         _leader = _leader ?? _target;
         Search.OnLeader();
+        _context.Counters.OnFetched(replica.Log.EndOffset - Raft.EndOffset);
         Raft.OnReplicated(replica.Log.EndOffset, replica.LastEpoch, highWatermark);
         if (_catchUpOffset < 0 && highWatermark >= 0)
         {

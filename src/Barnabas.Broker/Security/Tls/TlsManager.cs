@@ -90,6 +90,18 @@ internal sealed class TlsManager
     /// <summary>Returns a listener's TLS settings, or null for plaintext.</summary>
     public ListenerTls? Find(ListenerConfig listener) => _listeners.GetValueOrDefault(listener.Name);
 
+    /// <summary>Returns when each certificate that the node presents stops being valid. Any thread may call it.</summary>
+    public IEnumerable<(string Use, DateTimeOffset Expiry)> GetExpiries()
+    {
+        foreach (var source in _sources)
+        {
+            if (source.FindChainExpiry() is { } expiry)
+            {
+                yield return (source.Description, expiry);
+            }
+        }
+    }
+
     /// <summary>Wraps the transport for connections to brokers.</summary>
     public ITransport ToBrokers(ITransport transport) => Wrap(transport, _toBrokers);
 

@@ -41,6 +41,24 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     /// <summary>The certificate that this node presents, or null. Only the thread that checks the files may read it.</summary>
     public byte[]? LocalCertificate => _keystore?.Certificates[0].RawData;
 
+    /// <summary>The name of the listener or connections.</summary>
+    public string Description => description;
+
+    /// <summary>
+    /// Returns the earliest expiry among the node's certificate and its issuers in either store, or null without a keystore. Of several
+    /// trusted CAs with the issuer's name, the longest-lived counts. Any thread may call it.
+    /// </summary>
+    public DateTimeOffset? FindChainExpiry()
+    {
+        if (Stores is not ({ Chain: var chain }, var trusted))
+        {
+            return null;
+        }
+
+        var issuer = trusted?.Certificates.Where(each => each.Subject == chain[^1].Issuer).MaxBy(each => each.NotAfter);
+        return chain.Append(issuer ?? chain[0]).Min(each => new DateTimeOffset(each.NotAfter));
+    }
+
     /// <summary>Loads the stores for the first time.</summary>
     /// <exception cref="StartupException">A store is missing, unreadable or inconsistent.</exception>
     public void Open(BrokerConfig config, DateTimeOffset now)
@@ -186,7 +204,8 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
 
         if (keystore is { Key: null })
         {
-            throw new CertificateStoreException($"{settings.Keystore} has no private key");
+            var hint = _isServer ? $"; if the key is in another file, set {TlsSettings.KeyLocationKey}" : "";
+            throw new CertificateStoreException($"{settings.Keystore} has no private key{hint}");
         }
     }
 
@@ -222,7 +241,11 @@ internal sealed class TlsSource(string description, string? host, Func<BrokerCon
     private static Contents ReadContents(TlsSettings settings)
     {
         Contents ReadOnce() =>
-            new(ReadBytes(settings.Keystore), settings.Keystore?.KeyLocation is { } key ? ReadFile(key) : [], ReadBytes(settings.Truststore));
+            new(
+                ReadBytes(settings.Keystore),
+                settings.Keystore?.KeyLocation is { } key ? ReadFile(key) : [],
+                ReadBytes(settings.Truststore)
+            );
 
         // A renewal between two reads would pair the previous certificate with the new key.
         var contents = ReadOnce();

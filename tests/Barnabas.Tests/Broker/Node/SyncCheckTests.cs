@@ -212,7 +212,10 @@ public sealed class SyncCheckTests : IAsyncLifetime
             ReplicationFactor = -1,
             Assignments = [new() { BrokerIds = [.. replicas] }],
         };
-        Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode);
+        Assert.Equal(
+            ErrorCode.None,
+            client.Call<CreateTopicsResponse>(new CreateTopicsRequest { Topics = [topic] }, 7).Topics[0].ErrorCode
+        );
     }
 
     private async Task<string> Get(TestNode node, string check = "synced")
