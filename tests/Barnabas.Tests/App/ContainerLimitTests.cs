@@ -57,11 +57,29 @@ public sealed class ContainerLimitTests : IDisposable
             Produce(client, Enumerable.Range(index * PartitionsPerConnection, PartitionsPerConnection), small);
         }
 
+        // As on a slow network, the first requests overlap: they stay incomplete for as long as the broker accepts further ones.
+        var accepted = 0;
+        var saturated = new Lazy<bool>(() =>
+        {
+            int seen;
+            do
+            {
+                seen = Volatile.Read(ref accepted);
+            } while (SpinWait.SpinUntil(() => Volatile.Read(ref accepted) > seen, TimeSpan.FromSeconds(2)));
+            return true;
+        });
+
+        void Pause()
+        {
+            Interlocked.Increment(ref accepted);
+            _ = saturated.Value;
+        }
+
         void ProduceLarge(int index)
         {
             for (var round = 0; round < Rounds; round++)
             {
-                Produce(_clients[index], Enumerable.Range(index * PartitionsPerRequest, PartitionsPerRequest), large);
+                Produce(_clients[index], Enumerable.Range(index * PartitionsPerRequest, PartitionsPerRequest), large, Pause);
             }
         }
 
@@ -103,9 +121,10 @@ public sealed class ContainerLimitTests : IDisposable
             .Range(0, count)
             .Select(index => Task.Factory.StartNew(() => work(index), default, TaskCreationOptions.LongRunning, TaskScheduler.Default));
 
-    private static void Produce(TlsClient client, IEnumerable<int> partitions, byte[] batch)
+    private static void Produce(TlsClient client, IEnumerable<int> partitions, byte[] batch, Action? pause = null)
     {
-        var response = client.Call<ProduceResponse>(PartitionServer.Produce(-1, [.. partitions.Select(index => (index, batch))]), 9);
+        var request = PartitionServer.Produce(-1, [.. partitions.Select(index => (index, batch))]);
+        var response = client.Call<ProduceResponse>(request, 9, pause);
         Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
     }
 

@@ -79,15 +79,21 @@ internal sealed class TlsClient : IDisposable
         return reply;
     }
 
-    /// <summary>Sends a Kafka request and waits for its response.</summary>
-    public TResponse Call<TResponse>(IMessage request, short version)
+    /// <summary>Sends a Kafka request and waits for its response. <paramref name="pause"/> runs before the last byte.</summary>
+    public TResponse Call<TResponse>(IMessage request, short version, Action? pause = null)
         where TResponse : IMessage<TResponse>
     {
         using var writer = new ByteWriter();
         writer.WriteInt32(0);
         FrameCodec.WriteRequest(writer, request, version, 1, "tests");
         BinaryPrimitives.WriteInt32BigEndian(writer.At(0, 4), writer.Length - 4);
-        Send(writer.Written);
+        Send(pause is null ? writer.Written : writer.Written[..^1]);
+        if (pause is not null)
+        {
+            pause();
+            Send(writer.Written[^1..]);
+        }
+
         return FrameCodec.DecodeResponse<TResponse>(Receive(), version, out _);
     }
 
