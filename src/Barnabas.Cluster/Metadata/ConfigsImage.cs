@@ -1,6 +1,4 @@
 using Barnabas.Base;
-using Barnabas.Cluster.Topics;
-using Barnabas.Protocol;
 using Barnabas.Protocol.Mirroring;
 using Barnabas.Protocol.Schedules;
 
@@ -58,9 +56,6 @@ public sealed class ConfigsImage
 
     /// <summary>All resources that have dynamic configuration, ordered by type and name.</summary>
     public IEnumerable<ConfigImage> All => _byResource.Values;
-
-    /// <summary>Whether the topic of the schema registry is protected.</summary>
-    public bool ProtectsSchemas => TopicFlags.IsTrue(Find(new(ConfigKind.Topic, StateTopics.Schemas), StateTopics.SchemasProtectionKey));
 
     /// <summary>Returns the resource's dynamic configuration, which may be empty.</summary>
     public PersistentMap<string, string> GetValues(ConfigResource resource) => _byResource.Find(resource.Key)?.Values ?? NoValues;

@@ -2,6 +2,7 @@ using Barnabas.Base;
 using Barnabas.Base.Failures;
 using Barnabas.Base.Loops;
 using Barnabas.Broker.Features;
+using Barnabas.Cluster.Controller.Policies;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Cluster.Schemas;
 using Barnabas.Cluster.Topics;
@@ -65,7 +66,7 @@ internal sealed class SchemaValidation(BrokerContext broker, BrokerSchemas schem
     {
         if (topic == StateTopics.Schemas)
         {
-            return image.Configs.ProtectsSchemas ? RegistryRecordPolicy.Instance : other;
+            return UnenforcedPolicies.ProtectsSchemas(image) ? RegistryRecordPolicy.Instance : other;
         }
 
         var (keys, values) = (IsSet(ValidationKeys.Key), IsSet(ValidationKeys.Value));

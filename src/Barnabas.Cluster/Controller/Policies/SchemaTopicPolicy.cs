@@ -66,5 +66,6 @@ internal sealed class SchemaTopicPolicy : TopicPolicy
     private static bool Leaves(SettingsChange change, string key, string value) =>
         change.After.GetValueOrDefault(key) is var after && after != change.Before.Find(key) && after?.Trim() != value;
 
-    private static bool IsProtected(MetadataImage image, string topic) => topic == StateTopics.Schemas && image.Configs.ProtectsSchemas;
+    private static bool IsProtected(MetadataImage image, string topic) =>
+        topic == StateTopics.Schemas && UnenforcedPolicies.ProtectsSchemas(image);
 }

@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
 using Barnabas.Protocol;
 
@@ -11,6 +12,10 @@ namespace Barnabas.Cluster.Controller.Policies;
 /// </summary>
 public static class UnenforcedPolicies
 {
+    /// <summary>Returns whether the topic of the schema registry is protected.</summary>
+    public static bool ProtectsSchemas(MetadataImage image) =>
+        TopicFlags.IsTrue(image.Configs.Find(new(ConfigKind.Topic, StateTopics.Schemas), StateTopics.SchemasProtectionKey));
+
     /// <summary>Returns why a topic must not be deleted, if it must not.</summary>
     public static ApiError CheckDeletion(MetadataImage image, string topic) =>
         TopicPolicy.FindError(policy => policy.CheckDeletion(image, topic));
