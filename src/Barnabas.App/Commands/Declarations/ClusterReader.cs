@@ -22,6 +22,9 @@ internal sealed record ExistingTopic(TopicInfo Info, IReadOnlyDictionary<string,
     /// <summary>Whether a mirror decides the topic's partitions and configuration.</summary>
     public bool IsMirrored => MirrorTopicSettings.Read(Config.GetValueOrDefault) is { IsReadOnly: true };
 
+    /// <summary>Whether share groups may write dead letters to the topic. Brokers can create such a topic themselves.</summary>
+    public bool HoldsDeadLetters => bool.TryParse(Config.GetValueOrDefault("errors.deadletterqueue.group.enable"), out var isOn) && isOn;
+
     /// <summary>The overrides that a user has chosen.</summary>
     public IEnumerable<KeyValuePair<string, string>> OwnConfig =>
         Config.Where(pair =>
@@ -76,7 +79,11 @@ internal static class ClusterReader
 
     /// <summary>Reads all topics, except the internal ones.</summary>
     /// <exception cref="ArgumentException">The principal may not see every topic.</exception>
-    public static async Task<Dictionary<string, ExistingTopic>> ReadAllTopicsAsync(Admin admin, CancellationToken cancellationToken)
+    public static async Task<Dictionary<string, ExistingTopic>> ReadAllTopicsAsync(
+        Admin admin,
+        bool needsConnectorState,
+        CancellationToken cancellationToken
+    )
     {
         // A listing silently omits denied topics, but a request for a name is denied even if the topic does not exist. So one name is
         // requested for each pattern of the ACLs, and one that matches none of them.
@@ -84,7 +91,8 @@ internal static class ClusterReader
         var patterns = new Dictionary<string, string> { [unused] = "*" };
         foreach (var acl in await ListAclsAsync(admin, cancellationToken).ConfigureAwait(false) ?? [])
         {
-            if (acl.Resource == AclResource.Topic && TopicNames.Validate(acl.Name) is null && !TopicRules.IsInternal(acl.Name))
+            var isNeeded = !TopicRules.IsInternal(acl.Name) || (needsConnectorState && TopicRules.HoldsConnectorState(acl.Name));
+            if (acl.Resource == AclResource.Topic && TopicNames.Validate(acl.Name) is null && isNeeded)
             {
                 var name = acl.IsPrefix ? string.Concat((acl.Name + unused).Take(TopicNames.MaxLength)) : acl.Name;
                 patterns[name] = acl.IsPrefix ? $"{acl.Name}*" : acl.Name;

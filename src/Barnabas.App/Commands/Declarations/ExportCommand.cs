@@ -31,7 +31,9 @@ internal static class ExportCommand
     private static async Task<YamlMapping> ReadAsync(Admin admin, string[] sections, CancellationToken token)
     {
         var hasTopics = sections.Contains(Sections.Topics) || sections.Contains(Sections.Schedules);
-        var topics = hasTopics ? await ClusterReader.ReadAllTopicsAsync(admin, token).ConfigureAwait(false) : [];
+        var topics = hasTopics
+            ? await ClusterReader.ReadAllTopicsAsync(admin, needsConnectorState: false, token).ConfigureAwait(false)
+            : [];
         if (topics.Values.Where(topic => topic.IsMirrored).Select(topic => topic.Name).ToList() is [_, ..] mirrored)
         {
             ErrorOutput.Report($"mirror topics are omitted, because their mirror creates them: {Wording.List(mirrored)}");

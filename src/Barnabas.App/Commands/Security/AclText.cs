@@ -59,7 +59,13 @@ internal static class AclText
             return $"brokers compare this address as {NormalizeHost(acl.Host)}";
         }
 
-        if (!acl.Principal.Contains(':', StringComparison.Ordinal))
+        if (acl.Principal.Split(':', 2) is ["user" or "USER", var name])
+        {
+            return $"principal types are case-sensitive; write User:{name}";
+        }
+
+        // The colon may be a part of a certificate's name, as in CN=system:node.
+        if (acl.Principal.Split(':', 2) is not [var type, _] || type.Contains('=', StringComparison.Ordinal))
         {
             return $"{acl.Principal} has no principal type; write User:{acl.Principal}";
         }

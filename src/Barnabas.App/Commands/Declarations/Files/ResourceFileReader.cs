@@ -30,7 +30,7 @@ internal static class ResourceFileReader
             root.AllowKeys(Sections.All);
             ReadEach(root.Find(Sections.Topics), entry => topics.Add(ReadTopic(entry, [])));
             ReadEach(root.Find(Sections.Schedules), entry => topics.Add(ReadSchedule(entry)));
-            ReadEach(root.Find(Sections.Users), entry => users.Add(ReadUser(entry, directory)));
+            ReadEach(root.Find(Sections.Users), entry => users.Add(ReadUser(entry with { MayHoldSecret = true }, directory)));
             ReadEach(root.Find(Sections.Acls), entry => acls.AddRange(ReadAcls(entry)));
             ReadEach(root.Find(Sections.Quotas), entry => quotas.Add(ReadQuota(entry)));
         });
@@ -144,15 +144,34 @@ internal static class ResourceFileReader
             throw password.Fail($"{password.Label} must be {{file: PATH}} or {{env: NAME}}, so that this file holds no secret");
         }
 
-        return kind == "file"
-            ? () =>
-                source.Parse(path => PasswordInput.ReadFirstLine(Path.Combine(directory, path))) is { Length: > 0 } line
-                    ? line
-                    : throw source.Fail($"the first line of {source.Scalar} is empty; it must hold the password")
-            : () =>
-                source.Parse(Environment.GetEnvironmentVariable)?.TrimEnd('\r', '\n') is { Length: > 0 } value
-                    ? value
-                    : throw source.Fail($"the environment variable {source.Scalar} is empty or not set; it must hold the password");
+        return kind == "file" ? () => ReadPasswordFile(source, directory) : () => ReadPasswordVariable(source);
+    }
+
+    // A template may have put the password in place of the path, so only the path of an existing file is quoted.
+    private static string ReadPasswordFile(YamlNode source, string directory)
+    {
+        var path = Path.Combine(directory, source.GetName());
+        if (!File.Exists(path))
+        {
+            throw source.Fail($"there is no such password file; a relative path begins at {directory}");
+        }
+
+        return source.Parse(_ => PasswordInput.ReadFirstLine(path)) is { Length: > 0 } line
+            ? line
+            : throw source.Fail($"the first line of {path} is empty; it must hold the password");
+    }
+
+    // A shell expands {env: $NAME} to the password, so only a name of the form UPPER_CASE is quoted.
+    private static string ReadPasswordVariable(YamlNode source)
+    {
+        var name = source.GetName();
+        var isUsual =
+            name.Contains('_', StringComparison.Ordinal) && name.All(each => each is (>= 'A' and <= 'Z') or (>= '0' and <= '9') or '_');
+        return Environment.GetEnvironmentVariable(name)?.TrimEnd('\r', '\n') is { Length: > 0 } value
+            ? value
+            : throw source.Fail(
+                $"the environment variable {(isUsual ? name : "on this line")} is empty or not set; it must hold the password"
+            );
     }
 
     private static IEnumerable<DeclaredAcl> ReadAcls(YamlNode entry)

@@ -22,6 +22,9 @@ internal sealed record YamlNode(int Line, string Label)
 
     public IReadOnlyDictionary<string, YamlNode>? Fields { get; init; }
 
+    /// <summary>Whether a typo can turn a password into a key of this mapping, so that messages must not quote its keys.</summary>
+    public bool MayHoldSecret { get; init; }
+
     public bool IsNull => Scalar is null && Items is null && Fields is null;
 
     public DeclarationException Fail(string message) => new(Line, message);
@@ -44,7 +47,7 @@ internal sealed record YamlNode(int Line, string Label)
         if (GetFields().FirstOrDefault(field => !keys.Contains(field.Key)) is ({ } key, var value))
         {
             var hint = NearestName.Find(key, keys) is { } nearest ? $"did you mean {nearest}?" : $"the keys are {string.Join(", ", keys)}";
-            throw value.Fail($"unknown key '{key}' in {Label}; {hint}");
+            throw value.Fail($"unknown key{(MayHoldSecret ? "" : $" '{key}'")} in {Label}; {hint}");
         }
     }
 

@@ -87,9 +87,10 @@ internal sealed class AccessGuard(Admin admin, Plan plan, ClientSecurity caller,
             .ToHashSet();
         var everyone = before.Concat(after).Select(acl => acl.Principal).Append("User:*").Distinct().ToList();
 
-        // Brokers may map a certificate or a token to another name. Unless the likely name explains the access, it may be any.
+        // Brokers may map a certificate or a token to another name. Unless only the likely name explains the access, it may be any.
         var likely = AuthorizationHint.GetPrincipal(caller);
-        var isKnown = HasUserName || addresses.Any(address => Allows(old, likely, address, AclOperationCode.Alter));
+        var isKnown =
+            HasUserName || likely == "User:ANONYMOUS" || settings.SuperUsers.Contains(likely) || (MayAlter(likely) && !MayAlter("User:*"));
         var line = firstAdded?.Line ?? Problems.NoLine;
         if (
             (isKnown ? [likely] : everyone).Find(principal =>
@@ -104,6 +105,8 @@ internal sealed class AccessGuard(Admin admin, Plan plan, ClientSecurity caller,
         {
             Reject(line, $"{node} would lose ClusterAction on the cluster, which nodes need unless they are super users");
         }
+
+        bool MayAlter(string principal) => addresses.Any(address => Allows(old, principal, address, AclOperationCode.Alter));
 
         bool Loses(string principal, AclOperationCode operation) =>
             addresses.Any(address => Allows(old, principal, address, operation) && !Allows(planned, principal, address, operation));

@@ -104,7 +104,7 @@ internal sealed class AclPlanner(Admin admin, Plan plan, AccessGuard guard, Canc
             return;
         }
 
-        var topics = await ClusterReader.ReadAllTopicsAsync(admin, cancellationToken).ConfigureAwait(false);
+        var topics = await ClusterReader.ReadAllTopicsAsync(admin, needsConnectorState: false, cancellationToken).ConfigureAwait(false);
         var kept = removed.RemoveAll(acl =>
             acl is { IsPrefix: false, Name: not "*" }
             && (

@@ -19,7 +19,7 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
     {
         if (plan.Prunes(Sections.Topics) || plan.Prunes(Sections.Schedules))
         {
-            _existing = await ClusterReader.ReadAllTopicsAsync(admin, cancellationToken).ConfigureAwait(false);
+            _existing = await ClusterReader.ReadAllTopicsAsync(admin, needsConnectorState: true, cancellationToken).ConfigureAwait(false);
             await PlanDeletionsAsync().ConfigureAwait(false);
         }
         else if (topics.Count > 0)
@@ -245,14 +245,17 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
 
     private async Task PlanDeletionsAsync()
     {
+        var written = await ConnectorTopics.ReadAsync(admin, cancellationToken).ConfigureAwait(false);
         var undeclared = _existing
             .Values.Where(topic =>
                 !_declared.ContainsKey(topic.Name) && plan.Prunes(topic.Target is null ? Sections.Topics : Sections.Schedules)
             )
-            .ToLookup(topic => topic.IsMirrored || TopicRules.LooksInternal(topic.Name));
+            .ToLookup(topic =>
+                topic.IsMirrored || topic.HoldsDeadLetters || written.Contains(topic.Name) || TopicRules.LooksInternal(topic.Name)
+            );
         if (undeclared[true].Select(topic => topic.Name).ToList() is [_, ..] kept)
         {
-            plan.Warn(Problems.NoLine, $"--prune keeps mirror topics and the state topics of other programs: {Wording.List(kept)}");
+            plan.Warn(Problems.NoLine, $"--prune keeps the topics of mirrors, captures, dead letters and state: {Wording.List(kept)}");
         }
 
         var deleted = undeclared[false].ToDictionary(topic => topic.Name);

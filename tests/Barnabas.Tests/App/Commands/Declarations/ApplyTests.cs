@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using Barnabas.Client;
 using Barnabas.Shared;
 
 namespace Barnabas.Tests.App.Commands.Declarations;
@@ -129,6 +130,61 @@ public sealed class ApplyTests : IAsyncLifetime
             ["__consumer_offsets", "_other", "a", "app-changelog", "s"],
             (await _cluster.Admin.Topics.ListAsync()).Select(topic => topic.Name)
         );
+    }
+
+    [Fact]
+    public async Task Pruning_keeps_the_topics_of_captures_copies_and_dead_letters()
+    {
+        const string yaml = "topics: [{name: a}]";
+        Assert.Equal(0, (await _cluster.RunAsync("topic create a stale shop.orders dr.orders _capture.shop _mirror.dr")).Code);
+        await _cluster.ExecuteAsync("topics: [{name: dlq.jobs, config: {errors.deadletterqueue.group.enable: true}}]");
+        await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _cluster.Address });
+        await producer.SendAsync(
+            "_capture.shop",
+            "tail/shop.orders/0",
+            """{"topic":"shop.orders","partition":0,"offset":0,"sequence":1}"""
+        );
+        await producer.SendAsync("_mirror.dr", "topic/orders", """{"target":"dr.orders","sourceId":"id","lineage":[]}""");
+        Assert.StartsWith("delete topic stale ", Assert.Single(await _cluster.ExecuteAsync(yaml, "--prune topics")));
+
+        await _cluster.ExecuteAsync(Operator + "- {principal: ops, operations: [Delete, DescribeConfigs], resource: 'topic:*'}");
+        _cluster.User = ("ops", "first", 512);
+        await _cluster.AssertRejectedAsync(yaml, "--prune must read _capture.shop", "--prune topics");
+        _cluster.User = null;
+        await _cluster.ExecuteAsync("acls: [{principal: ops, permission: deny, operations: All, resource: 'topic:_capture.*'}]");
+        _cluster.User = ("ops", "first", 512);
+        await _cluster.AssertRejectedAsync(yaml, "would be incomplete", "--prune topics");
+    }
+
+    [Fact]
+    public async Task Principal_with_a_wrong_type_causes_a_warning()
+    {
+        foreach (var (written, meant) in new[] { ("user:a", "User:a"), ("CN=system:a", "User:CN=system:a") })
+        {
+            var result = await _cluster.ApplyAsync($"acls: [{{principal: '{written}', operations: Read, resource: 'topic:a'}}]");
+            Assert.Contains($"write {meant}", result.Errors);
+        }
+    }
+
+    [Fact]
+    public async Task Lockout_of_a_certificate_with_a_mapped_name_is_rejected()
+    {
+        var folder = _cluster.Folder;
+        await InProcessCommands.RunAsync(["cert", "node", "127.0.0.1", "--folder", folder.Path]);
+        await InProcessCommands.RunAsync(["cert", "user", "ops", "--folder", folder.Path]);
+        var trust = $"ssl.truststore.location={folder.At("authority.pem")}";
+        await using var cluster = await DeclaredCluster.StartAsync(
+            "listeners=PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0,CONTROLLER://127.0.0.1:0",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT",
+            $"ssl.keystore.location={folder.At("127.0.0.1.pem")}",
+            trust,
+            "ssl.client.auth=required",
+            "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/"
+        );
+        const string yaml = "acls: [{principal: '*', operations: [Alter, DescribeConfigs], resource: cluster}]";
+        await cluster.ExecuteAsync(yaml);
+        cluster.Tls = $"{trust}\nssl.keystore.location={folder.At("ops.pem")}";
+        await cluster.AssertRejectedAsync(yaml.Replace("*", "CN=ops"), "may run this command", "--prune acls");
     }
 
     [Fact]

@@ -20,7 +20,7 @@ internal sealed class DeclaredCluster : IAsyncDisposable
 
     private BrokerNode? _node;
     private KafkaServerProcess? _kafka;
-    private string _saslAddress = "";
+    private string _secureAddress = "";
 
     public TempFolder Folder { get; } = new();
 
@@ -30,6 +30,9 @@ internal sealed class DeclaredCluster : IAsyncDisposable
 
     /// <summary>The credentials of commands, or null for the anonymous super user.</summary>
     public (string Name, string Password, int Bits)? User { get; set; }
+
+    /// <summary>The client's settings if the second listener has mTLS instead of SCRAM.</summary>
+    public string? Tls { get; set; }
 
     public static async Task<DeclaredCluster> StartAsync(params string[] settings)
     {
@@ -78,9 +81,11 @@ internal sealed class DeclaredCluster : IAsyncDisposable
     /// <summary>Runs a command. The line is split at spaces.</summary>
     public Task<ShellResult> RunAsync(string line)
     {
-        var settings = User is var (name, password, bits)
-            ? $"bootstrap.servers={_saslAddress}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-{bits}\n"
-                + $"sasl.username={name}\nsasl.password={password}"
+        var settings =
+            User is var (name, password, bits)
+                ? $"bootstrap.servers={_secureAddress}\nsecurity.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-{bits}\n"
+                    + $"sasl.username={name}\nsasl.password={password}"
+            : Tls is not null ? $"bootstrap.servers={_secureAddress}\nsecurity.protocol=SSL\n{Tls}"
             : $"bootstrap.servers={Address}";
         return InProcessCommands.RunAsync([
             .. line.Split(' ', StringSplitOptions.RemoveEmptyEntries),
@@ -127,9 +132,9 @@ internal sealed class DeclaredCluster : IAsyncDisposable
         Folder.Dispose();
     }
 
-    private DeclaredCluster Connect(string address, string saslAddress)
+    private DeclaredCluster Connect(string address, string secureAddress)
     {
-        (Address, _saslAddress, Admin) = (address, saslAddress, new(new AdminOptions { BootstrapServers = address }));
+        (Address, _secureAddress, Admin) = (address, secureAddress, new(new AdminOptions { BootstrapServers = address }));
         Save("password", "first\n");
         return this;
     }

@@ -30,7 +30,10 @@ public sealed class ResourceFileTests : IDisposable
     [InlineData("schedules:\n- name: a", "line 2: an entry of schedules needs the key 'target'")]
     [InlineData("users:\n- name: a\n  password: sesame", "line 3: password must be {file: PATH} or {env: NAME}")]
     [InlineData("users:\n- name: a\n  password: {env: BARNABAS_UNSET}", "line 3: the environment variable BARNABAS_UNSET")]
-    [InlineData("users:\n- name: a\n  password: {file: missing}", "line 3: ")]
+    [InlineData("users:\n- name: a\n  password: {file: sesame}", "line 3: there is no such password file")]
+    [InlineData("users:\n- name: a\n  password: {env: sesame}", "line 3: the environment variable")]
+    [InlineData("users:\n- {name: a, password:sesame}", "line 2: unknown key")]
+    [InlineData("users:\n- {name: a, password: open,sesame}", "line 2: unknown key")]
     [InlineData("acls:\n- principal: a\n  resource: cluster\n  operations: [Reed]", "line 4: unknown operation 'Reed'")]
     [InlineData("quotas:\n- config: {}", "line 2: a quota needs user")]
     public async Task Invalid_file_is_rejected_with_its_line(string yaml, string message)

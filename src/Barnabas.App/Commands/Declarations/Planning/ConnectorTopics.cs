@@ -1,0 +1,59 @@
+using System.Text;
+using Barnabas.Client;
+using Barnabas.Client.Administering;
+using Barnabas.Client.Administering.Copying;
+using Barnabas.Client.Reading;
+using Barnabas.Connect;
+using Barnabas.Connect.Capture.Pipeline.State;
+using Barnabas.Connect.Copying.State;
+
+namespace Barnabas.App.Commands.Declarations.Planning;
+
+/// <summary>Finds the topics that captures and copy-mode mirrors write, which only their state topics identify. Stateless.</summary>
+internal static class ConnectorTopics
+{
+    /// <summary>Returns the names, also for a stopped capture or mirror.</summary>
+    /// <exception cref="IOException">A state topic cannot be read.</exception>
+    public static async Task<HashSet<string>> ReadAsync(Admin admin, CancellationToken cancellationToken)
+    {
+        HashSet<string> names = [];
+        var topics = await admin.Topics.ListAsync(cancellationToken).ConfigureAwait(false);
+        foreach (var topic in topics.Where(topic => TopicRules.HoldsConnectorState(topic.Name)))
+        {
+            try
+            {
+                var entries = await ReadEntriesAsync(admin, topic, cancellationToken).ConfigureAwait(false);
+                names.UnionWith(
+                    topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal)
+                        ? new StoredState(entries).ReadTails().Select(tail => tail.Topic)
+                        : new CopyState(entries).ReadTopics().Values.Select(copy => copy.Target)
+                );
+            }
+            catch (Exception exception) when (exception is BarnabasException or ConnectException)
+            {
+                throw new IOException($"--prune must read {topic.Name} to keep the topics that it lists: {exception.Message}", exception);
+            }
+        }
+
+        return names;
+    }
+
+    private static async Task<Dictionary<string, byte[]>> ReadEntriesAsync(Admin admin, TopicInfo topic, CancellationToken token)
+    {
+        Dictionary<string, byte[]> entries = [];
+        using var log = new TargetLog(admin, topic);
+        var range = (await log.GetRangesAsync(token).ConfigureAwait(false))[0];
+        while (range.Length > 0)
+        {
+            range = range with { Start = await log.ReadAsync(range, Visit, token).ConfigureAwait(false) };
+        }
+
+        return entries.Where(entry => entry.Value.Length > 0).ToDictionary();
+
+        bool Visit(in RecordView record)
+        {
+            entries[Encoding.UTF8.GetString(record.Key.Span)] = record.Value.Span.ToArray();
+            return true;
+        }
+    }
+}
