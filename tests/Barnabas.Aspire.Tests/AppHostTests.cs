@@ -51,6 +51,27 @@ public sealed class AppHostTests : IDisposable
     }
 
     [PeerFact(Need.LongRun, Need.PrivateNetwork)]
+    public void Stopped_app_host_process_deletes_its_temporary_data()
+    {
+        var environment = new Dictionary<string, string>
+        {
+            ["TMPDIR"] = _folder.At(""),
+            ["ASPIRE_DASHBOARD_TELEMETRY_OPTOUT"] = "true",
+            ["ASPIRE_ALLOW_UNSECURED_TRANSPORT"] = "true",
+            ["ASPNETCORE_URLS"] = "http://localhost:15070",
+            ["ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL"] = "http://localhost:15071",
+        };
+        using var host = ChildProcess.Start("dotnet", [typeof(Projects.Orders_AppHost).Assembly.Location], _folder.At(""), environment);
+        Polling.Until(() => host.HasExited || FindData().Any(data => Directory.Exists(Path.Join(data, "kafka/orders-2"))));
+        Assert.False(host.HasExited, host.Output + host.Errors);
+        host.Signal(ChildProcess.SigTerm);
+        Assert.Equal(0, host.WaitForExit());
+        Assert.Empty(FindData());
+
+        string[] FindData() => Directory.GetDirectories(_folder.At(""), "barnabas-aspire-*");
+    }
+
+    [PeerFact(Need.LongRun, Need.PrivateNetwork)]
     public async Task Data_directory_keeps_the_records_between_runs()
     {
         File.Delete(_folder.At("bin/barnabas"));
