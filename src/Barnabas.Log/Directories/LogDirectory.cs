@@ -281,7 +281,8 @@ public sealed class LogDirectory : IDisposable
     /// </summary>
     public OpenedLog CreateFuture(TopicPartition partition, Uuid topicId, Uuid unique, LogConfig config, long startOffset, long nowMs)
     {
-        VerifyName(partition, topicId);
+        // Even an outdated copy of this partition is rejected: once the metadata names this directory, a startup would prefer that copy.
+        VerifyUnused(partition);
         var name = DirectoryListing.CreateUniqueName(partition, unique, DirectoryListing.FutureSuffix);
         return LogCreation.Run(_disk, Path, [(name, new NewLog(partition, topicId, config))], startOffset, nowMs)[0];
     }
@@ -315,7 +316,7 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs)
     {
         var path = GetPath(copy.Partition.ToString());
-        VerifyName(copy.Partition, topicId: null);
+        VerifyUnused(copy.Partition);
         FaultPoint.Here("promote.before-rename");
         _disk.Rename(copy.DirectoryPath, path);
         FaultPoint.Here("promote.before-directory-sync");
@@ -414,7 +415,7 @@ public sealed class LogDirectory : IDisposable
             return null;
         }
 
-        VerifyName(partition, topicId: null);
+        VerifyUnused(partition);
         _disk.Rename(match, GetPath(name));
         _disk.SyncDirectory(Path);
         return OpenLog(partition, GetPath(name), config, nowMs, isClean: false);
@@ -473,8 +474,8 @@ public sealed class LogDirectory : IDisposable
         _disk.DeleteDirectory(from);
     }
 
-    private void VerifyName(TopicPartition partition, Uuid? topicId) =>
-        new PartitionNameCheck(_disk, Path).Verify(partition.ToString(), partition, topicId);
+    private void VerifyUnused(TopicPartition partition) =>
+        new PartitionNameCheck(_disk, Path).Verify(partition.ToString(), partition, topicId: null);
 
     private string GetPath(string name) => System.IO.Path.Join(Path, name);
 }

@@ -24,7 +24,7 @@ internal sealed class PartitionNameCheck(IDisk disk, string root)
         {
             throw new PartitionNameException(
                 partition,
-                $"{path} already holds the records of another topic. If the names of the topics differ only in letter case, this disk "
+                $"{path} already holds another log. If the names of two topics differ only in letter case, this disk "
                     + "cannot store both: delete the new topic, and choose another name. Otherwise, move the directory elsewhere"
             );
         }

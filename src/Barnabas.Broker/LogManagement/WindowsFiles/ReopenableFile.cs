@@ -1,4 +1,3 @@
-using System.Runtime.ExceptionServices;
 using Barnabas.Base.Seams;
 
 namespace Barnabas.Broker.LogManagement.WindowsFiles;
@@ -10,9 +9,9 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
 {
     private readonly object _gate = new();
     private IDiskFile _file = disk.Open(path, mode);
-    private ExceptionDispatchInfo? _failure;
     private int _calls;
     private bool _isSuspended,
+        _needsReopen,
         _isDisposed;
 
     /// <summary>The current path. Changed only while the file is suspended.</summary>
@@ -47,7 +46,7 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
     {
         lock (_gate)
         {
-            return !_isSuspended && _failure is null && _file.IsResident(position, length);
+            return !_isSuspended && !_needsReopen && _file.IsResident(position, length);
         }
     }
 
@@ -97,11 +96,12 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
                 Monitor.Wait(_gate);
             }
 
+            _needsReopen = true;
             _file.Dispose();
         }
     }
 
-    /// <summary>Opens the file at its current path. If that fails, later calls throw the error.</summary>
+    /// <summary>Opens the file at its current path. If that fails, each later call retries.</summary>
     public void Resume()
     {
         lock (_gate)
@@ -110,12 +110,11 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
             Monitor.PulseAll(_gate);
             try
             {
-                _file = _isDisposed ? _file : disk.Open(Path, mode == FileOpen.Read ? mode : FileOpen.ReadWrite);
-                _failure = null;
+                Reopen();
             }
-            catch (IOException e)
+            catch (IOException)
             {
-                _failure = ExceptionDispatchInfo.Capture(e);
+                // Another program may have opened the file while it was closed. The rename itself has not failed.
             }
         }
     }
@@ -130,6 +129,15 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
         }
 
         paths.Remove(this);
+    }
+
+    private void Reopen()
+    {
+        if (_needsReopen && !_isDisposed)
+        {
+            _file = disk.Open(Path, mode == FileOpen.Read ? mode : FileOpen.ReadWrite);
+            _needsReopen = false;
+        }
     }
 
     /// <summary>Keeps the handle open for one call.</summary>
@@ -147,7 +155,7 @@ internal sealed class ReopenableFile(IDisk disk, OpenPaths paths, string path, F
                     Monitor.Wait(owner._gate);
                 }
 
-                owner._failure?.Throw();
+                owner.Reopen();
                 owner._calls++;
             }
         }

@@ -5,7 +5,7 @@ using Barnabas.Shared;
 
 namespace Barnabas.Tests.Broker.LogManagement;
 
-/// <summary>Uses a <see cref="WindowsDisk"/> from several threads, which the simulator cannot do.</summary>
+/// <summary>Uses a <see cref="WindowsDisk"/> from several threads and beside other programs, which the simulator cannot do.</summary>
 public sealed class ReopenableFileTests
 {
     [Fact]
@@ -31,5 +31,21 @@ public sealed class ReopenableFileTests
         }
 
         await renames;
+    }
+
+    [Fact]
+    public void File_that_another_program_holds_after_a_rename_is_usable_once_it_is_released()
+    {
+        using var folder = new TempFolder();
+        File.WriteAllText(folder.At("a.log"), "old");
+        using var file = new ReopenableFile(new FileDisk(portable: true), new OpenPaths(), folder.At("a.log"), FileOpen.Read);
+        file.Suspend();
+        using (File.Open(file.Path, FileMode.Open, FileAccess.ReadWrite, FileShare.None))
+        {
+            file.Resume();
+            Assert.ThrowsAny<IOException>(() => file.Length);
+        }
+
+        Assert.Equal(3, file.Length);
     }
 }

@@ -103,7 +103,9 @@ public sealed class MoveRequestTests : IDisposable
         var topic = _fixture.CreateTopic("t");
         _fixture.Fill(2);
         _fixture.Stop();
-        _fixture.CreateFutureLog("a", topic, 1);
+        _fixture.CreateFutureLog("b", topic, 1);
+        var future = _fixture.ListDirectory("b").Single();
+        Directory.Move(_fixture.At($"b/{future}"), _fixture.At($"a/{future}"));
         _fixture.Start();
         _fixture.Advance(1);
         Assert.Equal(["t-0"], _fixture.ListDirectory("a"));
