@@ -1,7 +1,7 @@
 # The image starts the broker with --insecure-allow-public: without authentication, any client can read, write and delete.
 # "./package image" builds the same image without Docker. It reads PACKAGES and the instructions after the last RUN from this file.
 FROM debian:12-slim
-ARG PACKAGES="base-files bash ca-certificates coreutils dash grep hostname libc-bin libgssapi-krb5-2 libssl3 libzstd1 mawk sed tar tzdata"
+ARG PACKAGES="base-files bash ca-certificates coreutils dash grep gzip hostname libc-bin libgssapi-krb5-2 libssl3 libzstd1 mawk netcat-traditional sed tar tzdata"
 RUN apt-get update \
  && apt-get install --yes --no-install-recommends $PACKAGES \
  && rm -rf /var/lib/apt/lists/*
@@ -12,5 +12,5 @@ USER 1000:1000
 WORKDIR /var/lib/kafka
 VOLUME /var/lib/kafka/data
 EXPOSE 9092 9093
-HEALTHCHECK --interval=5s CMD ["/opt/barnabas/barnabas", "health", "--brokers", "127.0.0.1:9092"]
+HEALTHCHECK --interval=5s --start-period=600s CMD ["/opt/barnabas/barnabas", "health", "--brokers", "127.0.0.1:9092"]
 CMD ["/etc/kafka/docker/run"]

@@ -52,6 +52,7 @@ Maintainer: $maintainer
 Installed-Size: $(du -sk --apparent-size "$root" | cut -f 1)
 Depends: libc6 (>= 2.34), libssl3 | libssl3t64, passwd
 Recommends: ca-certificates, libzstd1, tzdata
+Suggests: libgssapi-krb5-2
 Section: net
 Priority: optional
 Description: $description
@@ -60,7 +61,11 @@ Description: $description
  .
  The package does not start the service, and an upgrade does not restart it.
 TEXT
-echo /etc/barnabas/server.properties | add DEBIAN/conffiles
+# On Ubuntu, needrestart would restart the service after an upgrade of this package or of a library.
+add etc/needrestart/conf.d/barnabas.conf <<'TEXT'
+$nrconf{override_rc}{qr(^barnabas\.service$)} = 0;
+TEXT
+find "$root/etc" -type f -printf '/etc/%P\n' | sort | add DEBIAN/conffiles
 (cd "$root" && find lib usr -type f -exec md5sum {} + | sort -k 2) | add DEBIAN/md5sums
 install packaging/debian/{postinst,prerm,postrm} "$root/DEBIAN"
 

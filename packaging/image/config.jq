@@ -12,7 +12,8 @@ def as_set: map({(.): {}}) | add;
     elif $name == "CMD" then .Cmd = ($value | fromjson)
     elif $name == "HEALTHCHECK" then
       .Healthcheck = ($value
-        | capture("^--interval=(?<seconds>[0-9]+)s CMD (?<command>.*)") // error("unsupported HEALTHCHECK: \($value)")
-        | {Test: (["CMD"] + (.command | fromjson)), Interval: ((.seconds | tonumber) * 1e9)})
+        | capture("^--interval=(?<seconds>[0-9]+)s --start-period=(?<start>[0-9]+)s CMD (?<command>.*)")
+          // error("unsupported HEALTHCHECK: \($value)")
+        | {Test: (["CMD"] + (.command | fromjson)), Interval: ((.seconds | tonumber) * 1e9), StartPeriod: ((.start | tonumber) * 1e9)})
     else error("unsupported Dockerfile instruction: \($name)")
     end)

@@ -14,6 +14,7 @@ done
 cat base/usr/share/ca-certificates/mozilla/* >base/etc/ssl/certs/ca-certificates.crt
 cp base/usr/share/libc-bin/nsswitch.conf base/etc
 ln -s mawk base/usr/bin/awk
+ln -s nc.traditional base/usr/bin/nc
 echo 'root:x:0:0::/root:/bin/bash' >base/etc/passwd
 echo 'root:x:0:' >base/etc/group
 
