@@ -33,6 +33,29 @@ internal static class StopCheck
         }
     }
 
+    /// <summary>
+    /// Returns whether a problem would lessen if the other replicas and voters caught up. That of a single replica, for example, would not.
+    /// </summary>
+    public static bool CanImprove(
+        IReadOnlyCollection<int> nodes,
+        IEnumerable<TopicInfo> topics,
+        Func<string, int> getMinIsr,
+        QuorumInfo quorum
+    )
+    {
+        var lagging = topics.Select(topic =>
+            topic with
+            {
+                Partitions = [.. topic.Partitions.Where(each => each.Replicas.Except(each.Isr).Except(nodes).Any())],
+            }
+        );
+        return CheckPartitions(nodes, lagging, getMinIsr).Any()
+            || (
+                CheckQuorum(nodes, quorum) is not null
+                && quorum.Voters.Any(voter => !nodes.Contains(voter.Id) && !quorum.IsAvailable(voter))
+            );
+    }
+
     /// <summary>Returns a message if the controller quorum would lose its majority, and null otherwise.</summary>
     /// <param name="nodes">The nodes to stop.</param>
     /// <param name="quorum">The quorum as its leader describes it.</param>

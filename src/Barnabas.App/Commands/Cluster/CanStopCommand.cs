@@ -1,9 +1,11 @@
 using System.CommandLine;
+using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using Barnabas.App.ClientConfig;
 using Barnabas.App.Output;
+using Barnabas.App.Parsing;
 using Barnabas.Base;
 using Barnabas.Client.Administering;
 using Barnabas.Client.Connections;
@@ -28,34 +30,37 @@ internal static class CanStopCommand
         ConfigsVersion = 4,
         QuorumVersion = 1;
     private const sbyte TopicResource = 2;
-    private const int RetryBackoffMs = 100;
+    private const int RetryBackoffMs = 100,
+        WaitIntervalMs = 1000;
     private const string MinIsrKey = "min.insync.replicas";
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
 
     public static Command CreateCommand()
     {
         var nodes = new Argument<string[]>("node") { Description = "The IDs of the nodes to stop", Arity = ArgumentArity.OneOrMore };
+        var wait = new Option<int?>("--wait")
+        {
+            Description = "Wait at most this many seconds for the missing replicas and voters that prevent a yes. Default: 0",
+        }.AtLeast(0);
         var command = new Command(
             Name,
             "Check whether the cluster stays available without some nodes. Exits with 0 for yes, 1 for no, and 2 for an error"
         )
         {
             nodes,
+            wait,
         };
         NodeProbe.AddOptions(command);
-        command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes)));
+        command.SetAction(parsed => Run(parsed, parsed.GetRequiredValue(nodes), TimeSpan.FromSeconds(parsed.GetValue(wait) ?? 0)));
         return command;
     }
 
-    private static int Run(ParseResult parsed, string[] nodes)
+    private static int Run(ParseResult parsed, string[] nodes, TimeSpan wait)
     {
-        using var timeout = new CancellationTokenSource();
         try
         {
             var ids = new SortedSet<int>(nodes.Select(NodeIds.Parse));
-            var probe = new NodeProbe(parsed);
-            timeout.CancelAfter(Timeout);
-            var problems = FindProblemsAsync(ids, probe, timeout.Token).GetAwaiter().GetResult();
+            var problems = WaitForAnswer(ids, new NodeProbe(parsed), wait);
             var output = parsed.InvocationConfiguration.Output;
             output.WriteLine(problems.Count == 0 ? "yes" : "no");
             problems.ForEach(problem => output.WriteLine($"  {problem}"));
@@ -66,14 +71,47 @@ internal static class CanStopCommand
             ErrorOutput.Report(error.Message);
             return Unknown;
         }
-        finally
+    }
+
+    private static List<string> WaitForAnswer(SortedSet<int> nodes, NodeProbe probe, TimeSpan wait)
+    {
+        var watch = Stopwatch.StartNew();
+        string? reported = null;
+        for (var lastAnswer = TimeSpan.Zero; ; Thread.Sleep(WaitIntervalMs))
         {
-            // Closes the connections to servers that have not responded.
-            timeout.Cancel();
+            using var timeout = new CancellationTokenSource(Timeout);
+            try
+            {
+                var (problems, canImprove) = FindProblemsAsync(nodes, probe, timeout.Token).GetAwaiter().GetResult();
+                if (!canImprove || watch.Elapsed >= wait)
+                {
+                    return problems;
+                }
+
+                lastAnswer = watch.Elapsed;
+                if (problems[0] != reported)
+                {
+                    reported = problems[0];
+                    ErrorOutput.Report($"waiting, because {reported}");
+                }
+            }
+            catch (IOException) when (watch.Elapsed < wait && watch.Elapsed - lastAnswer < wait / 10)
+            {
+                // An election or a DNS failure ends soon, but a cluster that is down must not delay the stop for the whole wait.
+            }
+            finally
+            {
+                // Closes the connections to servers that have not responded.
+                timeout.Cancel();
+            }
         }
     }
 
-    private static async Task<List<string>> FindProblemsAsync(SortedSet<int> nodes, NodeProbe probe, CancellationToken cancellationToken)
+    private static async Task<(List<string> Problems, bool CanImprove)> FindProblemsAsync(
+        SortedSet<int> nodes,
+        NodeProbe probe,
+        CancellationToken cancellationToken
+    )
     {
         var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
@@ -89,11 +127,13 @@ internal static class CanStopCommand
             throw new ArgumentException($"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", known.Order())}");
         }
 
-        return
+        var topics = metadata.Topics.ConvertAll(TopicAdmin.ToInfo);
+        List<string> problems =
         [
-            .. StopCheck.CheckPartitions(nodes, metadata.Topics.Select(TopicAdmin.ToInfo), topic => minIsr[topic]),
+            .. StopCheck.CheckPartitions(nodes, topics, topic => minIsr[topic]),
             .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
+        return (problems, StopCheck.CanImprove(nodes, topics, topic => minIsr[topic], quorum));
     }
 
     private static ClusterTopics DescribeTopics(DirectConnection broker)

@@ -45,6 +45,9 @@ public sealed class CanStopCommandTests
             .LeaderId;
         Assert.Equal(["1", "no", "  alone-0 would lose its last in-sync replica"], Check($"{leaderId}"));
 
+        // No wait can help a single replica.
+        Assert.Equal(Check($"{leaderId}"), Check($"{leaderId}", "--wait", "86400"));
+
         // A node that is already down can be stopped, but then no second node can.
         var (down, next) = (1 + (leaderId % 3), 1 + ((leaderId + 1) % 3));
         await cluster.KillAsync(down);
@@ -59,6 +62,11 @@ public sealed class CanStopCommandTests
                 + $"{Math.Max(down, next)}",
         ];
         Assert.Equal(afterFailure, Polling.Retry(() => Check($"{next}"), result => result.Length < afterFailure.Length));
+
+        var waiting = Task.Run(() => Check($"{next}", "--wait", "86400"));
+        Assert.Equal(afterFailure, Check($"{next}", "--wait", "1"));
+        await cluster.RestartAsync(down);
+        Assert.Equal(["0", "yes"], await waiting);
     }
 
     [Fact]
@@ -72,6 +80,7 @@ public sealed class CanStopCommandTests
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         silent.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--brokers", $"{silent.LocalEndPoint}").Code);
+        Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--wait", "10", "--brokers", $"{silent.LocalEndPoint}").Code);
         silent.Listen();
         Assert.Equal(CanStopCommand.Unknown, CanStop("1", "--brokers", $"{silent.LocalEndPoint}").Code);
 
@@ -83,6 +92,7 @@ public sealed class CanStopCommandTests
     [InlineData]
     [InlineData("x")]
     [InlineData("-1")]
+    [InlineData("1", "--wait", "-1")]
     [InlineData("1", "--bogus")]
     [InlineData("1", "--brokers")]
     [InlineData("1", "--brokers", "9092")]
