@@ -300,6 +300,6 @@ internal sealed class ClusterBootstrap(
 
         public string? Problem { get; set; } = "no response yet";
 
-        public override string ToString() => Id is null ? $"{address}" : $"{Id} at {address}";
+        public override string ToString() => Id is null or < 0 ? $"{address}" : $"{Id} at {address}";
     }
 }
