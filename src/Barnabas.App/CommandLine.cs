@@ -9,6 +9,7 @@ using Barnabas.App.Commands.Completion;
 using Barnabas.App.Commands.Connectors;
 using Barnabas.App.Commands.Declarations;
 using Barnabas.App.Commands.Doctor;
+using Barnabas.App.Commands.Kubernetes;
 using Barnabas.App.Commands.LogFiles;
 using Barnabas.App.Commands.Migration;
 using Barnabas.App.Commands.Mirroring;
@@ -108,6 +109,7 @@ internal static class CommandLine
             HealthCommand.CreateCommand(),
             ClusterCommands.CreateCommand(),
             MigrateCommand.CreateCommand(),
+            KubernetesCommands.CreateCommand(),
             CreateVersionCommand(),
             CreateHelpCommand(),
         };

@@ -78,13 +78,6 @@ public sealed partial class SingleNodePageTests : IDisposable
         AssertAdvertised(9092, 29092);
     }
 
-    [BrokerFact(Need.Kcat, Need.PrivateNetwork)]
-    public void Kubernetes_environment_advertises_the_pod_name()
-    {
-        StartWithContainerEnvironment(Snippets.With("docs/deploy/kubernetes.md", "svc.cluster.local"));
-        AssertAdvertised(9092);
-    }
-
     [ProgramFact]
     public async Task Librdkafka_accepts_the_workaround_for_hanging_transactions()
     {

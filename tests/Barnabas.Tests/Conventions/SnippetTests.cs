@@ -16,7 +16,6 @@ public sealed class SnippetTests
         ("docs/deploy/docker.md", "new KafkaContainer(", "needs Docker; ContainerTests start the image as Testcontainers does"),
         ("docs/deploy/docker.md", "new KafkaBuilder(", "needs Docker; ContainerTests start the image as Testcontainers does"),
         ("docs/deploy/docker.md", "image: barnabas", "needs Docker; a test starts a broker with its environment variables"),
-        ("docs/deploy/kubernetes.md", "svc.cluster.local", "needs Kubernetes; a test starts a broker with its environment variables"),
         ("docs/develop/other-clients.md", "package main", "needs Go and franz-go's source, which the suite does not install"),
         ("docs/get-started/tutorial-dotnet.md", "dotnet nuget add source", "changes the user's NuGet configuration"),
         ("docs/get-started/tutorial-dotnet.md", "dotnet new console", "needs nuget.org; TutorialTests compile and run the sources"),

@@ -55,7 +55,7 @@ internal static class CertCommands
                 IsValidUserName(parsed.GetValue(user)!)
                     ? CheckNotReserved(parsed.GetValue(user)!, "choose another user name")
                     : $"'{parsed.GetValue(user)}' is not a valid user and file name: "
-                        + $"use up to {CertificateAuthority.MaxNameLength} characters, without / \\ : * or a leading dot",
+                        + $"use up to {CertificateIssuer.MaxNameLength} characters, without / \\ : * or a leading dot",
             (folder, parsed, days, replaces) => folder.IssueUserCertificate(parsed.GetValue(user)!, days, replaces)
         );
     }
@@ -225,7 +225,7 @@ internal static class CertCommands
                 or UriHostNameType.IPv6;
 
     private static bool IsValidUserName(string name) =>
-        name.Length is > 0 and <= CertificateAuthority.MaxNameLength
+        name.Length is > 0 and <= CertificateIssuer.MaxNameLength
         && name[0] != '.'
         && name.AsSpan().IndexOfAny("/\\:*") < 0
         && !name.Any(char.IsControl);

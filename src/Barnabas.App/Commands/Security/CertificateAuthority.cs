@@ -1,4 +1,3 @@
-using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -13,17 +12,6 @@ internal sealed class CertificateAuthority
     /// <summary>The file names of the CA certificate, which clients and nodes trust, and of the CA's private key.</summary>
     public const string CaFile = "authority.pem",
         CaKeyFile = "authority.key";
-
-    /// <summary>The maximum length of an X.509 common name.</summary>
-    public const int MaxNameLength = 64;
-
-    private const int CaValidDays = 3650,
-        SerialBytes = 16;
-    private const string ServerAuthOid = "1.3.6.1.5.5.7.3.1",
-        ClientAuthOid = "1.3.6.1.5.5.7.3.2";
-
-    /// <summary>How far certificates are backdated, because the clocks of other hosts may be behind.</summary>
-    private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
 
     private readonly string _path;
     private readonly X509Certificate2 _caCertificate;
@@ -83,35 +71,15 @@ internal sealed class CertificateAuthority
 
     /// <summary>Issues a node certificate that is valid for the hosts, and returns its path.</summary>
     /// <exception cref="ArgumentException">The file already exists.</exception>
-    public string IssueNodeCertificate(IReadOnlyList<string> hosts, int days, bool replaces)
-    {
-        var names = new SubjectAlternativeNameBuilder();
-        foreach (var host in hosts)
-        {
-            if (AddressText.ParseOrNull(host) is { } address)
-            {
-                names.AddIpAddress(address);
-            }
-            else
-            {
-                names.AddDnsName(host);
-                if (host == "localhost")
-                {
-                    names.AddIpAddress(IPAddress.Loopback);
-                    names.AddIpAddress(IPAddress.IPv6Loopback);
-                }
-            }
-        }
-
-        // A node is also a TLS client of the other nodes.
-        return Issue(hosts[0], [names.Build()], [ServerAuthOid, ClientAuthOid], days, replaces);
-    }
+    public string IssueNodeCertificate(IReadOnlyList<string> hosts, int days, bool replaces) =>
+        Save(hosts[0], CertificateIssuer.IssueForNode(_caCertificate, hosts, days), replaces);
 
     /// <summary>Issues a client certificate for a user, and returns its path.</summary>
     /// <inheritdoc cref="IssueNodeCertificate"/>
-    public string IssueUserCertificate(string name, int days, bool replaces) => Issue(name, [], [ClientAuthOid], days, replaces);
+    public string IssueUserCertificate(string name, int days, bool replaces) =>
+        Save(name, CertificateIssuer.IssueForUser(_caCertificate, name, days), replaces);
 
-    private string Issue(string name, X509Extension[] extensions, string[] keyUsages, int days, bool replaces)
+    private string Save(string name, PemPair issued, bool replaces)
     {
         var file = Path.Join(_path, GetFileName(name));
         if (File.Exists(file) && !replaces)
@@ -119,27 +87,7 @@ internal sealed class CertificateAuthority
             throw new ArgumentException($"{file} already exists; use --replace to replace it");
         }
 
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(false, false, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, true));
-        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. keyUsages.Select(use => new Oid(use))], false));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(_caCertificate, true, false));
-        foreach (var extension in extensions)
-        {
-            request.CertificateExtensions.Add(extension);
-        }
-
-        var now = DateTimeOffset.UtcNow;
-        var end = now.AddDays(days);
-        using var issued = request.Create(
-            _caCertificate,
-            now - ClockSkew,
-            end < _caCertificate.NotAfter ? end : _caCertificate.NotAfter,
-            RandomNumberGenerator.GetBytes(SerialBytes)
-        );
-        Write(file, $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n", replaces);
+        Write(file, issued.Key + issued.Certificate, replaces);
         return file;
     }
 
@@ -147,29 +95,10 @@ internal sealed class CertificateAuthority
 
     private static X509Certificate2 CreateCa(string certificate, string keyFile)
     {
-        var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-
-        // A unique name lets clients that trust several CAs distinguish them.
-        var request = new CertificateRequest(
-            CreateSubject($"Authority {RandomNumberGenerator.GetHexString(8)}"),
-            key,
-            HashAlgorithmName.SHA256
-        );
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, true, 0, true));
-        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, true));
-        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, false));
-        var now = DateTimeOffset.UtcNow;
-        var issued = request.CreateSelfSigned(now - ClockSkew, now.AddDays(CaValidDays));
-        Write(keyFile, key.ExportPkcs8PrivateKeyPem() + "\n", replaces: false);
-        File.WriteAllText(certificate, issued.ExportCertificatePem() + "\n");
-        return issued;
-    }
-
-    private static X500DistinguishedName CreateSubject(string name)
-    {
-        var subject = new X500DistinguishedNameBuilder();
-        subject.AddCommonName(name.Length <= MaxNameLength ? name : name[..MaxNameLength]);
-        return subject.Build();
+        var ca = CertificateIssuer.CreateCa();
+        Write(keyFile, ca.Key, replaces: false);
+        File.WriteAllText(certificate, ca.Certificate);
+        return X509Certificate2.CreateFromPem(ca.Certificate, ca.Key);
     }
 
     // The replacement is atomic, because a broker may reload the file at any time.
