@@ -96,12 +96,13 @@ tests:
               description: Enlarge the volume, or lower the retention.
   - interval: 1m
     input_series:
-      - series: kafka_controller_controllerstats_uncleanleaderelections_total{namespace="a",cluster="bad"}
-        values: 3 4+0x40
-      - series: kafka_controller_controllerstats_uncleanleaderelections_total{namespace="a",cluster="good"}
-        values: 3+0x40
+      - series: barnabas_last_unclean_election_timestamp_seconds{namespace="a",cluster="bad"}
+        values: _ 50 0+0x40
+      - series: barnabas_last_unclean_election_timestamp_seconds{namespace="a",cluster="good"}
+        values: 0+0x40
     alert_rule_test:
       - { alertname: BarnabasUncleanLeaderElection, eval_time: 0m, exp_alerts: [] }
+      - { alertname: BarnabasUncleanLeaderElection, eval_time: 16m, exp_alerts: [] }
       - alertname: BarnabasUncleanLeaderElection
         eval_time: 1m
         exp_alerts:
@@ -294,18 +295,18 @@ tests:
               description: Run barnabas mirror status.
   - interval: 1m
     input_series:
-      - series: barnabas_share_dead_letters_dropped_total{namespace="a",cluster="bad",group="billing"}
+      - series: barnabas_dead_letters_dropped_total{namespace="a",cluster="bad",instance="n1"}
         values: 3 4+0x40
-      - series: barnabas_share_dead_letters_dropped_total{namespace="a",cluster="good",group="billing"}
+      - series: barnabas_dead_letters_dropped_total{namespace="a",cluster="good",instance="n1"}
         values: 3+0x40
     alert_rule_test:
       - { alertname: BarnabasDeadLettersDropped, eval_time: 1m, exp_alerts: [] }
       - alertname: BarnabasDeadLettersDropped
         eval_time: 2m
         exp_alerts:
-          - exp_labels: { severity: warning, namespace: a, cluster: bad, group: billing }
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, instance: n1 }
             exp_annotations:
-              summary: The share group billing drops dead letters.
+              summary: A share group drops dead letters on n1.
               description: Run barnabas doctor.
   - interval: 1m
     input_series:
@@ -394,3 +395,116 @@ tests:
             exp_annotations:
               summary: More than one authentication per second fails.
               description: Check the audit log.
+  - interval: 1m
+    input_series:
+      - series: barnabas_capture_state{namespace="a",cluster="bad",capture="east",state="streaming"}
+        values: 0+0x40
+      - series: barnabas_capture_state{namespace="a",cluster="good",capture="east",state="streaming"}
+        values: 1+0x40
+      - series: barnabas_capture_state{namespace="a",cluster="good",capture="east",state="streaming",instance="standby"}
+        values: 0+0x40
+      - series: barnabas_capture_state{namespace="a",cluster="bad",capture="east",state="retrying"}
+        values: 1+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCaptureNotStreaming, eval_time: 4m, exp_alerts: [] }
+      - alertname: BarnabasCaptureNotStreaming
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a, cluster: bad, capture: east }
+            exp_annotations:
+              summary: No instance of the capture east publishes changes.
+              description: Run barnabas capture status.
+  - interval: 1m
+    input_series:
+      - series: barnabas_mirror_copy_state{namespace="a",cluster="bad",mirror="east",state="mirroring"}
+        values: 0+0x40
+      - series: barnabas_mirror_copy_state{namespace="a",cluster="good",mirror="east",state="mirroring"}
+        values: 1+0x40
+      - series: barnabas_mirror_copy_state{namespace="a",cluster="good",mirror="east",state="mirroring",instance="standby"}
+        values: 0+0x40
+      - series: barnabas_mirror_copy_state{namespace="a",cluster="bad",mirror="east",state="retrying"}
+        values: 1+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCopyMirrorNotMirroring, eval_time: 4m, exp_alerts: [] }
+      - alertname: BarnabasCopyMirrorNotMirroring
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a, cluster: bad, mirror: east }
+            exp_annotations:
+              summary: No instance of the mirror east copies records.
+              description: Run barnabas mirror status.
+  - interval: 1m
+    input_series:
+      - series: barnabas_mirror_copy_topic_failed{namespace="a",cluster="bad",mirror="east"}
+        values: 1+0x40
+      - series: barnabas_mirror_copy_topic_failed{namespace="a",cluster="good",mirror="east"}
+        values: 0+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCopyMirrorTopicFailed, eval_time: 0m, exp_alerts: [] }
+      - alertname: BarnabasCopyMirrorTopicFailed
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: { severity: critical, namespace: a, cluster: bad, mirror: east }
+            exp_annotations:
+              summary: A topic of the mirror east has failed.
+              description: Run barnabas mirror status.
+  - interval: 1m
+    input_series:
+      - series: up{namespace="a",cluster="bad",instance="east",job="barnabas-connectors"}
+        values: 0+0x40
+      - series: up{namespace="a",cluster="good",instance="east",job="barnabas-connectors"}
+        values: 1+0x40
+    alert_rule_test:
+      - { alertname: BarnabasConnectorDown, eval_time: 4m, exp_alerts: [] }
+      - alertname: BarnabasConnectorDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, instance: east }
+            exp_annotations:
+              summary: The capture or mirror at east does not serve its metrics.
+              description: Check its process and log.
+  - interval: 1m
+    input_series:
+      - series: barnabas_capture_lag_seconds{namespace="a",cluster="bad",capture="east"}
+        values: 301+0x40
+      - series: barnabas_capture_lag_seconds{namespace="a",cluster="good",capture="east"}
+        values: 300+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCaptureLagging, eval_time: 9m, exp_alerts: [] }
+      - alertname: BarnabasCaptureLagging
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, capture: east }
+            exp_annotations:
+              summary: The capture east is over five minutes behind.
+              description: Run barnabas capture status.
+  - interval: 1m
+    input_series:
+      - series: barnabas_capture_retained_wal_bytes{namespace="a",cluster="bad",capture="east"}
+        values: 11811160064+0x40
+      - series: barnabas_capture_retained_wal_bytes{namespace="a",cluster="good",capture="east"}
+        values: 10737418240+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCaptureRetainsWal, eval_time: 14m, exp_alerts: [] }
+      - alertname: BarnabasCaptureRetainsWal
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, capture: east }
+            exp_annotations:
+              summary: PostgreSQL retains over 10 GiB of WAL for the capture east.
+              description: Run barnabas capture status.
+  - interval: 1m
+    input_series:
+      - series: barnabas_mirror_copy_lag_seconds{namespace="a",cluster="bad",mirror="east"}
+        values: 61+0x40
+      - series: barnabas_mirror_copy_lag_seconds{namespace="a",cluster="good",mirror="east"}
+        values: 60+0x40
+    alert_rule_test:
+      - { alertname: BarnabasCopyMirrorLagging, eval_time: 4m, exp_alerts: [] }
+      - alertname: BarnabasCopyMirrorLagging
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, namespace: a, cluster: bad, mirror: east }
+            exp_annotations:
+              summary: The mirror east is over a minute behind.
+              description: Run barnabas mirror status.

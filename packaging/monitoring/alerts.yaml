@@ -43,7 +43,7 @@ groups:
           summary: "{{ $labels.instance }} rejects writes for lack of space."
           description: Enlarge the volume, or lower the retention.
       - alert: BarnabasUncleanLeaderElection
-        expr: sum by (namespace, cluster) (increase(kafka_controller_controllerstats_uncleanleaderelections_total[15m])) > 0
+        expr: time() - max by (namespace, cluster) (max_over_time(barnabas_last_unclean_election_timestamp_seconds[15m]) > 0) < 900
         labels: { severity: critical }
         annotations:
           summary: "A replica outside the ISR became leader."
@@ -131,11 +131,11 @@ groups:
           summary: "The mirror {{ $labels.mirror }} cannot fetch or append."
           description: Run barnabas mirror status.
       - alert: BarnabasDeadLettersDropped
-        expr: sum by (namespace, cluster, group) (increase(barnabas_share_dead_letters_dropped_total[15m])) > 0
+        expr: sum by (namespace, cluster, instance) (increase(barnabas_dead_letters_dropped_total[15m])) > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "The share group {{ $labels.group }} drops dead letters."
+          summary: "A share group drops dead letters on {{ $labels.instance }}."
           description: Run barnabas doctor.
       - alert: BarnabasScheduleOverdue
         expr: max by (namespace, cluster, topic) (barnabas_schedule_overdue_seconds) > 60
@@ -172,3 +172,52 @@ groups:
         annotations:
           summary: "More than one authentication per second fails."
           description: Check the audit log.
+      - alert: BarnabasCaptureNotStreaming
+        expr: max by (namespace, cluster, capture) (barnabas_capture_state{state=~"streaming|snapshot"}) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No instance of the capture {{ $labels.capture }} publishes changes."
+          description: Run barnabas capture status.
+      - alert: BarnabasCopyMirrorNotMirroring
+        expr: max by (namespace, cluster, mirror) (barnabas_mirror_copy_state{state="mirroring"}) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "No instance of the mirror {{ $labels.mirror }} copies records."
+          description: Run barnabas mirror status.
+      - alert: BarnabasCopyMirrorTopicFailed
+        expr: max by (namespace, cluster, mirror) (barnabas_mirror_copy_topic_failed) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A topic of the mirror {{ $labels.mirror }} has failed."
+          description: Run barnabas mirror status.
+      - alert: BarnabasConnectorDown
+        expr: max by (namespace, cluster, instance) (up{job="barnabas-connectors"}) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The capture or mirror at {{ $labels.instance }} does not serve its metrics."
+          description: Check its process and log.
+      - alert: BarnabasCaptureLagging
+        expr: max by (namespace, cluster, capture) (barnabas_capture_lag_seconds) > 300
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The capture {{ $labels.capture }} is over five minutes behind."
+          description: Run barnabas capture status.
+      - alert: BarnabasCaptureRetainsWal
+        expr: max by (namespace, cluster, capture) (barnabas_capture_retained_wal_bytes) > 10 * 2^30
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "PostgreSQL retains over 10 GiB of WAL for the capture {{ $labels.capture }}."
+          description: Run barnabas capture status.
+      - alert: BarnabasCopyMirrorLagging
+        expr: max by (namespace, cluster, mirror) (barnabas_mirror_copy_lag_seconds) > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The mirror {{ $labels.mirror }} is over a minute behind."
+          description: Run barnabas mirror status.

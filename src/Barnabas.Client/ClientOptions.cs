@@ -226,7 +226,7 @@ public abstract class ClientOptions
 
     internal void Warn(string warning) => Invoke(OnWarning, warning);
 
-    private static void Invoke(Action<string>? callback, string message)
+    internal static void Invoke(Action<string>? callback, string message)
     {
         try
         {

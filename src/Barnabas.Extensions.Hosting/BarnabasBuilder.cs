@@ -44,9 +44,14 @@ public sealed class BarnabasBuilder
     /// <param name="configure">Changes the configured options, for example to set the URL.</param>
     public BarnabasBuilder AddSchemaRegistry(Action<SchemaRegistryOptions>? configure = null)
     {
-        _services.AddKeyedSingleton(_settings, (_, _) =>
+        _services.AddKeyedSingleton(_settings, (services, _) =>
         {
             var options = _settings.CreateSchemaRegistryOptions();
+            if (services.GetService<ILogger<SchemaRegistryClient>>() is { } logger)
+            {
+                options.OnWarning = warning => Log.Notice(logger, warning);
+            }
+
             configure?.Invoke(options);
             return new SchemaRegistryClient(options);
         });

@@ -43,7 +43,7 @@ internal static class ConsoleRegistries
         {
             Registry = new(
                 url,
-                (visitor, timeout) => new(urls, tls, () => RegistryConnection.Authorize(visitor), timeout, usesProxy: false),
+                (visitor, timeout) => new(urls, tls, () => RegistryConnection.Authorize(visitor), timeout, warn: null, usesProxy: false),
                 new(node.Core.Broker!.Schemas.MemoryBytes, options.Time)
             ),
         };
@@ -73,7 +73,10 @@ internal static class ConsoleRegistries
         {
             Registry = new(
                 text,
-                (visitor, timeout) => new(urls, visitor, RegistryConnection.ChooseCredentials(userInfo, visitor, urls), timeout),
+                (visitor, timeout) =>
+                    new(urls, visitor, RegistryConnection.ChooseCredentials(userInfo, visitor, urls), timeout, warning =>
+                        ErrorOutput.Report(warning)
+                    ),
                 new(MemoryLimit.HeapBytes, options.Time)
             ),
         };

@@ -20,9 +20,6 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
     /// <summary>Whether the byte limit is reached, so that no new frame may be read.</summary>
     public bool IsAtByteLimit => Bytes >= maxBytes;
 
-    /// <summary>Whether at least half of the byte limit is used.</summary>
-    public bool IsScarce => Bytes >= maxBytes / 2;
-
     /// <summary>Whether a frame has the permission to exceed the byte limit.</summary>
     public bool HasFrameOverLimit => Volatile.Read(ref _frameOverLimit) is not null;
 
@@ -31,6 +28,9 @@ internal sealed class RequestAdmission(long maxBytes, int maxRequests)
 
     /// <summary>Wakes the stalled connections when capacity is released. Set it before the first connection.</summary>
     public Action? Released { get; set; }
+
+    /// <summary>Returns whether half of the byte limit is used, or the frame has the only permission to exceed it.</summary>
+    public bool MayStallOthers(object frame) => Bytes >= maxBytes / 2 || Volatile.Read(ref _frameOverLimit) == frame;
 
     /// <summary>Counts bytes that have already arrived, regardless of the limit.</summary>
     public void AddBytes(long bytes) => Interlocked.Add(ref _bytes, bytes);

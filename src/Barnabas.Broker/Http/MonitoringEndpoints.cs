@@ -24,10 +24,10 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
     private Func<Task<string?>>? _getNotSyncedReason;
     private MetricsPage? _metrics;
 
-    private MonitoringEndpoints(IPEndPoint endPoint, Loop[] loops, int nodeId, OperatorLog log)
+    private MonitoringEndpoints(IPEndPoint endPoint, Loop[] loops, PartitionChanges changes, OperatorLog log)
     {
         _loops = loops;
-        Changes = new PartitionChanges(nodeId);
+        Changes = changes;
         _server = new HttpServer(endPoint, RouteAsync, (message, exception) => log.Error("http", message, exception));
     }
 
@@ -39,7 +39,7 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
 
     /// <summary>Listens on <c>barnabas.http.listen</c>. Returns null if that key is not set.</summary>
     /// <exception cref="StartupException">The address cannot be bound.</exception>
-    public static MonitoringEndpoints? Open(BrokerConfig config, Loop[] loops, OperatorLog log)
+    public static MonitoringEndpoints? Open(BrokerConfig config, Loop[] loops, PartitionChanges changes, OperatorLog log)
     {
         if (config.HttpListen is not { } endPoint)
         {
@@ -48,7 +48,7 @@ internal sealed class MonitoringEndpoints : IAsyncDisposable
 
         try
         {
-            return new MonitoringEndpoints(endPoint, loops, config.NodeId, log);
+            return new MonitoringEndpoints(endPoint, loops, changes, log);
         }
         catch (IOException exception)
         {

@@ -1,14 +1,18 @@
+using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Metrics;
 
 /// <summary>Counts ISR changes and unclean elections since startup. Owned by the metadata loop; any thread may read it.</summary>
 /// <param name="nodeId">The local node. ISR changes are counted only for partitions that it led before the change.</param>
-internal sealed class PartitionChanges(int nodeId) : IMetadataSubscriber
+/// <param name="clock">The node's clock.</param>
+/// <param name="isActiveController">Returns whether this node is the active controller.</param>
+internal sealed class PartitionChanges(int nodeId, IClock clock, Func<bool> isActiveController) : IMetadataSubscriber
 {
     private long _shrinks;
     private long _expansions;
     private long _uncleanElections;
+    private long _lastUncleanElectionMs;
 
     /// <summary>The number of ISR shrinks.</summary>
     public long Shrinks => Volatile.Read(ref _shrinks);
@@ -16,8 +20,11 @@ internal sealed class PartitionChanges(int nodeId) : IMetadataSubscriber
     /// <summary>The number of ISR expansions.</summary>
     public long Expansions => Volatile.Read(ref _expansions);
 
-    /// <summary>The number of unclean leader elections in the whole cluster.</summary>
+    /// <summary>The number of unclean leader elections while this node was the active controller.</summary>
     public long UncleanElections => Volatile.Read(ref _uncleanElections);
+
+    /// <summary>When this node last saw an unclean leader election anywhere in the cluster, or 0.</summary>
+    public long LastUncleanElectionMs => Volatile.Read(ref _lastUncleanElectionMs);
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)
@@ -45,7 +52,8 @@ internal sealed class PartitionChanges(int nodeId) : IMetadataSubscriber
 
         if (after.IsRecovering && !before.IsRecovering)
         {
-            Interlocked.Increment(ref _uncleanElections);
+            Interlocked.Add(ref _uncleanElections, isActiveController() ? 1 : 0);
+            Volatile.Write(ref _lastUncleanElectionMs, clock.WallMs);
         }
     }
 }

@@ -129,6 +129,10 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
                 return new DescribeStatisticsResponse { ErrorCode = error };
             }
         }
+        catch (DecompressionLimitException e)
+        {
+            return new DescribeStatisticsResponse { ErrorCode = PartitionReader.Fail(replica, replica.View, e).Error };
+        }
         catch (MalformedException)
         {
             // A batch that cannot be read ends the search.
@@ -207,7 +211,7 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
         if (header.Compression != CompressionType.None)
         {
             decompressed.Reset();
-            if (RecordCompression.Decompress(header.Compression, records, decompressed, MaxSearchedBytes) != ErrorCode.None)
+            if (StoredRecords.Decompress(header, records, decompressed, MaxSearchedBytes) != ErrorCode.None)
             {
                 return;
             }

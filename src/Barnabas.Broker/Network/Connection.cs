@@ -102,6 +102,9 @@ public sealed class Connection : ITransportEvents
     /// <summary>Whether a request has arrived in part, and the broker is ready for the rest.</summary>
     internal bool IsAwaitingRestOfFrame => !IsClosed && _frames.IsIncomplete && _socket.Reading;
 
+    /// <summary>Whether other connections may need the memory of the incomplete request.</summary>
+    internal bool MayStallOthers => _network.Admission.MayStallOthers(_frames);
+
     /// <summary>Since when the broker has waited for more of an incomplete request.</summary>
     internal long LastPartialUs { get; private set; }
 

@@ -169,10 +169,10 @@ internal sealed class NetworkLoop
         }
     }
 
-    /// <summary>Schedules a check for abandoned requests if memory is scarce, because they would stall every other connection.</summary>
+    /// <summary>Schedules a check for abandoned requests, even if memory is ample, because another loop may use it up.</summary>
     public void WatchIncompleteFrames()
     {
-        if (!_pauseTimer.IsSet && Admission.IsScarce)
+        if (!_pauseTimer.IsSet)
         {
             Loop.Timers.Set(_pauseTimer, Loop.NowUs + NetworkLimits.MaxRequestPauseUs);
         }
@@ -317,11 +317,11 @@ internal sealed class NetworkLoop
     {
         var connections = new List<Connection>();
         VisitConnections(connections.Add);
-        foreach (var connection in connections.Where(each => each.IsAwaitingRestOfFrame && Admission.IsScarce))
+        foreach (var connection in connections.Where(each => each.IsAwaitingRestOfFrame))
         {
-            if (Loop.NowUs - connection.LastPartialUs >= NetworkLimits.MaxRequestPauseUs)
+            if (connection.MayStallOthers && Loop.NowUs - connection.LastPartialUs >= NetworkLimits.MaxRequestPauseUs)
             {
-                connection.Close("it stopped sending in the middle of a request, and half of queued.max.request.bytes is in use");
+                connection.Close("it stopped sending in the middle of a request whose share of queued.max.request.bytes is needed");
             }
             else
             {

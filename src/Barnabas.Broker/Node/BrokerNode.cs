@@ -15,6 +15,7 @@ using Barnabas.Broker.Platform.Disk;
 using Barnabas.Broker.Platform.Sockets;
 using Barnabas.Broker.Tiering.Stores;
 using Barnabas.Cluster.Partitions;
+using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Broker.Node;
 
@@ -203,6 +204,7 @@ public sealed class BrokerNode : IAsyncDisposable
 
     private async Task StartAsync()
     {
+        StoredRecords.FitToHeap(ProcessSizes.MemoryBytes);
         var core = _core = new NodeCore(
             new NodeDependencies
             {
@@ -224,7 +226,8 @@ public sealed class BrokerNode : IAsyncDisposable
                 LogOverrides = _options.LogOverrides,
             }
         );
-        _http = MonitoringEndpoints.Open(_options.Config, core.Network.Loops, _options.Log);
+        var changes = new PartitionChanges(_options.Config.NodeId, _options.Clock, () => core.Metadata.Driver.Status.IsLeader);
+        _http = MonitoringEndpoints.Open(_options.Config, core.Network.Loops, changes, _options.Log);
         await RunAsync(core.Join).ConfigureAwait(false);
         core.Load();
         await RunAsync(done => core.Start(done, _http?.Changes)).ConfigureAwait(false);

@@ -28,6 +28,7 @@ internal sealed class SyncCheck(NodeCore core, Func<string?> getNotReadyReason)
             var metadata = core.Metadata;
             var image = metadata.Driver.Publisher.Image;
             problem = CheckBroker(broker)
+                ?? CheckDirectories(image, broker)
                 ?? CheckIsrs(image, metadata.Config.NodeId, metadata.Lifecycle.BrokerEpoch)
                 ?? await CheckLeadersAsync(image, broker.Statistics.Sources.Leaders).ConfigureAwait(false);
         }
@@ -56,16 +57,15 @@ internal sealed class SyncCheck(NodeCore core, Func<string?> getNotReadyReason)
                 + (missing.Count > MaxNames ? $" and {missing.Count - MaxNames} more" : "");
     }
 
-    // A partition without a leader may need a node that starts later. A replica that a reassignment adds is extra redundancy, and a
-    // throttle may delay it for hours.
+    // A partition without a leader may need a node that starts later.
     private static IEnumerable<(string Topic, int Index, PartitionImage State)> GetRequired(MetadataImage image, int brokerId) =>
         image
             .Topics.All.SelectMany(topic => topic.Partitions.Select((state, index) => (topic.Name, index, state)))
-            .Where(each =>
-                each.state.Leader != PartitionImage.NoLeader
-                && each.state.Replicas.Contains(brokerId)
-                && !each.state.AddingReplicas.Contains(brokerId)
-            );
+            .Where(each => each.state.Leader != PartitionImage.NoLeader && IsAssigned(each.state, brokerId));
+
+    // A replica that a reassignment adds is extra redundancy, and a throttle may delay it for hours.
+    private static bool IsAssigned(PartitionImage state, int brokerId) =>
+        state.Replicas.Contains(brokerId) && !state.AddingReplicas.Contains(brokerId);
 
     // The startup has already waited for the metadata log to reach the leader's high watermark.
     private string? CheckQuorum()
@@ -102,6 +102,25 @@ internal sealed class SyncCheck(NodeCore core, Func<string?> getNotReadyReason)
         }
 
         return broker.Logs.RecoveringCount is > 0 and var count ? $"waiting for log recovery; logs remaining: {count}" : null;
+    }
+
+    // The ISRs do not show the loss of a partition's last replica.
+    private string? CheckDirectories(MetadataImage image, BrokerStage broker)
+    {
+        if (broker.Logs.Directories.All.All(directory => directory.IsOnline))
+        {
+            return null;
+        }
+
+        var count = image.Topics.All.Sum(topic =>
+            topic
+                .Partitions.Index()
+                .Count(each =>
+                    IsAssigned(each.Item, core.Metadata.Config.NodeId)
+                    && broker.Logs.Replicas.Table.Find(topic.Id, each.Index) is not { Failure: null }
+                )
+        );
+        return count == 0 ? null : $"a log directory has failed; replace the disk or reassign its replicas; offline replicas: {count}";
     }
 
     // Either this node or a leader may lag behind the controller, and the leader's ISR is the one that decides about writes.

@@ -20,6 +20,10 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
     private readonly Lock _lock = new();
     private ShareShard[] _shards = [];
     private volatile bool _isStopped;
+    private long _droppedLetters;
+
+    /// <summary>The number of dropped dead letters since startup, including those of share partitions that are unloaded.</summary>
+    public long DroppedLetters => Volatile.Read(ref _droppedLetters);
 
     public ShareSessionSlots SessionSlots { get; } = new(broker.Config.Int("group.share.max.share.sessions"));
 
@@ -91,6 +95,7 @@ internal sealed class BrokerShares(BrokerContext broker, BrokerSharesDependencie
                     SessionSlots = SessionSlots,
                     SendState = dependencies.State.Send,
                     WriteDeadLetters = new DeadLetterWriter(broker, dependencies, () => _isStopped).Write,
+                    CountDroppedLetters = count => Interlocked.Add(ref _droppedLetters, count),
                     RunInBackground = dependencies.BackgroundReader.Post,
                     Preload = BackgroundReader.Preload,
                     HasValidSession = dependencies.HasValidSession,

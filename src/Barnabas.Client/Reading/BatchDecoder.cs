@@ -14,7 +14,8 @@ internal delegate bool RecordVisitor(in RecordView record);
 /// <param name="onUnreadable">Receives the partition, the base offset and the reason for a batch that is skipped.</param>
 internal sealed class BatchDecoder(Action<int, long, string> onUnreadable) : IDisposable
 {
-    private const int MaxDecompressedBytes = 64 << 20;
+    // The console decodes batches in the broker's process.
+    private static int MaxDecompressedBytes => Math.Min(64 << 20, StoredRecords.MaxBytes);
 
     private readonly AbortedProducers _aborted = new();
     private readonly ByteWriter _decompressed = new(0);

@@ -27,7 +27,7 @@ public sealed class SchemaRegistryClient : IDisposable
     {
         ArgumentNullException.ThrowIfNull(options);
         IsAbandoned = options.ParseAbandonedIds();
-        _routes = new RegistryClient(options.CreateTransport());
+        _routes = new RegistryClient(options.CreateTransport(options.OnWarning));
         MaxCachedSchemas = options.MaxCachedSchemas;
         _schemas = new(MaxCachedSchemas, failureMs: 0, FetchAsync);
     }

@@ -46,6 +46,9 @@ public sealed class SchemaRegistryOptions
     /// </summary>
     public string? AbandonedSchemaIds { get; set; }
 
+    /// <summary>Receives warnings, such as an unusable renewal of <see cref="CaFile"/>. It runs on any thread and must not block.</summary>
+    public Action<string>? OnWarning { get; set; }
+
     internal Predicate<SchemaTag> ParseAbandonedIds()
     {
         var items = (AbandonedSchemaIds ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
@@ -57,7 +60,7 @@ public sealed class SchemaRegistryOptions
             : throw new ArgumentException($"{nameof(AbandonedSchemaIds)} has '{text}'. Use IDs and GUIDs separated by commas, or only *.");
     }
 
-    internal RegistryTransport CreateTransport()
+    internal RegistryTransport CreateTransport(Action<string>? warn)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxCachedSchemas, 1);
         var timeout = TimeSpan.FromMilliseconds(Durations.ToMs(Timeout, 1));
@@ -69,7 +72,9 @@ public sealed class SchemaRegistryOptions
             throw new ArgumentException($"{nameof(CaFile)} and {nameof(ConfigureTls)} need HTTPS. Use https:// in {nameof(Url)}.");
         }
 
-        return new(urls, new ClientSecurity { CaFile = CaFile, ConfigureTls = ConfigureTls }, CreateAuthorization(), timeout);
+        return new(urls, new ClientSecurity { CaFile = CaFile, ConfigureTls = ConfigureTls }, CreateAuthorization(), timeout, warning =>
+            ClientOptions.Invoke(warn, warning)
+        );
     }
 
     private Func<AuthenticationHeaderValue?> CreateAuthorization()

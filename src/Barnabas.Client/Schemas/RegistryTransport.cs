@@ -12,6 +12,7 @@ internal sealed class RegistryTransport(
     ClientSecurity tls,
     Func<AuthenticationHeaderValue?> authorize,
     TimeSpan timeout,
+    Action<string>? warn,
     bool usesProxy = true
 ) : IDisposable
 {
@@ -23,8 +24,10 @@ internal sealed class RegistryTransport(
     // The TLS options of an HttpClient are fixed, so a renewal replaces it. The previous one completes its requests, and then its idle
     // connections expire.
     private readonly ReloadedFiles<HttpClient>[] _clients = Array.ConvertAll(urls, url =>
-        TlsSettings.Watch(url.Scheme == Uri.UriSchemeHttps ? tls : new(), options =>
-            CreateClient(url, options(url.IdnHost), timeout, usesProxy)
+        TlsSettings.Watch(
+            url.Scheme == Uri.UriSchemeHttps ? tls : new(),
+            options => CreateClient(url, options(url.IdnHost), timeout, usesProxy),
+            warn
         )
     );
     private volatile int _preferred;

@@ -23,7 +23,7 @@ public static class BatchReplay
             decompressed.Reset();
             if (
                 BatchStamp.ComputeCrc(bytes[..(int)header.SizeBytes]) != header.Crc
-                || (isCompressed && RecordCompression.Decompress(header.Compression, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
+                || (isCompressed && StoredRecords.Decompress(header, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
             )
             {
                 throw new MalformedException($"the batch at offset {header.BaseOffset} is corrupt");

@@ -50,7 +50,7 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
                     read(reader);
                     leader.Post(() => done(true));
                 }
-                catch (Exception e) when (e is IOException or MalformedException)
+                catch (Exception e) when (e is IOException or MalformedException or DecompressionLimitException)
                 {
                     // After the term has ended, the log may be truncated under the reader. The error is then expected, and is not posted.
                     leader.Post(() =>
@@ -127,7 +127,7 @@ internal sealed class ScheduledRecordReader(Replica replica, BatchPositionCache 
         {
             _decompressed.Reset();
             var body = ReadFromFile(_batchPosition + RecordBatchHeader.HeaderBytes, _batch.SizeBytes - RecordBatchHeader.HeaderBytes);
-            RecordCompression.Decompress(_batch.Compression, body, _decompressed, ScheduleState.MaxDecompressedBytes);
+            StoredRecords.Decompress(_batch, body, _decompressed, ScheduleState.MaxDecompressedBytes);
         }
 
         return true;

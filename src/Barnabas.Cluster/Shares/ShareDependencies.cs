@@ -46,6 +46,9 @@ public sealed record ShareDependencies
     /// <summary>Writes dead letters, and calls back on any thread with the number that it has written. It drops the others.</summary>
     public required Action<DeadLetters, Action<long>> WriteDeadLetters { get; init; }
 
+    /// <summary>Receives the number of records that are archived without their dead letters. Called on any shard.</summary>
+    public Action<long>? CountDroppedLetters { get; init; }
+
     /// <summary>Runs a task on a loop that may wait for the disk.</summary>
     public required Action<LoopTask> RunInBackground { get; init; }
 

@@ -89,12 +89,7 @@ public sealed class PartitionReplay<TRecord>(Replica replica, RecordCodec<TRecor
         }
 
         using var decompressed = new ByteWriter(batch.Length * 4);
-        var error = RecordCompression.Decompress(
-            header.Compression,
-            batch[RecordBatchHeader.HeaderBytes..],
-            decompressed,
-            MaxDecompressedBytes
-        );
+        var error = StoredRecords.Decompress(header, batch[RecordBatchHeader.HeaderBytes..], decompressed, MaxDecompressedBytes);
         if (error != ErrorCode.None)
         {
             throw new MalformedException($"{replica.Partition}: cannot decompress the batch at offset {header.BaseOffset}: {error}");

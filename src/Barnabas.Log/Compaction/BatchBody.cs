@@ -8,12 +8,10 @@ namespace Barnabas.Log.Compaction;
 /// <summary>Holds the decompressed records of one batch at a time. Owned by its compaction job.</summary>
 internal sealed class BatchBody : IDisposable
 {
-    /// <summary>A batch that decompresses to more than this size is treated as unreadable.</summary>
-    private const int MaxDecompressedBytes = 256 << 20;
-
     private readonly ByteWriter _records = new(64 << 10);
 
     /// <summary>Decompresses and parses a batch. Returns false if its records are unreadable despite a valid checksum.</summary>
+    /// <exception cref="DecompressionLimitException">The job must end, or it could remove the tombstones of the batch's keys.</exception>
     internal bool TryLoad(ReadOnlySpan<byte> batch, in RecordBatchHeader header)
     {
         _records.Reset();
@@ -23,7 +21,7 @@ internal sealed class BatchBody : IDisposable
             var isReadable =
                 header.Compression == CompressionType.None
                     ? CopyUncompressed(body)
-                    : RecordCompression.Decompress(header.Compression, body, _records, MaxDecompressedBytes) == ErrorCode.None;
+                    : StoredRecords.Decompress(header, body, _records) == ErrorCode.None;
             var reader = CreateReader(header);
             var previousDelta = -1;
             while (isReadable && reader.TryRead(out var record))

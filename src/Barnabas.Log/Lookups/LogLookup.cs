@@ -268,7 +268,7 @@ public static class LogLookup
     {
         using var decompressed = new ByteWriter();
         var codec = batch.Header.Compression;
-        if (codec != CompressionType.None && RecordCompression.Decompress(codec, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
+        if (codec != CompressionType.None && StoredRecords.Decompress(batch.Header, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
         {
             return null;
         }

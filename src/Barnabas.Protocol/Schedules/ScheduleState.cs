@@ -119,7 +119,7 @@ public sealed class ScheduleState : IDisposable
         else
         {
             using var decompressed = new ByteWriter(body.Length);
-            var error = RecordCompression.Decompress(header.Compression, body, decompressed, MaxDecompressedBytes);
+            var error = StoredRecords.Decompress(header, body, decompressed, MaxDecompressedBytes);
             if (error != ErrorCode.None)
             {
                 throw new MalformedException($"the batch at offset {header.BaseOffset} cannot be decompressed: {error}");

@@ -84,7 +84,7 @@ public sealed class ShareKeyTests
     [ConfigKey("errors.deadletterqueue.group.enable")]
     public async Task Dead_letters_go_only_to_topics_that_are_set_up_for_them(string settings, string topic, bool isWritten)
     {
-        await using var broker = await ConfiguredBroker.Start($"{OnePartition} {settings}");
+        await using var broker = await ConfiguredBroker.Start($"{OnePartition} barnabas.http.listen=0 {settings}");
         var upgrade = new UpdateFeaturesRequest
         {
             TimeoutMs = 30_000,
@@ -110,6 +110,12 @@ public sealed class ShareKeyTests
         // The state topic gets its third record, which archives the offset, once the letter is written or dropped.
         await broker.AdvanceUntil(() => GetOffset(connection, State) == 3, TimeSpan.FromMilliseconds(50), paceMs: 5);
         Assert.Equal(isWritten, GetOffset(connection, topic) == 1);
+
+        member.Acknowledge(request => request.ShareSessionEpoch = -1);
+        using var http = new HttpClient { BaseAddress = broker.Broker.HttpAddress };
+        var metrics = await http.GetStringAsync("metrics");
+        Assert.DoesNotContain("barnabas_share_sessions", metrics);
+        Assert.Contains($"barnabas_dead_letters_dropped_total {(isWritten ? 0 : 1)}", metrics.Split('\n'));
     }
 
     [Fact]

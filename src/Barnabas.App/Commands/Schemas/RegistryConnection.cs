@@ -40,7 +40,7 @@ internal static class RegistryConnection
     {
         var (urls, options) = (RegistryTransport.ParseUrls(text, origin), settings.Configure(new AdminOptions()));
         var authorize = ChooseCredentials(settings.Find(ClientSettings.RegistryUserKey), options.Security, urls);
-        return new(urls, options.Security, authorize, options.RequestTimeout);
+        return new(urls, options.Security, authorize, options.RequestTimeout, warning => ErrorOutput.Report(warning));
     }
 
     /// <summary>Returns the header with a client's SASL credentials, or null if it has none.</summary>

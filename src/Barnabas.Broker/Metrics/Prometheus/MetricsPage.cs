@@ -319,8 +319,16 @@ internal sealed class MetricsPage(MetricsDependencies dependencies) : IDisposabl
         Counter(
             text,
             "kafka_controller_controllerstats_uncleanleaderelections_total",
-            isActive ? dependencies.Changes.UncleanElections : 0,
+            dependencies.Changes.UncleanElections,
             "Number of unclean leader elections"
+        );
+
+        // Every node reports this, because the controller may stop before its next scrape.
+        Gauge(
+            text,
+            "barnabas_last_unclean_election_timestamp_seconds",
+            dependencies.Changes.LastUncleanElectionMs / 1000,
+            "When this node last saw an unclean leader election, or 0"
         );
     }
 

@@ -22,6 +22,14 @@ internal static class ShareFamilies
         "Number of records that are neither accepted nor archived"
     );
 
+    // An alert needs a series that exists before the first loss and after the last session.
+    private static readonly MetricFamily<long> DroppedLetters = new(
+        "barnabas_dead_letters_dropped_total",
+        MetricKind.Counter,
+        count => count,
+        "Number of dead letters that this broker has dropped for all share groups"
+    );
+
     private static readonly MetricFamily<SharePartitionStatus>[] Families =
     [
         new(
@@ -50,10 +58,13 @@ internal static class ShareFamilies
         ),
     ];
 
-    /// <summary>Returns one writer per metric family. There are none on a broker without share groups.</summary>
+    /// <summary>Returns one writer per metric family.</summary>
     public static async Task<List<Action<PrometheusText>>> ReadAsync(BrokerMetricsDependencies broker, TopicsImage topics)
     {
-        var writers = new List<Action<PrometheusText>>();
+        var writers = new List<Action<PrometheusText>>
+        {
+            text => DroppedLetters.Write(text, [broker.Shares.DroppedLetters], _ => MetricLabels.None),
+        };
         if (await ReadLagAsync(broker, topics).ConfigureAwait(false) is { Count: > 0 } lags)
         {
             writers.Add(text => Lag.Write(text, lags, sample => sample.Labels));

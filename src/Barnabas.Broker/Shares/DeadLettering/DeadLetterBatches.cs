@@ -72,7 +72,16 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
                     return null;
                 }
 
-                sourceHeader = DecodeSourceBatch(bytes, source);
+                try
+                {
+                    sourceHeader = DecodeSourceBatch(bytes, source);
+                }
+                catch (DecompressionLimitException e)
+                {
+                    read = new ReadResult(ReadStatus.Failed, ErrorCode.MessageTooLarge, e);
+                    return null;
+                }
+
                 reader = new RecordReader(source.Written, sourceHeader?.RecordCount ?? 0);
             }
 
@@ -191,7 +200,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
                 return header;
             }
 
-            return RecordCompression.Decompress(header.Compression, body, records, MaxSourceBytes) == ErrorCode.None ? header : null;
+            return StoredRecords.Decompress(header, body, records, MaxSourceBytes) == ErrorCode.None ? header : null;
         }
         catch (MalformedException)
         {

@@ -7,6 +7,7 @@ using Barnabas.Cluster.Reading;
 using Barnabas.Cluster.Tiering.Segments;
 using Barnabas.Cluster.Topics;
 using Barnabas.Messages;
+using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Broker.Tiering.MetadataTopic;
 
@@ -99,7 +100,7 @@ internal sealed class RemoteMetadataReader(
                 )
             );
         }
-        catch (MalformedException e)
+        catch (Exception e) when (e is MalformedException or DecompressionLimitException)
         {
             Fail(e.Message);
             return;

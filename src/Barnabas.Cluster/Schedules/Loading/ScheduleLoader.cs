@@ -1,5 +1,6 @@
 using Barnabas.Base;
 using Barnabas.Base.Loops;
+using Barnabas.Protocol.Records.Compression;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules.Loading;
@@ -116,7 +117,7 @@ internal sealed class ScheduleLoader(ScheduleLeader leader)
         {
             return replay.Failure is null && ScheduleReplay.TryApplyChunk(leader.Replica, replay.Account, mayBlock);
         }
-        catch (Exception e) when (e is IOException or MalformedException)
+        catch (Exception e) when (e is IOException or MalformedException or DecompressionLimitException)
         {
             replay.Failure = e;
             return false;

@@ -502,6 +502,7 @@ internal sealed class SharePartition
 
         _counts.DeadLetters += written;
         _counts.DroppedLetters += dropped;
+        Dependencies.CountDroppedLetters?.Invoke(dropped);
         foreach (ref var range in _records!.Ranges)
         {
             if (range is { IsInDeadLetterWrite: true, Phase: ChangePhase.None })

@@ -29,7 +29,7 @@ internal sealed class SchemaRegistrar(SchemaRegistryOptions options, SchemaLedge
     public bool HasPending => _pending.Count > 0;
 
     // Creating the client reads the CA file, whose failure is reported like that of a request.
-    private RegistryClient Client => _client ??= new RegistryClient(options.CreateTransport());
+    private RegistryClient Client => _client ??= new RegistryClient(options.CreateTransport(warn));
 
     public int GetId(TopicLayout topic, RecordSchema schema)
     {

@@ -13,6 +13,9 @@ internal abstract class Decompressor : IDisposable
     /// </summary>
     public abstract bool Read(ByteWriter output);
 
+    /// <summary>Returns the size of the next chunk if the codec does not limit it, and otherwise 0.</summary>
+    public virtual int PeekChunkBytes() => 0;
+
     public virtual void Dispose() { }
 
     /// <summary>Starts decompressing a body with a known codec.</summary>

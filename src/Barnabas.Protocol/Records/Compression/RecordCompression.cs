@@ -61,14 +61,14 @@ public static class RecordCompression
         {
             using var decompressor = Decompressor.Open(codec, input, body.Length);
             var start = output.Length;
-            while (decompressor.Read(output))
+            do
             {
-                if (output.Length - start > maxOutputBytes)
+                if ((long)output.Length - start + decompressor.PeekChunkBytes() > maxOutputBytes)
                 {
                     output.Truncate(start);
                     return ErrorCode.MessageTooLarge;
                 }
-            }
+            } while (decompressor.Read(output));
 
             return ErrorCode.None;
         }

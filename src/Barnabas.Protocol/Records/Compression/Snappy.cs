@@ -58,6 +58,25 @@ internal sealed unsafe class SnappyDecompressor : Decompressor
         }
     }
 
+    public override int PeekChunkBytes()
+    {
+        var position = _position;
+        try
+        {
+            var size = NextBlock(out var block) ? Block.GetUncompressedLength(block) : 0;
+            return size <= (long)block.Length * MaxExpansion ? size : 0;
+        }
+        catch (Exception e) when (e is InvalidDataException or ArgumentException)
+        {
+            // The next read reports the invalid block.
+            return 0;
+        }
+        finally
+        {
+            _position = position;
+        }
+    }
+
     public override bool Read(ByteWriter output)
     {
         if (!NextBlock(out var block))

@@ -213,6 +213,11 @@ public static class BatchCheck
         bool allowsSeveralMembers
     )
     {
+        if (inflater.PeekChunkBytes() > maxDecompressedBytes)
+        {
+            return ErrorCode.MessageTooLarge;
+        }
+
         using var window = new ByteWriter(WindowBytes);
         long decompressedBytes = 0;
         for (var before = 0; inflater.Read(window); before = window.Length)
@@ -229,7 +234,7 @@ public static class BatchCheck
 
             window.RemoveFront(consumed);
             if (
-                decompressedBytes > maxDecompressedBytes
+                decompressedBytes + inflater.PeekChunkBytes() > maxDecompressedBytes
                 || window.Length > MaxRecordBytes
                 || (!allowsSeveralMembers && inflater is GzipDecompressor { HasSeveralMembers: true })
             )

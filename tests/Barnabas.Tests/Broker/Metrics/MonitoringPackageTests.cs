@@ -65,7 +65,7 @@ public sealed class MonitoringPackageTests : IAsyncDisposable
         var reference = File.ReadAllText(Checkout.At("docs/reference/metrics.md"));
         foreach (var metric in Find(Rules, @"\b(kafka|barnabas|process)_\w+"))
         {
-            if (Regex.IsMatch(metric, "^barnabas_(mirror|schedule|share)_"))
+            if (Regex.IsMatch(metric, "^barnabas_(capture|mirror|schedule|share)_"))
             {
                 Assert.Contains($"`{metric}`", reference);
             }

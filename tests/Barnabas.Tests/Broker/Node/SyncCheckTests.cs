@@ -7,10 +7,11 @@ using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
 using Barnabas.Tests.Broker.Platform;
+using Barnabas.Tests.Embedded.Schedules;
 
 namespace Barnabas.Tests.Broker.Node;
 
-/// <summary>Tests <c>/health/synced</c> on real nodes of each role, while requests that they need are dropped.</summary>
+/// <summary>Tests <c>/health/synced</c> and election metrics on real nodes, while requests that they need are dropped.</summary>
 [Trait("Category", "Slow")]
 public sealed class SyncCheckTests : IAsyncLifetime
 {
@@ -167,6 +168,60 @@ public sealed class SyncCheckTests : IAsyncLifetime
         }
 
         await Until(First, Synced);
+    }
+
+    [Fact]
+    public async Task Replica_in_a_failed_directory_is_awaited_even_without_a_leader()
+    {
+        var broker = Add("broker", "PLAINTEXT://127.0.0.1:0");
+        var disk = new FaultyDisk(new FileDisk());
+        broker.Disk = disk;
+        broker.SetDirectories("a", "b");
+        await broker.Start();
+        Create("t", 2);
+        Create("u", 2);
+        using var producer = broker.Connect();
+        Assert.Equal(0, producer.GetOffset("t", 0, -1) + producer.GetOffset("u", 0, -1));
+        disk.Before = (_, path) =>
+        {
+            if (path.StartsWith(broker.At("b"), StringComparison.Ordinal))
+            {
+                throw new IOException("EIO", 5);
+            }
+        };
+        producer.Produce("t", 0, PartitionServer.Batch("x"));
+        producer.Produce("u", 0, PartitionServer.Batch("x"));
+        Polling.Until(() => GetImage(broker).Topics.All.Any(topic => topic.Partitions[0].Leader == PartitionImage.NoLeader));
+        await Until(broker, "503 a log directory has failed");
+    }
+
+    [Fact]
+    public async Task Unclean_election_is_not_counted_again_by_the_next_controller()
+    {
+        const string Count = "\nkafka_controller_controllerstats_uncleanleaderelections_total";
+        var (stale, last) = (await StartBroker(), await StartBroker());
+        var voters = Enumerable.Range(0, 2).Select(_ => Add("controller", $"CONTROLLER://127.0.0.1:{Ports.Take()}", AutoJoin)).ToList();
+        foreach (var voter in voters)
+        {
+            await voter.Start();
+            await Until(voter, Synced);
+        }
+
+        Create("t", 3, 2);
+        First.Set(2, "t", "unclean.leader.election.enable", "true", waitsForReplicas: false);
+        await stale.Stop();
+        await last.Stop();
+        await stale.Start();
+        await Polling.Until(async () => (await Scrape(First)).Contains($"{Count} 1", StringComparison.Ordinal));
+        Polling.Until(() => voters.TrueForAll(voter => GetImage(voter).Topics.Find("t")!.Partitions[0].Leader == 2));
+        var elected = await Scrape(stale);
+        await stale.Stop();
+        await First.Stop();
+        Polling.Until(() => voters.Exists(voter => voter.Running.Core.Metadata.Driver.Status.IsLeader));
+        Assert.All(await Task.WhenAll(voters.Select(Scrape)), page => Assert.Contains($"{Count} 0", page));
+        Assert.Matches("\nbarnabas_last_unclean_election_timestamp_seconds [1-9]", elected);
+
+        static Task<string> Scrape(TestNode node) => Http.GetStringAsync(new Uri($"http://{node.HttpEndPoint}/metrics"));
     }
 
     private static MetadataImage GetImage(TestNode node) => node.Running.Core.Metadata.Driver.Publisher.Image;

@@ -28,7 +28,8 @@ internal sealed class StubRegistry : IDisposable
 
     public void Add(int id, string schema) => Responses[$"/schemas/ids/{id}"] = JsonSerializer.Serialize(new { schema });
 
-    public SchemaCatalog Open(CodecCache cache) => new(new RegistryTransport([new(Url)], new(), () => null, Polling.Limit), cache);
+    public SchemaCatalog Open(CodecCache cache) =>
+        new(new RegistryTransport([new(Url)], new(), () => null, Polling.Limit, Assert.Fail), cache);
 
     public void Dispose() => _listener.Dispose();
 

@@ -52,6 +52,23 @@ public sealed class ClientRenewalTests : IDisposable
     }
 
     [Fact]
+    public async Task Registry_client_warns_about_an_unusable_renewal()
+    {
+        var warnings = new List<string>();
+        using var client = new SchemaRegistryClient(
+            new SchemaRegistryOptions
+            {
+                Url = $"https://127.0.0.1:{Ports.Take()}",
+                CaFile = _secret.Ca,
+                OnWarning = warnings.Add,
+            }
+        );
+        File.WriteAllText(_secret.Ca, "");
+        await Assert.ThrowsAnyAsync<Exception>(() => client.ListSubjectsAsync());
+        Assert.Contains(_secret.Ca, Assert.Single(warnings));
+    }
+
+    [Fact]
     public void Incomplete_renewal_keeps_the_previous_certificate_and_warns_once()
     {
         var warnings = new List<string>();

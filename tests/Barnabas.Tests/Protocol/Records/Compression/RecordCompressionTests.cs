@@ -153,6 +153,17 @@ public sealed class RecordCompressionTests
     }
 
     [Fact]
+    public void Raw_snappy_block_over_the_limit_is_not_allocated()
+    {
+        // The block has 64 MiB and one byte: a literal, and then copies of 64 bytes.
+        byte[] block = [0x81, 0x80, 0x80, 0x20, 0, 0, .. Enumerable.Repeat<byte[]>([0xfe, 1, 0], 1 << 20).SelectMany(copy => copy)];
+        using var output = new ByteWriter();
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Equal(ErrorCode.MessageTooLarge, RecordCompression.Decompress(CompressionType.Snappy, block, output, 1 << 20));
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
+    }
+
+    [Fact]
     public void Snappy_uses_snappy_java_framing_and_also_reads_raw_blocks()
     {
         var body = Compress(CompressionType.Snappy, Text);
