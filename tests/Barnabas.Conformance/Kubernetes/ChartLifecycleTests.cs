@@ -198,7 +198,9 @@ public sealed class ChartLifecycleTests(ITestOutputHelper output) : IDisposable
             field() { kubectl get secret $1 -o jsonpath="{.data.tls\\.$2}" | base64 -d; }
             field kafka-ca key >ca.key
             for name in kafka-tls kafka-console-tls; do
-              field $name crt | openssl x509 -CA ca.crt -CAkey ca.key -days 100 >expiring.crt
+              field $name key >own.key
+              field $name crt | openssl x509 -x509toreq -key own.key -copy_extensions copy |
+                openssl x509 -req -copy_extensions copy -CA ca.crt -CAkey ca.key -days 100 >expiring.crt
               kubectl patch secret $name -p "{\"data\": {\"tls.crt\": \"$(base64 -w0 expiring.crt)\"}}"
             done
             kubectl create job --from=cronjob/kafka-renew renewal
