@@ -148,6 +148,8 @@ public sealed class InstanceTests
         _database.Commit(Insert("a", 2));
         _database.Commit(Insert("a", 3));
         Assert.Equal(to == "1" ? "1" : "2", await rig.Control.ResetAsync(_database, to, default));
+        await using var reader = new StateReader(new KafkaClients(ConnectorKind.Capture, rig.Settings.Name, rig.Settings.Kafka));
+        Assert.Single(new StoredState(await reader.ReadAllAsync(rig.Admin, default)).ReadDataTopics());
         capture = await rig.RunCaughtUp(_database);
         _database.Commit(Insert("a", 4));
         await capture.UntilCaughtUp(_database);

@@ -104,7 +104,7 @@ internal sealed class CaptureControl : IAsyncDisposable
         var start = await source.ResetAsync(position, GetSourceState(state), cancellationToken);
 
         // The operator has decided what the topics may lack.
-        state.ReadTails().ForEach(tail => writer.SetState(tail.Key, null));
+        state.ReadTails().ForEach(tail => StoredState.RemoveTail(writer, tail));
         state.ReadSchemas().ForEach(schema => writer.SetState(schema.Key, null));
         writer.SetState(StateRecords.SettingsKey, StateRecords.Write(SettingsCheck.CreateResetEntry(state)));
         foreach (var key in state.ReadSourceState().Keys.Except(start.State.Keys))

@@ -27,7 +27,7 @@ internal sealed class TopicRepair(Activation activation)
         }
 
         ledger.WriteChanges(activation.Writer);
-        losses.ForEach(loss => activation.Writer.SetState(loss.Tail.Key, null));
+        losses.ForEach(loss => StoredState.RemoveTail(activation.Writer, loss.Tail));
         await activation.Writer.CommitAsync();
         return true;
     }

@@ -123,6 +123,11 @@ internal static class ResourceFileReader
             throw initial.Fail("initialPassword cannot be combined with password; keep one of them");
         }
 
+        if (entry.Get("name").GetName().Contains("password:", StringComparison.OrdinalIgnoreCase))
+        {
+            throw entry.Fail("the name seems to include the key of the password; add the missing comma or line break");
+        }
+
         string[] names = [.. ScramHash.All.Select(hash => hash.Name)];
         return new(
             entry.Line,

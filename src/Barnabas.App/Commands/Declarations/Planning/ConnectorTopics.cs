@@ -25,7 +25,7 @@ internal static class ConnectorTopics
                 var entries = await ReadEntriesAsync(admin, topic, cancellationToken).ConfigureAwait(false);
                 names.UnionWith(
                     topic.Name.StartsWith(ConnectorKind.Capture.StateTopicPrefix, StringComparison.Ordinal)
-                        ? new StoredState(entries).ReadTails().Select(tail => tail.Topic)
+                        ? new StoredState(entries).ReadDataTopics()
                         : new CopyState(entries).ReadTopics().Values.Select(copy => copy.Target)
                 );
             }

@@ -6,6 +6,8 @@ namespace Barnabas.Connect.Capture.Pipeline.State;
 /// <summary>The committed entries of the state topic at one offset. Immutable.</summary>
 internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
 {
+    private const string TopicPrefix = "topic/";
+
     public static StoredState Empty { get; } = new(new Dictionary<string, byte[]>());
 
     /// <summary>Returns the checkpoint, or null before the first start.</summary>
@@ -56,6 +58,17 @@ internal sealed class StoredState(IReadOnlyDictionary<string, byte[]> entries)
 
     public List<StoredTail> ReadTails() =>
         [.. Select(StateRecords.TailPrefix).Select(entry => StateRecords.Read(entry.Key, entry.Value, StateRecords.Default.StoredTail))];
+
+    /// <summary>Removes a tail, but keeps the name of its topic for <see cref="ReadDataTopics"/>.</summary>
+    public static void RemoveTail(TransactionWriter writer, StoredTail tail)
+    {
+        writer.SetState(tail.Key, null);
+        writer.SetState(TopicPrefix + tail.Topic, "{}"u8.ToArray());
+    }
+
+    /// <summary>Returns the topics to which the capture has committed records.</summary>
+    public IEnumerable<string> ReadDataTopics() =>
+        ReadTails().Select(tail => tail.Topic).Union(Select(TopicPrefix).Select(entry => entry.Key[TopicPrefix.Length..]));
 
     public List<StoredSchema> ReadSchemas() =>
         [

@@ -32,6 +32,7 @@ public sealed class ResourceFileTests : IDisposable
     [InlineData("users:\n- name: a\n  password: {env: BARNABAS_UNSET}", "line 3: the environment variable BARNABAS_UNSET")]
     [InlineData("users:\n- name: a\n  password: {file: sesame}", "line 3: there is no such password file")]
     [InlineData("users:\n- name: a\n  password: {env: sesame}", "line 3: the environment variable")]
+    [InlineData("users:\n- {name: a password:sesame}", "line 2: the name seems")]
     [InlineData("users:\n- {name: a, password:sesame}", "line 2: unknown key")]
     [InlineData("users:\n- {name: a, password: open,sesame}", "line 2: unknown key")]
     [InlineData("acls:\n- principal: a\n  resource: cluster\n  operations: [Reed]", "line 4: unknown operation 'Reed'")]
