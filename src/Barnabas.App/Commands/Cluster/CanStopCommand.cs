@@ -95,7 +95,8 @@ internal static class CanStopCommand
                     ErrorOutput.Report($"waiting, because {reported}");
                 }
             }
-            catch (IOException) when (watch.Elapsed < wait && watch.Elapsed - lastAnswer < wait / 10)
+            catch (Exception error)
+                when (error is IOException or InvalidDataException && watch.Elapsed < wait && watch.Elapsed - lastAnswer < wait / 10)
             {
                 // An election or a DNS failure ends soon, but a cluster that is down must not delay the stop for the whole wait.
             }
@@ -113,7 +114,8 @@ internal static class CanStopCommand
         CancellationToken cancellationToken
     )
     {
-        var (metadata, minIsr) = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
+        var first = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
+        var (metadata, minIsr) = await TryOwnViewAsync(nodes, first.Metadata, probe, cancellationToken).ConfigureAwait(false) ?? first;
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
         var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, ": no active controller responds", cancellationToken)
             .ConfigureAwait(false);
@@ -134,6 +136,31 @@ internal static class CanStopCommand
             .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
         return (problems, StopCheck.CanImprove(nodes, topics, topic => minIsr[topic], quorum));
+    }
+
+    // A broker that is cut off from the controller still lists itself in the ISRs. The view of the broker that stops is safer, because
+    // its stop changes nothing if it is the one that is cut off.
+    private static async Task<ClusterTopics?> TryOwnViewAsync(
+        SortedSet<int> nodes,
+        MetadataResponse metadata,
+        NodeProbe probe,
+        CancellationToken cancellationToken
+    )
+    {
+        if (metadata.Brokers.Find(each => nodes.Contains(each.NodeId)) is not { } broker)
+        {
+            return null;
+        }
+
+        try
+        {
+            var query = TryQueryAsync(probe, new(broker.Host, broker.Port), DescribeTopics, cancellationToken);
+            return (await query.WaitAsync(Timeout / 3, cancellationToken).ConfigureAwait(false)).Result;
+        }
+        catch (Exception error) when (error is TimeoutException or OperationCanceledException)
+        {
+            return null;
+        }
     }
 
     private static ClusterTopics DescribeTopics(DirectConnection broker)

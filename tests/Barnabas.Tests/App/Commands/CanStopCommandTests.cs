@@ -71,6 +71,17 @@ public sealed class CanStopCommandTests
 
     [Fact]
     [Trait("Category", "Slow")]
+    public async Task Outdated_ISR_of_an_isolated_bootstrap_server_is_not_trusted()
+    {
+        await using var cluster = await EmbeddedCluster.StartAsync();
+        using var client = new TestClient(new IPEndPoint(IPAddress.Loopback, cluster.GetPort(3)));
+        EmbeddedBrokerTests.CreateTopic(client, "kept", partitions: 1, replicas: 3);
+        cluster.Isolate(3);
+        Polling.Until(() => CanStop("1", "--brokers", $"127.0.0.1:{cluster.GetPort(3)}").Output.Contains("kept-0 would have 1 of the 2"));
+    }
+
+    [Fact]
+    [Trait("Category", "Slow")]
     public async Task Result_is_unknown_without_a_response()
     {
         await using var broker = await EmbeddedBroker.StartAsync();
