@@ -131,7 +131,7 @@ priorityClassName: ""
 # Further annotations for the pods of Jobs, for example to disable a sidecar.
 jobAnnotations: {}
 
-# With DoNotSchedule, a node stays pending unless the nodes remain evenly spread, over at least three hosts or zones.
+# With DoNotSchedule, a node stays pending unless it gets its own host, or unless the nodes remain evenly spread over three or more zones.
 spread:
   hosts: DoNotSchedule
   zones: ScheduleAnyway

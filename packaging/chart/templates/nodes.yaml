@@ -61,7 +61,8 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: {{ $action }}
           {{- if eq $action "DoNotSchedule" }}
-          minDomains: {{ $domains }}
+          {{- /* With fewer domains than this, each gets at most one pod. A constant lets the cluster grow without a restart. */}}
+          minDomains: {{ eq $key "kubernetes.io/hostname" | ternary 100 $domains }}
           {{- end }}
           nodeTaintsPolicy: Honor
           labelSelector: { matchLabels: {{ $labels }} }

@@ -118,6 +118,9 @@ public sealed class ChartOptionTests : IDisposable
         _cluster.Await("! ls volumes/*/log/events-0/00000000000000000000.log");
         Assert.Equal("tiered", _cluster.Run("admin consume events --from start -n 1"));
         Assert.Contains("not drained: 101", _cluster.RejectUpgrade("brokers.replicas=1", "kafka-check-scale"));
+        _cluster.Run("kubectl delete statefulset kafka-broker --cascade=orphan");
+        Assert.Contains("no pod would use data-kafka-broker-100", _cluster.RejectUpgrade("brokers.replicas=0", "kafka-check-scale"));
+        _cluster.Upgrade("brokers.storage.size=30Gi");
         _cluster.AssertNoContainerFailed();
     }
 

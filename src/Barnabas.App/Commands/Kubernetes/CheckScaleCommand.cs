@@ -63,11 +63,21 @@ internal static class CheckScaleCommand
     private static Option<int?> CreateOption(string name, string value) =>
         new Option<int?>(name) { Description = $"The new value of {value}", Required = true }.AtLeast(0, Layout.FirstBrokerOnlyId);
 
+    private static string GetSelector(string release) => $"app.kubernetes.io/name=barnabas,app.kubernetes.io/instance={release}";
+
     private static async Task<Layout?> ReadLayoutAsync(KubernetesApi api, string release)
     {
         var nodes = await api.FindStatefulSetAsync(release).ConfigureAwait(false);
         var brokers = await api.FindStatefulSetAsync($"{release}-broker").ConfigureAwait(false);
-        if (nodes is null)
+
+        // A StatefulSet is deleted without its pods to change the size of its volumes.
+        if (
+            nodes is null
+            || (
+                brokers is null
+                && await api.ListClaimsAsync($"{GetSelector(release)},app.kubernetes.io/component=broker").ConfigureAwait(false) is [_, ..]
+            )
+        )
         {
             return null;
         }
@@ -84,8 +94,7 @@ internal static class CheckScaleCommand
     // Without a StatefulSet, only the volumes show which nodes an earlier installation had.
     private static async Task CheckClaimsAsync(KubernetesApi api, string release, Layout next)
     {
-        var claims = await api.ListClaimsAsync($"app.kubernetes.io/name=barnabas,app.kubernetes.io/instance={release}")
-            .ConfigureAwait(false);
+        var claims = await api.ListClaimsAsync(GetSelector(release)).ConfigureAwait(false);
         var brokers = next.BrokerIds.Select(id => next.IsDedicated ? $"data-{release}-broker-{id}" : $"data-{release}-{id}").ToList();
         var unused = claims.Except(brokers).Except(Enumerable.Range(0, next.Controllers).Select(id => $"data-{release}-{id}")).ToList();
         PlanOutput.Reject(
@@ -94,7 +103,7 @@ internal static class CheckScaleCommand
                 : null,
             claims.Count > 0 && !claims.Intersect(brokers).Any() ? "all brokers would have new volumes; restore the previous values" : null
         );
-        Console.WriteLine("The release has no StatefulSet, so its voters are unknown. The new values use all of its volumes.");
+        Console.WriteLine("The release lacks a StatefulSet, so its voters are unknown. The new values use all of its volumes.");
     }
 
     private static async Task CheckClusterAsync(Admin admin, List<int> leaving, int controllers, CancellationToken cancellationToken)
