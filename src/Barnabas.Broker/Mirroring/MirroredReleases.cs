@@ -211,7 +211,7 @@ internal sealed class MirroredReleases(int nodeId, ReplicaTable replicas, Broker
         if (header.Compression != CompressionType.None)
         {
             decompressed.Reset();
-            if (StoredRecords.Decompress(header, records, decompressed, MaxSearchedBytes) != ErrorCode.None)
+            if (StoredRecords.Decompress(header, records, decompressed) != ErrorCode.None)
             {
                 return;
             }

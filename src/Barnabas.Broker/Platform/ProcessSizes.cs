@@ -5,7 +5,7 @@ namespace Barnabas.Broker.Platform;
 /// </summary>
 internal static class ProcessSizes
 {
-    /// <summary>With less memory than this, the process gives up some speed and rejects very large batches.</summary>
+    /// <summary>With less memory than this, the process gives up some speed.</summary>
     public const long AmpleBytes = 1L << 30;
 
     // Each thread has its own read and decompression buffers, and a pod without a CPU limit sees every core of its host.

@@ -1,10 +1,10 @@
 using Barnabas.Base;
 using Barnabas.Base.Bytes;
 using Barnabas.Base.Seams;
-using Barnabas.Broker.Platform;
 using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Compression;
 using Barnabas.Protocol.Records.Validation;
 
 namespace Barnabas.Broker.Writing;
@@ -114,13 +114,8 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
             ValidatesCompressedRecords = validatesCompressedRecords(),
         };
 
-        // Recompression and compaction hold a whole batch, so one that the heap cannot hold would stop every replica.
-        return SkipsClientLimits || ProcessSizes.MemoryBytes >= ProcessSizes.AmpleBytes
-            ? rules
-            : rules with
-            {
-                MaxDecompressedBytes = (int)Math.Max(ProcessSizes.MemoryBytes / 12, config.MaxMessageBytes),
-            };
+        // The broker must be able to read what it accepts. Compaction can enlarge a batch, because it rebases the timestamps.
+        return SkipsClientLimits ? rules : rules with { MaxDecompressedBytes = StoredRecords.MaxBytes / (rules.KeysRequired ? 2 : 1) };
     }
 
     private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)

@@ -26,7 +26,6 @@ public readonly record struct UnreadRecord(long Offset, bool Exists, long Timest
 /// </summary>
 public static class LogLookup
 {
-    private const int MaxRecordsBytes = 1 << 28;
     private const int ScanBytes = 4096;
     private const int MaxSkippedBatches = 100_000;
 
@@ -268,7 +267,7 @@ public static class LogLookup
     {
         using var decompressed = new ByteWriter();
         var codec = batch.Header.Compression;
-        if (codec != CompressionType.None && StoredRecords.Decompress(batch.Header, body, decompressed, MaxRecordsBytes) != ErrorCode.None)
+        if (codec != CompressionType.None && StoredRecords.Decompress(batch.Header, body, decompressed) != ErrorCode.None)
         {
             return null;
         }

@@ -18,7 +18,15 @@ public sealed class OversizedBatchTests
     public async Task Batch_is_kept_and_fails_only_the_work_that_needs_its_records()
     {
         await using var node = await TestNode.Start("log.cleaner.enable=false");
-        node.CreateTopic("t", 1, "cleanup.policy=compact", "segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0");
+        node.CreateTopic(
+            "t",
+            1,
+            "cleanup.policy=compact",
+            "segment.ms=1",
+            "delete.retention.ms=0",
+            "min.cleanable.dirty.ratio=0",
+            "max.message.bytes=33554432"
+        );
         using (var producer = node.Connect())
         {
             string[] records = [$"k={new string('x', 150_000_000)}", "k=new", "roll=roll"];
@@ -58,6 +66,10 @@ public sealed class OversizedBatchTests
         var lookup = new ListOffsetsRequest { ReplicaId = -1, Topics = [new() { Name = "t", Partitions = [new() { Timestamp = 1000 }] }] };
         Assert.Equal(ErrorCode.KafkaStorageError, client.Call<ListOffsetsResponse>(lookup, 7).Topics[0].Partitions[0].ErrorCode);
         Assert.Equal(ErrorCode.None, client.Produce("t", 0, CompactedLog.Batch(new BatchOptions(), 4000, "a=b")).ErrorCode);
+
+        // A topic that allows large messages must still not accept one that its compaction could not read.
+        var large = CompactedLog.Batch(new BatchOptions { Compression = CompressionType.Zstd }, 5000, $"k={new string('x', 9 << 20)}");
+        Assert.Equal(ErrorCode.MessageTooLarge, client.Produce("t", 0, large).ErrorCode);
         Assert.Equal(before, File.ReadAllBytes(segment));
     }
 }

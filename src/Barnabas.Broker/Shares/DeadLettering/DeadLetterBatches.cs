@@ -24,8 +24,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
 {
     private const int HeaderCount = 6,
         RecordOverheadBytes = 32,
-        TargetBatchBytes = 512 << 10,
-        MaxSourceBytes = 256 << 20;
+        TargetBatchBytes = 512 << 10;
 
     private Position _position = new(0, letters.Ranges[0].FirstOffset),
         _builtEnd;
@@ -75,6 +74,10 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
                 try
                 {
                     sourceHeader = DecodeSourceBatch(bytes, source);
+                }
+                catch (DecompressionLimitException) when (batch.Count > 0)
+                {
+                    break;
                 }
                 catch (DecompressionLimitException e)
                 {
@@ -200,7 +203,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
                 return header;
             }
 
-            return StoredRecords.Decompress(header, body, records, MaxSourceBytes) == ErrorCode.None ? header : null;
+            return StoredRecords.Decompress(header, body, records) == ErrorCode.None ? header : null;
         }
         catch (MalformedException)
         {

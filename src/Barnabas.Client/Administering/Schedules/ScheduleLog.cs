@@ -4,6 +4,7 @@ using Barnabas.Client.Consuming.Offsets;
 using Barnabas.Client.Reading;
 using Barnabas.Messages;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Compression;
 
 namespace Barnabas.Client.Administering.Schedules;
 
@@ -141,6 +142,10 @@ internal sealed class ScheduleLog(AdminCalls calls, TopicPartition partition, Uu
                 $"{partition}: cannot read the batch at offset {offset}: {malformed.Message}",
                 malformed
             );
+        }
+        catch (DecompressionLimitException limit)
+        {
+            throw new BarnabasException(ErrorCode.MessageTooLarge, $"{partition}: {limit.Message}", limit);
         }
     }
 }

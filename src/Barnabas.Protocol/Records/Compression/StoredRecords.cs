@@ -18,7 +18,7 @@ public static class StoredRecords
     /// <summary>Derives <see cref="MaxBytes"/> from the heap limit. The simulator never calls it, so its host does not affect it.</summary>
     public static void FitToHeap(long heapBytes)
     {
-        // Buffers grow in powers of two, and compaction has three of them. A produced batch may take a twelfth of a small heap.
+        // Buffers grow in powers of two, and compaction has three of them.
         var bufferBytes = 1L << BitOperations.Log2((ulong)heapBytes / 8);
         MaxBytes = (int)Math.Min(HighestMaxBytes, Math.Max(bufferBytes, heapBytes / 12));
     }
