@@ -75,6 +75,9 @@ public enum Need
     /// <summary>The prometheus and promtool commands.</summary>
     Prometheus,
 
+    /// <summary>Helm, in artifacts/kubernetes.</summary>
+    Helm,
+
     /// <summary>Helm, kubectl, etcd and the servers of Kubernetes, in artifacts/kubernetes.</summary>
     Kubernetes,
 
@@ -221,7 +224,8 @@ public static class Needs
             Need.Strace => IsOnPath("strace"),
             Need.OldProcessor => IsOnPath("qemu-x86_64") && IsMet(Need.NativeProgram),
             Need.Prometheus => IsOnPath("prometheus") && IsOnPath("promtool"),
-            Need.Kubernetes => File.Exists(Checkout.At("artifacts/kubernetes/bin/helm")),
+            Need.Helm => File.Exists(Checkout.At("artifacts/kubernetes/bin/helm")),
+            Need.Kubernetes => IsMet(Need.Helm) && File.Exists(Checkout.At("artifacts/kubernetes/bin/kube-apiserver")),
             Need.DpkgQuery => IsOnPath("dpkg-query"),
             Need.Arm64 => Directory.Exists(Checkout.At("artifacts/packages"))
                 && Directory.EnumerateFiles(Checkout.At("artifacts/packages"), "*-linux-arm64.tar.gz").Any()
@@ -266,6 +270,7 @@ public static class Needs
             Need.Kbench => "needs kbench, a load generator with franz-go that is not part of this repository: KBENCH=PATH ./test --full",
             Need.OldProcessor => "needs qemu-user and the native executable, which requires gcc or clang: sudo ./test --install-clients",
             Need.PackageTools => "needs root, runc and other tools on Debian on x64: sudo ./test --long --install-clients",
+            Need.Helm => "needs Helm: sudo ./test --install-clients with micromamba",
             Need.Kubernetes => "needs Helm and Kubernetes: sudo ./test --long --install-clients with micromamba",
             Need.DpkgQuery => "runs on Debian and its derivatives only",
             Need.Arm64 => "needs qemu-user, gcc-aarch64-linux-gnu and the archive for linux-arm64: ./package linux-arm64",

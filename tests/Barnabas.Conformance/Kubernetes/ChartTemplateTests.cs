@@ -6,7 +6,11 @@ namespace Barnabas.Conformance.Kubernetes;
 /// <summary>Tests the chart without a cluster.</summary>
 public sealed class ChartTemplateTests
 {
-    [PeerTheory(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
+    public void Chart_passes_helm_lint() =>
+        Command.Run(Chart.Helm, ["lint", "--strict", Checkout.At("packaging/chart"), "--set", "image.repository=barnabas"]).Succeeded();
+
+    [PeerTheory(Need.Helm)]
     [InlineData("replica=5", "'replica' not allowed")]
     [InlineData("image.repository=", "Set image.repository")]
     [InlineData("replicas=2", "replicas must not be less than controllers")]
@@ -31,7 +35,7 @@ public sealed class ChartTemplateTests
     }
 
     // https://github.com/bitnami/charts/issues/23407
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Templates_are_deterministic_and_contain_no_Secret()
     {
         var first = Chart.Render("users={a,b}").Succeeded().Text;
@@ -44,7 +48,7 @@ public sealed class ChartTemplateTests
     }
 
     // https://github.com/redpanda-data/documentation/issues/1142
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Immutable_fields_depend_on_neither_the_version_nor_other_values()
     {
         using var folder = new TempFolder();
@@ -56,11 +60,11 @@ public sealed class ChartTemplateTests
     }
 
     // https://github.com/redpanda-data/helm-charts/issues/150
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Liveness_does_not_depend_on_recovery_and_allows_a_slow_response() =>
         Assert.Matches("livenessProbe:\n.*/health/live.*\n *timeoutSeconds: 10", Chart.Render("").Text);
 
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Config_can_replace_a_default_by_false_and_adds_to_the_super_users()
     {
         var text = Chart.Render(@"config.controller\.quorum\.auto\.join\.enable=false,config.super\.users=User:a\\b").Succeeded().Text;
@@ -68,21 +72,21 @@ public sealed class ChartTemplateTests
         Assert.Contains(@"super.users=User:barnabas.node;User:admin;User:a\\b", text);
     }
 
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Empty_values_equal_the_defaults() =>
         Assert.Equal(
             Chart.Render("").Text,
             Chart.Render("users=null,apply=null,podAnnotations=null,config=null,env=null").Succeeded().Text
         );
 
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Parent_chart_can_replace_the_name_and_omit_the_IDs() =>
         Assert.DoesNotMatch(
             @"(?<![./])\bkafka\b|runAsUser",
             Chart.Render("fullnameOverride=other,platformAssignsIds=true").Succeeded().Text
         );
 
-    [PeerFact(Need.Kubernetes)]
+    [PeerFact(Need.Helm)]
     public void Packaged_chart_has_the_alerts_and_the_dashboard()
     {
         using var folder = new TempFolder();
