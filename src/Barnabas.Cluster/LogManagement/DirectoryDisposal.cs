@@ -12,7 +12,11 @@ namespace Barnabas.Cluster.LogManagement;
 /// <param name="Partition">The partition.</param>
 /// <param name="Path">The partition directory.</param>
 /// <param name="DeleteDelayMs">The time until its files are deleted, or null to keep them as stray.</param>
-internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartition Partition, string Path, long? DeleteDelayMs);
+internal sealed record UnwantedDirectory(ReplicaDirectory Directory, TopicPartition Partition, string Path, long? DeleteDelayMs)
+{
+    /// <summary>Returns whether the path still holds the unwanted log. If it is null, only the next startup retries a rename.</summary>
+    public Func<bool>? CanRetry { get; init; }
+}
 
 /// <summary>
 /// Renames unwanted partition directories in batches that share a sync, and removes them later. Partition directories in an offline log
@@ -22,6 +26,7 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
 {
     // A leader change waits for at most this many renames and one sync.
     private const int MaxBatch = 250;
+    private const long RetryMs = 30_000;
     private readonly Queue<(UnwantedDirectory Unwanted, Action? Done)> _queued = new();
     private readonly HashSet<ActionTimer> _removals = [];
     private bool _isScheduled;
@@ -44,11 +49,11 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     }
 
     /// <summary>Marks a replica's directory for deletion now, and removes it after a delay.</summary>
-    public void Delete(Replica replica, long delayMs)
+    public void Delete(Replica replica, long delayMs, Func<bool> canRetry)
     {
         var directory = dependencies.Directories.GetDirectory(replica);
         directory.PartitionCount--;
-        Add(new UnwantedDirectory(directory, replica.Partition, replica.Log.DirectoryPath, delayMs));
+        Add(new UnwantedDirectory(directory, replica.Partition, replica.Log.DirectoryPath, delayMs) { CanRetry = canRetry });
         Flush();
     }
 
@@ -71,17 +76,8 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
     }
 
     /// <summary>Removes a renamed directory after a delay.</summary>
-    public void RemoveLater(ReplicaDirectory directory, string path, long delayMs)
-    {
-        ActionTimer removal = null!;
-        removal = new ActionTimer(() =>
-        {
-            _removals.Remove(removal);
-            dependencies.Removals.Post(new ActionTask(() => Remove(directory, path)));
-        });
-        _removals.Add(removal);
-        dependencies.Loop.Timers.Set(removal, dependencies.Loop.DueIn(delayMs));
-    }
+    public void RemoveLater(ReplicaDirectory directory, string path, long delayMs) =>
+        RunLater(delayMs, () => dependencies.Removals.Post(new ActionTask(() => Remove(directory, path))));
 
     /// <summary>
     /// Leaves pending removals to the next startup. <paramref name="stopped"/> runs on the owning loop once no removal is in progress.
@@ -97,6 +93,27 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         Volatile.Write(ref _isStopped, true);
         dependencies.Removals.Post(new ActionTask(() => dependencies.Loop.Post(new ActionTask(stopped))));
     }
+
+    private void RunLater(long delayMs, Action action)
+    {
+        ActionTimer removal = null!;
+        removal = new ActionTimer(() =>
+        {
+            _removals.Remove(removal);
+            action();
+        });
+        _removals.Add(removal);
+        dependencies.Loop.Timers.Set(removal, dependencies.Loop.DueIn(delayMs));
+    }
+
+    private void Retry(UnwantedDirectory unwanted) => RunDiskOperation(unwanted.Directory, $"deleting {unwanted.Partition}", () =>
+        {
+            if (unwanted.CanRetry!())
+            {
+                Add(unwanted);
+                Flush();
+            }
+        });
 
     private void Schedule()
     {
@@ -155,6 +172,11 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
             try
             {
                 renamed = directory.Files.SetAside(path, partition, dependencies.Randomness.NextUuid(), isDeleted: delayMs is not null);
+            }
+            catch (DiskAccessException) when (unwanted.CanRetry is not null)
+            {
+                RunLater(RetryMs, () => Retry(unwanted));
+                throw;
             }
             catch (ResourceExhaustedException) when (delayMs is not null)
             {

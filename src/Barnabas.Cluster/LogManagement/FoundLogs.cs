@@ -58,6 +58,31 @@ internal sealed class FoundLogs
     }
 
     /// <summary>
+    /// Closes and returns the partition's logs if none is in the assigned directory and another copy may be newer. They then count as
+    /// unopened. <paramref name="mayBeUnavailable"/> is whether the current log may be in a log directory that is offline.
+    /// </summary>
+    public List<FoundLog> CloseIfAmbiguous(TopicPartition name, Uuid topicId, Uuid directoryId, bool mayBeUnavailable)
+    {
+        var matching = _byName.GetValueOrDefault(name)?.FindAll(f => f.TopicId == topicId) ?? [];
+        if (matching.Exists(f => f.Directory.Id == directoryId) || !(mayBeUnavailable || IsClosed(name) || matching.Count > 1))
+        {
+            return [];
+        }
+
+        foreach (var found in matching)
+        {
+            // The next startup trusts the log if its directory shuts down cleanly.
+            found.Directory.Health.Guard(found.Log.Close);
+            found.Log.Abandon();
+            found.Directory.Unopened = [.. found.Directory.Unopened, name];
+            _byName[name].Remove(found);
+            _closed.Add(name);
+        }
+
+        return matching;
+    }
+
+    /// <summary>
     /// Returns the partition's log, or null. A crash at the end of a move leaves two complete logs, and the metadata names the valid
     /// directory. All other logs with the partition's name are passed to <paramref name="others"/>, which must rename their directories
     /// before the name is reused.

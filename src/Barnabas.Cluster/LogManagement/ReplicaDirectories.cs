@@ -32,6 +32,9 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
     /// <summary>Whether the path is a configured directory that could not be opened.</summary>
     public bool IsOffline(string path) => offlinePaths.Contains(DirectoryPath.Normalize(path));
 
+    /// <summary>Whether a replica with this directory ID in the metadata may be in a directory that is offline.</summary>
+    internal bool MayBeUnavailable(Uuid assigned) => Find(assigned) is { } named ? !named.IsOnline : !IsNew(assigned) && !AreAllOnline;
+
     /// <summary>Returns the directory that stores the replica.</summary>
     public ReplicaDirectory GetDirectory(Replica replica) => all.First(d => d.Health == replica.Shard.Health);
 
@@ -50,9 +53,10 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
         }
 
         // If a replica that is marked as lost is in no directory and all directories are readable, the operator has removed it.
-        var isNew = assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;
-        return isNew || ((assigned == DirectoryIds.Lost || canReplicate()) && AreAllOnline) ? FindLeastLoaded() : null;
+        return IsNew(assigned) || ((assigned == DirectoryIds.Lost || canReplicate()) && AreAllOnline) ? FindLeastLoaded() : null;
     }
+
+    private static bool IsNew(Uuid assigned) => assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;
 
     private ReplicaDirectory? FindLeastLoaded()
     {

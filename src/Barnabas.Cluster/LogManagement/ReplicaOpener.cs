@@ -127,7 +127,16 @@ internal sealed class ReplicaOpener
     {
         var name = new TopicPartition(topic.Name, index);
         _found.KeepClosed(name);
-        if (_found.Claim(name, topic.Id, topic.Partitions[index].GetDirectory(_dependencies.NodeId), _disposal.MarkStray) is not { } found)
+        var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
+        if (_found.CloseIfAmbiguous(name, topic.Id, assigned, _dependencies.Directories.MayBeUnavailable(assigned)) is [_, ..] copies)
+        {
+            _dependencies.Report(
+                $"{name} is offline because {string.Join(" or ", copies.Select(copy => copy.Log.DirectoryPath))} may be an outdated copy: "
+                    + "restore any offline log directory, keep only the partition's newest copy in log.dirs, and restart the broker"
+            );
+        }
+
+        if (_found.Claim(name, topic.Id, assigned, _disposal.MarkStray) is not { } found)
         {
             return false;
         }
@@ -155,7 +164,12 @@ internal sealed class ReplicaOpener
         var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
         if (_found.IsClosed(name))
         {
-            _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
+            // Such a replica is already offline, and its assignment tells the next startup which copy to trust.
+            if (assigned != DirectoryIds.Outdated && !_dependencies.Directories.MayBeUnavailable(assigned))
+            {
+                _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
+            }
+
             return null;
         }
 

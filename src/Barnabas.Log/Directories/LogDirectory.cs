@@ -251,6 +251,9 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog OpenLog(PartitionDirectory found, LogConfig config, long nowMs, bool canRefetch = false) =>
         OpenLog(found.Partition, found.Path, config, nowMs, WasClean && found.Partition.Topic != MetadataTopic, canRefetch);
 
+    /// <summary>Returns the topic ID in a partition's directory, or null if there is none.</summary>
+    public Uuid? ReadTopicId(TopicPartition partition) => PartitionMetadataFile.Read(_disk, GetPath(partition.ToString()), out _);
+
     /// <summary>Returns how many bytes the recovery of a log has to scan after a crash.</summary>
     public long GetUnflushedBytes(PartitionDirectory found)
     {
@@ -313,12 +316,14 @@ public sealed class LogDirectory : IDisposable
     /// <param name="copy">The closed future log.</param>
     /// <param name="firstDirtyOffset">The offset below which the log is compacted, or -1 if unknown.</param>
     /// <param name="nowMs">The current wall-clock time.</param>
-    public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs)
+    /// <param name="renamed">Receives the new path, which the directory keeps even if a later step throws.</param>
+    public OpenedLog Promote(PartitionLog copy, long firstDirtyOffset, long nowMs, Action<string>? renamed = null)
     {
         var path = GetPath(copy.Partition.ToString());
         VerifyUnused(copy.Partition);
         FaultPoint.Here("promote.before-rename");
         _disk.Rename(copy.DirectoryPath, path);
+        renamed?.Invoke(path);
         FaultPoint.Here("promote.before-directory-sync");
         _disk.SyncDirectory(Path);
         FaultPoint.Here("promote.before-open");

@@ -173,7 +173,7 @@ public sealed class LocalMoves
             var round = _replicas.BeginRound();
             old.Shard.AfterLogRemoved(old.Log, () => _replicas.Post(() =>
                 {
-                    _disposal.Delete(old, old.State.Config.FileDeleteDelayMs);
+                    _disposal.Delete(old, old.State.Config.FileDeleteDelayMs, () => HasOutdatedCopy(move.From, old));
                     RemoveMove(old.Partition);
                     round.Done();
                 }));
@@ -182,6 +182,13 @@ public sealed class LocalMoves
 
         RemoveMove(move.Source.Partition);
     }
+
+    // An operator may have removed the copy, after which another log can take its name.
+    private bool HasOutdatedCopy(ReplicaDirectory directory, Replica old) =>
+        _replicas.Table.Find(old.TopicId, old.Partition.Partition) is { } current
+        && _directories.GetDirectory(current) != directory
+        && _running.GetValueOrDefault(old.Partition)?.To != directory
+        && directory.Files.ReadTopicId(old.Partition) == old.TopicId;
 
     private void RemoveMove(TopicPartition partition)
     {

@@ -204,15 +204,17 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         // A copy from before the restart may have records that the source has compacted since.
         var firstDirtyOffset = move.Leftover is null ? last.FirstDirtyOffset : -1;
         PartitionLog? log = null;
+        string? promotedPath = null;
         var isDone = move.Copy!.Log.LogEndOffset == last.LogEndOffset && TryOnDestination(move, () =>
             {
                 move.Copy.Complete(last);
-                log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs).Log;
+                log = move.To.Files.Promote(move.Copy.Log, firstDirtyOffset, dependencies.Loop.NowWallMs, path => promotedPath = path).Log;
                 move.Copy.PassRecentBatches(log);
             });
         if (!isDone)
         {
-            Abort(move);
+            log?.Abandon();
+            Abort(move, promotedPath);
             return;
         }
 
@@ -286,7 +288,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
 
     // Discard the future log unless the source has failed. In that case the future log may be the best remaining copy, and the next startup
     // decides whether to keep it.
-    private void Abort(ReplicaMove move)
+    private void Abort(ReplicaMove move, string? promotedPath = null)
     {
         string? leftover = null;
         var keepsCopy = move.Source.Failure is { Error: ErrorCode.KafkaStorageError };
@@ -299,15 +301,38 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             }
 
             copy.Log.Abandon();
+            var path = promotedPath ?? copy.Log.DirectoryPath;
             TryOnDestination(move, () =>
-                leftover = keepsCopy
-                    ? null
-                    : move.To.Files.MarkDeleted(copy.Log.DirectoryPath, move.Source.Partition, dependencies.Randomness.NextUuid())
+                leftover = keepsCopy ? null : move.To.Files.MarkDeleted(path, move.Source.Partition, dependencies.Randomness.NextUuid())
             );
         }
 
         PauseCompaction(move, isPaused: false, static () => { });
+        if (promotedPath is not null && leftover is null)
+        {
+            AssignSource(move);
+            return;
+        }
+
         End(move, new MoveResult(null, leftover));
+    }
+
+    // A startup would prefer the copy that remains at the destination, so the source stays offline until the metadata names it again.
+    private void AssignSource(ReplicaMove move)
+    {
+        Release(move);
+        move.Copy = null;
+        var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.From.Id);
+        dependencies.Assign(assignment, error => Post(() =>
+            {
+                if (error != ErrorCode.None)
+                {
+                    ReportFailure(move, $"the controller responded with {error}, so the replica is offline until the broker restarts");
+                    move.Source.Log.Fail();
+                }
+
+                End(move, new MoveResult(null, null));
+            }));
     }
 
     private void End(ReplicaMove move, MoveResult result)

@@ -248,12 +248,14 @@ internal sealed class MovesFixture : IDisposable
     }
 
     /// <summary>Opens the directories and their logs, as broker startup does.</summary>
-    public void Start()
+    /// <param name="hasB">Whether the second directory is available.</param>
+    /// <param name="unopened">A partition directory whose log cannot be opened.</param>
+    public void Start(bool hasB = true, string? unopened = null)
     {
         A = Open("a", 0);
         B = Open("b", 1);
         BytesPerSecond = long.MaxValue;
-        var directories = new ReplicaDirectories([A, B], [], _ => false);
+        var directories = new ReplicaDirectories(hasB ? [A, B] : [A], hasB ? [] : [B.Files.Path], _ => false);
         _moves = new ReplicaMoves(
             new ReplicaMovesDependencies
             {
@@ -294,13 +296,16 @@ internal sealed class MovesFixture : IDisposable
         foreach (var directory in directories.All)
         {
             directory.Files.ClearCleanShutdown();
-            found.AddRange(
-                directory.Files.Partitions.Select(p => new FoundLog(
-                    p.TopicId,
-                    directory.Files.OpenLog(p, Config, Host.WallMs).Log,
-                    directory
-                ))
-            );
+            foreach (var partition in directory.Files.Partitions)
+            {
+                if (partition.Path == unopened)
+                {
+                    Replicas.AddUnopened(directory, partition);
+                    continue;
+                }
+
+                found.Add(new FoundLog(partition.TopicId, directory.Files.OpenLog(partition, Config, Host.WallMs).Log, directory));
+            }
         }
 
         _image = _builder.Build(_image.EndOffset, 1, 1);
