@@ -245,14 +245,15 @@ internal sealed class TopicPlanner(Admin admin, Plan plan, IReadOnlyList<Declare
 
     private async Task PlanDeletionsAsync()
     {
-        var written = await ConnectorTopics.ReadAsync(admin, cancellationToken).ConfigureAwait(false);
-        var undeclared = _existing
+        static bool IsAlwaysKept(ExistingTopic topic) => topic.IsMirrored || topic.HoldsDeadLetters || TopicRules.LooksInternal(topic.Name);
+        var pruned = _existing
             .Values.Where(topic =>
                 !_declared.ContainsKey(topic.Name) && plan.Prunes(topic.Target is null ? Sections.Topics : Sections.Schedules)
             )
-            .ToLookup(topic =>
-                topic.IsMirrored || topic.HoldsDeadLetters || written.Contains(topic.Name) || TopicRules.LooksInternal(topic.Name)
-            );
+            .ToList();
+        var candidates = pruned.Where(topic => !IsAlwaysKept(topic)).Select(topic => topic.Info);
+        var written = await ConnectorTopics.ReadAsync(admin, candidates, cancellationToken).ConfigureAwait(false);
+        var undeclared = pruned.ToLookup(topic => IsAlwaysKept(topic) || written.Contains(topic.Name));
         if (undeclared[true].Select(topic => topic.Name).ToList() is [_, ..] kept)
         {
             plan.Warn(Problems.NoLine, $"--prune keeps the topics of mirrors, captures, dead letters and state: {Wording.List(kept)}");

@@ -136,7 +136,7 @@ public sealed class ApplyTests : IAsyncLifetime
     public async Task Pruning_keeps_the_topics_of_captures_copies_and_dead_letters()
     {
         const string yaml = "topics: [{name: a}]";
-        Assert.Equal(0, (await _cluster.RunAsync("topic create a stale shop.orders dr.orders _capture.shop _mirror.dr")).Code);
+        Assert.Equal(0, (await _cluster.RunAsync("topic create a stale shop.old shop.orders dr.orders _capture.shop _mirror.dr")).Code);
         await _cluster.ExecuteAsync("topics: [{name: dlq.jobs, config: {errors.deadletterqueue.group.enable: true}}]");
         await using var producer = new Producer<string, string>(new ProducerOptions { BootstrapServers = _cluster.Address });
         await producer.SendAsync(
@@ -144,6 +144,8 @@ public sealed class ApplyTests : IAsyncLifetime
             "tail/shop.orders/0",
             """{"topic":"shop.orders","partition":0,"offset":0,"sequence":1}"""
         );
+        await producer.SendAsync(new ProduceRecord<string, string>("shop.old", "k", "v") { Headers = [new("barnabas.seq", [49])] });
+        await producer.SendAsync("stale", "k", "v");
         await producer.SendAsync("_mirror.dr", "topic/orders", """{"target":"dr.orders","sourceId":"id","lineage":[]}""");
         Assert.StartsWith("delete topic stale ", Assert.Single(await _cluster.ExecuteAsync(yaml, "--prune topics")));
 
