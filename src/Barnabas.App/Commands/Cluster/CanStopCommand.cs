@@ -115,7 +115,11 @@ internal static class CanStopCommand
     )
     {
         var first = await QueryAnyAsync(probe, probe.Servers, DescribeTopics, "", cancellationToken).ConfigureAwait(false);
-        var (metadata, minIsr) = await TryOwnViewAsync(nodes, first.Metadata, probe, cancellationToken).ConfigureAwait(false) ?? first;
+        var metadata = first.Metadata;
+        var stopping = metadata.Brokers.Where(broker => nodes.Contains(broker.NodeId));
+        var own = await Task.WhenAll(stopping.Select(broker => TryOwnViewAsync(new(broker.Host, broker.Port), probe, cancellationToken)))
+            .ConfigureAwait(false);
+        var views = own.OfType<ClusterTopics>().Prepend(first).ToList();
         BrokerAddress[] brokers = [.. metadata.Brokers.Select(broker => new BrokerAddress(broker.Host, broker.Port))];
         var quorum = await QueryAnyAsync(probe, brokers, DescribeQuorum, ": no active controller responds", cancellationToken)
             .ConfigureAwait(false);
@@ -129,32 +133,21 @@ internal static class CanStopCommand
             throw new ArgumentException($"the cluster has no node {string.Join(", ", unknown)}; it has {string.Join(", ", known.Order())}");
         }
 
-        var topics = metadata.Topics.ConvertAll(TopicAdmin.ToInfo);
         List<string> problems =
         [
-            .. StopCheck.CheckPartitions(nodes, topics, topic => minIsr[topic]),
+            .. views.SelectMany(view => StopCheck.CheckPartitions(nodes, view.Topics, topic => view.MinIsr[topic])).Distinct(),
             .. StopCheck.CheckQuorum(nodes, quorum) is { } problem ? [problem] : (string[])[],
         ];
-        return (problems, StopCheck.CanImprove(nodes, topics, topic => minIsr[topic], quorum));
+        return (problems, views.Exists(view => StopCheck.CanImprove(nodes, view.Topics, topic => view.MinIsr[topic], quorum)));
     }
 
-    // A broker that is cut off from the controller still lists itself in the ISRs. The view of the broker that stops is safer, because
+    // A broker that is cut off from the controller still lists itself in the ISRs. So a broker that stops is asked too, because
     // its stop changes nothing if it is the one that is cut off.
-    private static async Task<ClusterTopics?> TryOwnViewAsync(
-        SortedSet<int> nodes,
-        MetadataResponse metadata,
-        NodeProbe probe,
-        CancellationToken cancellationToken
-    )
+    private static async Task<ClusterTopics?> TryOwnViewAsync(BrokerAddress broker, NodeProbe probe, CancellationToken cancellationToken)
     {
-        if (metadata.Brokers.Find(each => nodes.Contains(each.NodeId)) is not { } broker)
-        {
-            return null;
-        }
-
         try
         {
-            var query = TryQueryAsync(probe, new(broker.Host, broker.Port), DescribeTopics, cancellationToken);
+            var query = TryQueryAsync(probe, broker, DescribeTopics, cancellationToken);
             return (await query.WaitAsync(Timeout / 3, cancellationToken).ConfigureAwait(false)).Result;
         }
         catch (Exception error) when (error is TimeoutException or OperationCanceledException)
@@ -281,5 +274,8 @@ internal static class CanStopCommand
     }
 
     /// <summary>The topics of a cluster, and the <c>min.insync.replicas</c> of each.</summary>
-    private sealed record ClusterTopics(MetadataResponse Metadata, Dictionary<string, int> MinIsr);
+    private sealed record ClusterTopics(MetadataResponse Metadata, Dictionary<string, int> MinIsr)
+    {
+        public IEnumerable<TopicInfo> Topics => Metadata.Topics.Select(TopicAdmin.ToInfo);
+    }
 }
