@@ -26,7 +26,9 @@ public static class BatchRewriter
         var body = batch[RecordBatchHeader.HeaderBytes..];
         if (header.Compression == CompressionType.None)
         {
-            return Rewrite(body, header, stored, rules, output);
+            return stored != CompressionType.None && body.Length > rules.MaxDecompressedBytes
+                ? new(ErrorCode.MessageTooLarge, header)
+                : Rewrite(body, header, stored, rules, output);
         }
 
         using var decompressed = new ByteWriter(Math.Max(body.Length, 4096));

@@ -75,6 +75,12 @@ public sealed class RoundTripTests
                 TimestampType = (TimestampType)(iteration / 25 % 2),
             };
             Assert.True(RecordBatchHeader.TryRead(output.Written, out var header));
+            if (stored != CompressionType.None)
+            {
+                var limited = BatchRewriter.Rewrite(output.Written, header, rules with { MaxDecompressedBytes = 1 }, rewritten);
+                Assert.Equal(ErrorCode.MessageTooLarge, limited.Error);
+            }
+
             var result = BatchRewriter.Rewrite(output.Written, header, rules, rewritten);
             Assert.Equal(ErrorCode.None, result.Error);
             Assert.Equal(stored, result.Header.Compression);
