@@ -128,11 +128,18 @@ internal sealed class ReplicaOpener
         var name = new TopicPartition(topic.Name, index);
         _found.KeepClosed(name);
         var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
-        if (_found.CloseIfAmbiguous(name, topic.Id, assigned, _dependencies.Directories.MayBeUnavailable(assigned)) is [_, ..] copies)
+
+        // A replica outside the ISR fetches whatever its copy lacks.
+        var canCatchUp = topic.Partitions[index].CanBeReplicatedTo(_dependencies.NodeId) && !_found.IsClosed(name);
+        if (
+            !canCatchUp
+            && _found.CloseIfAmbiguous(name, topic.Id, assigned, _dependencies.Directories.MayBeUnavailable(assigned)) is [_, ..] copies
+        )
         {
             _dependencies.Report(
                 $"{name} is offline because {string.Join(" or ", copies.Select(copy => copy.Log.DirectoryPath))} may be an outdated copy: "
-                    + "restore any offline log directory, keep only the partition's newest copy in log.dirs, and restart the broker"
+                    + "restore any offline log directory, keep only the partition's newest copy in log.dirs, and restart the broker. "
+                    + "If that directory is lost, remove it from log.dirs to accept this copy"
             );
         }
 

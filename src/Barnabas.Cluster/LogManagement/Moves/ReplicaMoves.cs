@@ -327,7 +327,10 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
             {
                 if (error != ErrorCode.None)
                 {
-                    ReportFailure(move, $"the controller responded with {error}, so the replica is offline until the broker restarts");
+                    ReportFailure(
+                        move,
+                        $"the controller responded with {error}, so the replica is offline; remove the new copy and restart"
+                    );
                     move.Source.Log.Fail();
                 }
 

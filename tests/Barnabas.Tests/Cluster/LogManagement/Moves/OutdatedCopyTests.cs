@@ -61,6 +61,19 @@ public sealed class OutdatedCopyTests : IDisposable
     }
 
     [Fact]
+    public void Follower_outside_the_ISR_may_use_an_outdated_copy()
+    {
+        MoveAndLeaveCopy();
+        _fixture.Publish(
+            Records.Change(_topic, 0, change =>
+                (change.Replicas, change.Directories, change.Isr, change.Leader) = ([1, 2], [_fixture.B.Id, new Uuid(3, 3)], [2], 2)
+            )
+        );
+        Restart(hasB: false);
+        Assert.Equal(2, _fixture.Find()?.View.LogEndOffset);
+    }
+
+    [Fact]
     public void Denied_rename_is_retried()
     {
         MoveAndLeaveCopy();
