@@ -75,7 +75,7 @@ public sealed class CoordinatorBoundsTests : IDisposable
         });
     }
 
-    [ProgramFact]
+    [ProgramFact(Need.LongRun)]
     public void Hundred_thousand_empty_groups_are_listed_and_expire()
     {
         const int groups = 100_000;

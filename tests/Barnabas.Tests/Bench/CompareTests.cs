@@ -231,7 +231,7 @@ public sealed class CompareTests : IDisposable
         AssertNothingRemains();
     }
 
-    [PeerFact(Need.Linux), Trait("Category", "Slow")]
+    [PeerFact(Need.Linux, Need.LongRun), Trait("Category", "Slow")]
     public void Feature_workloads_run_without_Kafka()
     {
         string[] workloads = ["commits", "ordering-100-6", "mirror-copy", "handshake-ec", "client-await", "console-search", "command-lag"];
