@@ -99,6 +99,11 @@ internal sealed class AsyncListener : ITransportListener
                 // The system reports this error even if no peer is waiting. A synchronous accept would then block.
                 BackOff();
                 break;
+            case SocketError.TooManyOpenSockets when OpenSpare() is { } probe:
+                // The result was posted, so the shortage may have ended before this peer connected.
+                probe.Dispose();
+                BackOff();
+                break;
             case SocketError.TooManyOpenSockets:
                 _acceptor.OnAcceptFailed($"out of file descriptors; {DescriptorReserve.Advice}");
                 RejectOneConnection();
