@@ -10,10 +10,11 @@ public sealed class ConfigTableTests
     public void Tables_contain_the_keys_of_Kafka_4_4()
     {
         // The release back-off of share groups adds one broker key and three group keys. Plugins for tiered storage have 16 keys.
+        // The separate file of a private key adds one per-broker key.
         Assert.Equal(384 + 1 + 16, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific));
         Assert.Equal(350, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && !key.IsInternal && !key.IsListedWhenSet));
         Assert.Equal(73, ConfigTable.Broker.Keys.Count(key => !key.IsBarnabasSpecific && key.Update == ConfigUpdate.ClusterWide));
-        Assert.Equal(35, ConfigTable.Broker.Keys.Count(key => key.Update == ConfigUpdate.PerBroker));
+        Assert.Equal(35 + 1, ConfigTable.Broker.Keys.Count(key => key.Update == ConfigUpdate.PerBroker));
         Assert.Equal(38, ConfigTable.Topic.Keys.Count(key => !key.IsBarnabasSpecific));
         Assert.Equal(27 + 3, ConfigTable.Group.Keys.Count);
         Assert.Equal(3, ConfigTable.ClientMetrics.Keys.Count);

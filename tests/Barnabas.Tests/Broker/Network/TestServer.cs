@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
@@ -18,6 +19,9 @@ namespace Barnabas.Tests.Broker.Network;
 internal sealed class TestServer : IAsyncDisposable
 {
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(20);
+    private readonly ConcurrentQueue<string> _faults = [],
+        _notices = [],
+        _warnings = [];
     private readonly IoLoopGroup _group;
     private readonly SystemClock _clock;
 
@@ -40,9 +44,9 @@ internal sealed class TestServer : IAsyncDisposable
             Loops,
             limits ?? new NetworkLimits(),
             new NetworkLog(
-                (what, fault) => Add(Faults, $"{what}: {fault.Message}"),
-                warn => Add(Notices, warn),
-                warning => Add(Warnings, warning)
+                (what, fault) => _faults.Enqueue($"{what}: {fault.Message}"),
+                warn => _notices.Enqueue(warn),
+                warning => _warnings.Enqueue(warning)
             )
         );
         Listener = Server.Listen("PLAINTEXT", at ?? new IPEndPoint(IPAddress.Loopback, 0), handlers, paused: false, tls);
@@ -61,11 +65,11 @@ internal sealed class TestServer : IAsyncDisposable
     /// <summary>The number of turns and tasks that the I/O threads have run.</summary>
     public long Turns => _group.Io.Sum(host => host.Thread.Turns);
 
-    public List<string> Faults { get; } = [];
+    public List<string> Faults => [.. _faults.ToArray()];
 
-    public List<string> Notices { get; } = [];
+    public List<string> Notices => [.. _notices.ToArray()];
 
-    public List<string> Warnings { get; } = [];
+    public List<string> Warnings => [.. _warnings.ToArray()];
 
     /// <summary>Creates a handler table for a broker listener.</summary>
     public static HandlerTable Table(params IRequestHandler[] handlers)
@@ -118,14 +122,6 @@ internal sealed class TestServer : IAsyncDisposable
     {
         await Stop();
         _group.Dispose();
-    }
-
-    private static void Add(List<string> list, string line)
-    {
-        lock (list)
-        {
-            list.Add(line);
-        }
     }
 }
 
