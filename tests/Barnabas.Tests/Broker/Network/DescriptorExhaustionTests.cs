@@ -24,6 +24,7 @@ public sealed partial class DescriptorExhaustionTests
         using var old = server.Connect();
         AssertServed(old);
 
+        await StartPoolThreadsAsync();
         var held = new List<SafeFileHandle>();
         var limits = SetFileLimit((ulong)Directory.GetFiles("/proc/self/fd").Length + 40);
         try
@@ -136,6 +137,17 @@ public sealed partial class DescriptorExhaustionTests
 
         Assert.InRange(server.Turns - turns, 50, 400);
         clients.ForEach(client => client.Dispose());
+    }
+
+    // The runtime needs descriptors to start a thread, and ends the process if the pool cannot grow.
+    private static async Task StartPoolThreadsAsync()
+    {
+        const int Threads = 16;
+        ThreadPool.GetMinThreads(out var workers, out var ports);
+        ThreadPool.SetMinThreads(workers + Threads, ports);
+        using var barrier = new Barrier(Threads);
+        await Task.WhenAll(Enumerable.Range(0, Threads).Select(_ => Task.Run(() => barrier.SignalAndWait(Polling.Limit))));
+        ThreadPool.SetMinThreads(workers, ports);
     }
 
     private static void ExhaustDescriptors(List<SafeFileHandle> held)
