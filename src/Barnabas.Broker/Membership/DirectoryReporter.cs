@@ -60,9 +60,17 @@ internal sealed class DirectoryReporter(
             request,
             AssignReplicasToDirsRequest.HighestVersion,
             long.MaxValue,
-            (error, response) => done(response?.ErrorCode ?? error)
+            (error, response) => done(response is null ? error : GetError(response))
         );
     }
+
+    /// <summary>Returns the error of the request, or else that of the first partition that was rejected.</summary>
+    public static ErrorCode GetError(AssignReplicasToDirsResponse response) =>
+        response
+            .Directories.SelectMany(directory => directory.Topics)
+            .SelectMany(topic => topic.Partitions, (_, partition) => partition.ErrorCode)
+            .Prepend(response.ErrorCode)
+            .FirstOrDefault(error => error != ErrorCode.None);
 
     /// <inheritdoc/>
     public void OnMetadata(MetadataDelta delta)

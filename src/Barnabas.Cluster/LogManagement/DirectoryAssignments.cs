@@ -42,7 +42,7 @@ internal sealed class DirectoryAssignments(LocalReplicasDependencies dependencie
     {
         if (_pending.Count > 0)
         {
-            dependencies.Assign([.. _pending]);
+            dependencies.Assign([.. _pending.Distinct()]);
             _pending.Clear();
         }
     }

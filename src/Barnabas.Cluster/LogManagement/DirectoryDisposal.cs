@@ -75,6 +75,10 @@ internal sealed class DirectoryDisposal(LocalReplicasDependencies dependencies)
         Flush();
     }
 
+    /// <summary>Deletes the <see cref="MoveMarker"/> of a log that is the partition's current copy.</summary>
+    public void Keep(ReplicaDirectory directory, PartitionLog log) =>
+        RunDiskOperation(directory, $"deleting {MoveMarker.FileName} of {log.Partition}", () => directory.Files.MoveMarker.Delete(log));
+
     /// <summary>Removes a renamed directory after a delay.</summary>
     public void RemoveLater(ReplicaDirectory directory, string path, long delayMs) =>
         RunLater(delayMs, () => dependencies.Removals.Post(new ActionTask(() => Remove(directory, path))));

@@ -13,6 +13,7 @@ public sealed record FoundLog(Uuid? TopicId, PartitionLog Log, ReplicaDirectory 
 /// <summary>The logs found at startup that no replica has claimed yet. Owned by <see cref="ReplicaOpener"/>.</summary>
 internal sealed class FoundLogs
 {
+    private readonly ReplicaDirectories _directories;
     private readonly HashSet<TopicPartition> _closed = [];
     private readonly Dictionary<TopicPartition, List<(ReplicaDirectory Directory, PartitionDirectory Partition)>> _unclaimed = [];
 
@@ -22,6 +23,7 @@ internal sealed class FoundLogs
     /// <summary>Starts with the partition directories that cannot be opened or have no readable topic ID.</summary>
     public FoundLogs(ReplicaDirectories directories)
     {
+        _directories = directories;
         foreach (var directory in directories.All)
         {
             foreach (var partition in directory.Files.Partitions.Where(partition => partition.Error is not null))
@@ -59,12 +61,12 @@ internal sealed class FoundLogs
 
     /// <summary>
     /// Closes and returns the partition's logs if none is in the assigned directory and another copy may be newer. They then count as
-    /// unopened. <paramref name="mayBeUnavailable"/> is whether the current log may be in a log directory that is offline.
+    /// unopened.
     /// </summary>
-    public List<FoundLog> CloseIfAmbiguous(TopicPartition name, Uuid topicId, Uuid directoryId, bool mayBeUnavailable)
+    public List<FoundLog> CloseIfAmbiguous(TopicPartition name, Uuid topicId, Uuid directoryId)
     {
         var matching = _byName.GetValueOrDefault(name)?.FindAll(f => f.TopicId == topicId) ?? [];
-        if (matching.Exists(f => f.Directory.Id == directoryId) || !(mayBeUnavailable || IsClosed(name) || matching.Count > 1))
+        if (matching.Exists(f => f.Directory.Id == directoryId) || !(IsClosed(name) || MayBeOutdated(matching, directoryId)))
         {
             return [];
         }
@@ -118,5 +120,23 @@ internal sealed class FoundLogs
         _unclaimed.Clear();
         _byName.Clear();
         _byName.TrimExcess();
+    }
+
+    // An empty mount point is formatted like a new disk, so only the marker distinguishes it from a partition that was moved by hand.
+    private bool MayBeOutdated(List<FoundLog> copies, Uuid directoryId)
+    {
+        if (copies is not [var only] || _directories.MayBeUnavailable(directoryId))
+        {
+            return true;
+        }
+
+        try
+        {
+            return !_directories.IsOnline(directoryId) && only.Directory.Files.MoveMarker.Exists(only.Log);
+        }
+        catch (IOException)
+        {
+            return true;
+        }
     }
 }

@@ -285,8 +285,8 @@ public sealed class LocalReplicas
         }
     }
 
-    // The controller then removes the replica from the ISR and elects another leader. The next startup reports its directory again.
-    private void ReportOffline(Replica replica)
+    /// <summary>Makes the controller remove the replica from the ISR, until the next startup reports its directory again.</summary>
+    internal void ReportOffline(Replica replica)
     {
         if (Table.Find(replica.TopicId, replica.Partition.Partition) == replica)
         {

@@ -35,6 +35,9 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
     /// <summary>Whether a replica with this directory ID in the metadata may be in a directory that is offline.</summary>
     internal bool MayBeUnavailable(Uuid assigned) => Find(assigned) is { } named ? !named.IsOnline : !IsNew(assigned) && !AreAllOnline;
 
+    /// <summary>Whether the controller considers a replica with this directory ID in the metadata to be online.</summary>
+    internal bool IsOnline(Uuid assigned) => Find(assigned)?.IsOnline ?? IsNew(assigned);
+
     /// <summary>Returns the directory that stores the replica.</summary>
     public ReplicaDirectory GetDirectory(Replica replica) => all.First(d => d.Health == replica.Shard.Health);
 

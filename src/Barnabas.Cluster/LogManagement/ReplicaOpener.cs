@@ -118,6 +118,7 @@ internal sealed class ReplicaOpener
         }
 
         _replicas.Open(topicId, log, directory, directory.Files.HighWatermarks.FindLoaded(log.Partition) ?? 0);
+        _disposal.Keep(directory, log);
         recovering.IsPending = false;
         _busy.Release(log.Partition);
     }
@@ -131,15 +132,12 @@ internal sealed class ReplicaOpener
 
         // A replica outside the ISR fetches whatever its copy lacks.
         var canCatchUp = topic.Partitions[index].CanBeReplicatedTo(_dependencies.NodeId) && !_found.IsClosed(name);
-        if (
-            !canCatchUp
-            && _found.CloseIfAmbiguous(name, topic.Id, assigned, _dependencies.Directories.MayBeUnavailable(assigned)) is [_, ..] copies
-        )
+        if (!canCatchUp && _found.CloseIfAmbiguous(name, topic.Id, assigned) is [_, ..] copies)
         {
             _dependencies.Report(
                 $"{name} is offline because {string.Join(" or ", copies.Select(copy => copy.Log.DirectoryPath))} may be an outdated copy: "
-                    + "restore any offline log directory, keep only the partition's newest copy in log.dirs, and restart the broker. "
-                    + "If that directory is lost, remove it from log.dirs to accept this copy"
+                    + "restore or mount any missing log directory, and restart the broker. To accept a copy instead, keep only that one, "
+                    + $"delete any file {MoveMarker.FileName} in it, and remove lost directories from log.dirs"
             );
         }
 
@@ -150,6 +148,7 @@ internal sealed class ReplicaOpener
 
         found.Directory.PartitionCount++;
         _replicas.Open(topic.Id, found.Log, found.Directory, found.Directory.Files.HighWatermarks.FindLoaded(name) ?? 0);
+        _disposal.Keep(found.Directory, found.Log);
         return true;
     }
 
@@ -171,8 +170,8 @@ internal sealed class ReplicaOpener
         var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
         if (_found.IsClosed(name))
         {
-            // Such a replica is already offline, and its assignment tells the next startup which copy to trust.
-            if (assigned != DirectoryIds.Outdated && !_dependencies.Directories.MayBeUnavailable(assigned))
+            // Any other replica is already offline, and its assignment tells the next startup which copy to trust.
+            if (_dependencies.Directories.IsOnline(assigned))
             {
                 _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
             }
@@ -180,7 +179,7 @@ internal sealed class ReplicaOpener
             return null;
         }
 
-        var directory = _replicas.Moves.TakePreferredDirectory(name) ?? _replicas.Placer.ChooseDirectory(topic, index, _isStartup);
+        var directory = _replicas.Placer.ChooseDirectory(topic, index, _replicas.Moves.TakePreferredDirectory(name), _isStartup);
         if (directory is null)
         {
             return null;

@@ -19,17 +19,27 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         partition.CanBeReplicatedTo(dependencies.NodeId) || dependencies.AllowsUncleanElection(image(), topic);
 
     /// <summary>Returns the directory for a new log. If creating it would lose data, reports it as offline and returns null.</summary>
-    public ReplicaDirectory? ChooseDirectory(TopicImage topic, int index, bool isStartup)
+    public ReplicaDirectory? ChooseDirectory(TopicImage topic, int index, ReplicaDirectory? preferred, bool isStartup)
     {
+        if (preferred is not null && MayLackRecords(topic.Name, topic.Partitions[index]))
+        {
+            return preferred;
+        }
+
         var assigned = topic.Partitions[index].GetDirectory(dependencies.NodeId);
         var directory = dependencies.Directories.ChooseDirectory(assigned, () => MayLackRecords(topic.Name, topic.Partitions[index]));
         if (directory is null)
         {
             ReportMissing(new TopicPartition(topic.Name, index), topic.Id, assigned, isStartup);
+            return null;
         }
 
-        return directory;
+        return preferred ?? directory;
     }
+
+    /// <summary>Whether the metadata marks the replica as restored from an old copy.</summary>
+    public bool IsOutdated(Replica replica) =>
+        image().Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.GetDirectory(dependencies.NodeId) == DirectoryIds.Outdated;
 
     /// <summary>Reports the replica's directory, unless that would make an outdated replica electable.</summary>
     public void ReportDirectory(Replica replica, PartitionImage partition)

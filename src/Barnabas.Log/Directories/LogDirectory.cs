@@ -53,6 +53,7 @@ public sealed class LogDirectory : IDisposable
         _lock = directoryLock;
         Path = path;
         JournalReserve = new JournalReserve(disk, path);
+        MoveMarker = new MoveMarker(disk);
         Meta = MetaProperties.Read(disk, path)
             ?? throw new LogDirectoryException($"{path} has no {MetaProperties.FileName}: format it first");
         _isIdNew = Meta.DirectoryId is null;
@@ -240,6 +241,9 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>The disk space that is set aside for the shared journal's cached bytes.</summary>
     public JournalReserve JournalReserve { get; }
+
+    /// <summary>Marks the logs in this directory that a move may have outdated.</summary>
+    public MoveMarker MoveMarker { get; }
 
     /// <summary>Creates an empty file of the shared journal durably.</summary>
     public JournalFile CreateJournalFile(long number, ulong salt) => JournalFile.Create(_disk, Path, number, salt);

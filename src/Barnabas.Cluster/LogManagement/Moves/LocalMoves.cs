@@ -54,7 +54,7 @@ public sealed class LocalMoves
 
         var replica = _replicas.Table.Find(partition.Topic, partition.Partition);
         var isAtDestination = replica is not null && _directories.GetDirectory(replica) == to;
-        if (!to.IsOnline || replica?.Failure is { Error: ErrorCode.KafkaStorageError })
+        if (!to.IsOnline || replica?.Failure is { Error: ErrorCode.KafkaStorageError } || IsOutdated(replica))
         {
             return ErrorCode.KafkaStorageError;
         }
@@ -92,7 +92,7 @@ public sealed class LocalMoves
                 {
                     _disposal.MarkStray(directory, future);
                 }
-                else if (_directories.GetDirectory(replica) == directory || _running.ContainsKey(future.Partition))
+                else if (_directories.GetDirectory(replica) == directory || _running.ContainsKey(future.Partition) || IsOutdated(replica))
                 {
                     _disposal.Discard(directory, future);
                 }
@@ -126,6 +126,9 @@ public sealed class LocalMoves
 
         action();
     }
+
+    // A move would report its destination, and thereby make the replica electable.
+    private bool IsOutdated(Replica? replica) => replica is not null && _replicas.Placer.IsOutdated(replica);
 
     // A running move may be too far along to cancel, so the latest request is evaluated again when it ends.
     private void MoveTo(TopicPartition partition, ReplicaDirectory to)
@@ -219,15 +222,25 @@ public sealed class LocalMoves
         {
             old.Log.Abandon();
             _replicas.Replace(old, log, move.To);
+            _disposal.Keep(move.To, log);
             return true;
-        }
-        else if (move.HasFrozen && move.From.IsOnline)
-        {
-            _replicas.Replace(old, old.Log, move.From);
         }
         else if (move.HasAssigned)
         {
+            _disposal.Keep(move.From, old.Log);
+            if (old.Log.HasFailedPermanently)
+            {
+                _replicas.ReportOffline(old);
+                return false;
+            }
+
+            // The image may not name the destination yet, so it cannot show whether this report is needed.
             _replicas.Assignments.Add(old, move.From, move.To.Id);
+            if (move.HasFrozen && move.From.IsOnline)
+            {
+                _replicas.Replace(old, old.Log, move.From);
+            }
+
             _replicas.Assignments.Flush();
         }
 

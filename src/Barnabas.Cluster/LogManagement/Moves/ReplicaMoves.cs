@@ -6,6 +6,7 @@ using Barnabas.Cluster.Partitions;
 using Barnabas.Cluster.Partitions.DiskHealth;
 using Barnabas.Log;
 using Barnabas.Log.Copying;
+using Barnabas.Log.Directories;
 
 namespace Barnabas.Cluster.LogManagement.Moves;
 
@@ -141,10 +142,14 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
     }
 
-    // Flush now, to shorten the time that the replica is offline.
+    // Flush and mark the copies now, to shorten the time that the replica is offline.
     private void Assign(ReplicaMove move)
     {
-        if (!TryOnDestination(move, move.Copy!.Flush))
+        if (
+            !TryOnDestination(move, move.Copy!.Flush)
+            || !TryOnDestination(move, () => move.To.Files.MoveMarker.Create(move.Copy.Log))
+            || !TryOn(move.From, move, () => move.From.Files.MoveMarker.Create(move.Source.Log))
+        )
         {
             Abort(move);
             return;
@@ -155,6 +160,11 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         var assignment = new ReplicaAssignment(move.Source.TopicId, move.Source.Partition.Partition, move.To.Id);
         dependencies.Assign(assignment, error => Post(() =>
             {
+                if (error != ErrorCode.None)
+                {
+                    ReportFailure(move, $"the controller responded with {error}");
+                }
+
                 if (error != ErrorCode.None || move.IsCancelled)
                 {
                     Abort(move);
@@ -329,7 +339,8 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                 {
                     ReportFailure(
                         move,
-                        $"the controller responded with {error}, so the replica is offline; remove the new copy and restart"
+                        $"the controller responded with {error}, so the replica is offline; remove the new copy, "
+                            + $"delete any file {MoveMarker.FileName} in the old one, and restart the broker"
                     );
                     move.Source.Log.Fail();
                 }
@@ -361,12 +372,14 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         move.Copy?.Dispose();
     }
 
-    // Runs an operation on the destination directory. Returns false if it fails or the directory is offline.
-    private bool TryOnDestination(ReplicaMove move, Action action)
+    private bool TryOnDestination(ReplicaMove move, Action action) => TryOn(move.To, move, action);
+
+    // Returns false if the operation fails or the directory is offline.
+    private bool TryOn(ReplicaDirectory directory, ReplicaMove move, Action action)
     {
         try
         {
-            if (move.To.IsOnline)
+            if (directory.IsOnline)
             {
                 action();
                 return true;
@@ -374,7 +387,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
         catch (ResourceExhaustedException e)
         {
-            move.To.Health.OnResourceExhausted(e);
+            directory.Health.OnResourceExhausted(e);
             ReportFailure(move, e.Message);
         }
         catch (Exception e) when (!DirectoryHealth.IsDiskFailure(e) && ContainedFailures.CanContain(e))
@@ -383,7 +396,7 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         }
         catch (IOException e)
         {
-            move.To.Health.Fail($"moving {move.Source.Partition}", e);
+            directory.Health.Fail($"moving {move.Source.Partition}", e);
         }
 
         return false;

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Broker.Membership;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
@@ -32,6 +33,7 @@ public sealed class BrokerDirectoriesTests : IDisposable
         Assert.Equal(DirectoryIds.Unassigned, Partition(0).GetDirectory(1));
         var response = Assign(B, 0, 7);
         Assert.Equal([ErrorCode.None, ErrorCode.UnknownTopicOrPartition], GetErrors(response));
+        Assert.Equal(ErrorCode.UnknownTopicOrPartition, DirectoryReporter.GetError(response));
         var partition = Partition(0);
         Assert.Equal((B, 1, 0, 1), (partition.GetDirectory(1), partition.Leader, partition.LeaderEpoch, partition.PartitionEpoch));
         var before = _fixture.Image.EndOffset;

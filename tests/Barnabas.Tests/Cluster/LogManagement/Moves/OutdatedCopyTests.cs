@@ -1,6 +1,7 @@
 using Barnabas.Base;
 using Barnabas.Base.Seams;
 using Barnabas.Cluster.Metadata;
+using Barnabas.Log.Directories;
 using Barnabas.Tests.Cluster.Metadata;
 
 namespace Barnabas.Tests.Cluster.LogManagement.Moves;
@@ -29,6 +30,111 @@ public sealed class OutdatedCopyTests : IDisposable
         Assert.Empty(_fixture.ReportedAssignments);
         Restart();
         Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 4));
+    }
+
+    [Theory, InlineData("a"), InlineData("b")]
+    public void Empty_mount_point_does_not_let_the_other_copy_win(string current)
+    {
+        if (current == "b")
+        {
+            MoveAndLeaveCopy();
+        }
+        else
+        {
+            FailPromotion(failsDisk: true);
+        }
+
+        RestartWithEmpty(current);
+        Assert.Null(_fixture.Find()?.View.LogEndOffset);
+        Assert.Empty(_fixture.ReportedAssignments);
+        Assert.Contains(_fixture.Reports, report => report.Contains("barnabas-moved"));
+        Restart(change: () =>
+        {
+            Directory.Delete(_fixture.At(current), recursive: true);
+            Directory.Move(_fixture.At("unmounted"), _fixture.At(current));
+        });
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 4));
+    }
+
+    [Fact]
+    public void Deleting_the_marker_accepts_the_old_copy()
+    {
+        MoveAndLeaveCopy();
+        RestartWithEmpty("b");
+        File.Delete(_fixture.At("a/t-0/barnabas-moved"));
+        Restart();
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 2));
+    }
+
+    [Theory, InlineData("completed"), InlineData("rejected"), InlineData("crashed")]
+    public void Current_copy_loses_its_marker(string outcome)
+    {
+        _fixture.MoveUntilAssigning(_fixture.B);
+        Assert.Equal(2, ListMarkers().Length);
+        _fixture.Respond(outcome == "rejected" ? ErrorCode.StaleBrokerEpoch : ErrorCode.None);
+        if (outcome == "crashed")
+        {
+            Restart(change: () => Directory.Delete(_fixture.At($"b/{_fixture.ListDirectory("b").Single()}"), recursive: true));
+        }
+
+        _fixture.Advance(1);
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 2));
+        Assert.Empty(ListMarkers());
+        Assert.Equal(outcome == "rejected", _fixture.Reports.Exists(report => report.Contains("the controller responded")));
+
+        string[] ListMarkers() => Directory.GetFiles(_fixture.At(""), MoveMarker.FileName, SearchOption.AllDirectories);
+    }
+
+    [Fact]
+    public void Move_fails_if_it_cannot_mark_its_source()
+    {
+        _fixture.Disk.BeforeOpen = path =>
+        {
+            if (path == _fixture.At("a/t-0/barnabas-moved"))
+            {
+                throw new DiskAccessException("the test");
+            }
+        };
+        _fixture.RequestMove(_fixture.B);
+        _fixture.Advance(1);
+        _fixture.Fill(1);
+        Assert.Empty(_fixture.ListDirectory("b"));
+        Assert.StartsWith("cannot move t-0", Assert.Single(_fixture.Reports));
+    }
+
+    [Fact]
+    public void Aborted_move_reports_its_source_before_the_image_names_the_destination()
+    {
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [_fixture.A.Id]));
+        _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.B.Health.Fail("the test", new IOException());
+        _fixture.PendingAssignments.Single().Respond(ErrorCode.None);
+        _fixture.Advance(1);
+        _fixture.Fill(1);
+        Assert.Equal(_fixture.A.Id, Assert.Single(_fixture.ReportedAssignments).DirectoryId);
+    }
+
+    [Fact]
+    public void Move_does_not_make_a_restored_replica_electable()
+    {
+        _fixture.Fill(6);
+        _fixture.MoveSlowly(_fixture.B);
+        _fixture.WithholdsResponses = true;
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [DirectoryIds.Outdated]));
+        Restart();
+        Assert.Empty(_fixture.PendingAssignments);
+        Assert.Equal(ErrorCode.KafkaStorageError, _fixture.RequestMove(_fixture.B));
+    }
+
+    [Fact]
+    public void Move_request_does_not_recreate_a_missing_replica()
+    {
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [_fixture.A.Id]));
+        RestartWithEmpty("a");
+        _fixture.RequestMove(_fixture.B);
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [DirectoryIds.Missing]));
+        _fixture.Advance(1);
+        Assert.Empty(_fixture.ListDirectory("b"));
     }
 
     [Fact]
@@ -97,6 +203,13 @@ public sealed class OutdatedCopyTests : IDisposable
     [Theory, InlineData(false), InlineData(true)]
     public void Crash_after_a_failed_promotion_loses_no_records(bool failsDisk)
     {
+        FailPromotion(failsDisk);
+        Restart();
+        Assert.Equal(4, _fixture.Find()!.View.LogEndOffset);
+    }
+
+    private void FailPromotion(bool failsDisk)
+    {
         _fixture.MoveUntilAssigning(_fixture.B);
         _fixture.Disk.Before = (call, _) =>
         {
@@ -113,8 +226,6 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.Respond();
         _fixture.Advance(1);
         _fixture.Fill(2);
-        Restart();
-        Assert.Equal(4, _fixture.Find()!.View.LogEndOffset);
         Assert.Equal(failsDisk, isWaiting);
     }
 
@@ -132,10 +243,20 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.Fill(2);
     }
 
-    private void Restart(bool hasB = true, string? unopened = null)
+    private void RestartWithEmpty(string name) =>
+        Restart(change: () =>
+        {
+            _fixture.ReportedAssignments.Clear();
+            Directory.Move(_fixture.At(name), _fixture.At("unmounted"));
+            Directory.CreateDirectory(_fixture.At(name));
+            LogDirectory.Format(_fixture.Disk, _fixture.At(name), new MetaProperties("a-cluster", 1, new Uuid(4, 4)));
+        });
+
+    private void Restart(bool hasB = true, string? unopened = null, Action? change = null)
     {
         _fixture.Disk.Before = null;
         _fixture.Crash();
+        change?.Invoke();
         _fixture.Start(hasB, unopened);
         _fixture.Advance(1);
     }
