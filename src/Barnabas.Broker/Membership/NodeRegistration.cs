@@ -104,7 +104,7 @@ internal sealed class NodeRegistration(
             ClusterId = directories.Metadata.Meta.ClusterId,
             IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Rack = config.Text("broker.rack"),
-            PreviousBrokerEpoch = directories.PreviousBrokerEpoch,
+            PreviousBrokerEpoch = LacksEligibleReplica() ? -1 : directories.PreviousBrokerEpoch,
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],
             Listeners =
             [
@@ -161,4 +161,13 @@ internal sealed class NodeRegistration(
         error == ErrorCode.None
             ? null
             : new StartupException(RegistrationErrors.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
+
+    // A clean restart keeps the broker in every ELR. It could then be elected with the empty or outdated log that replaces a lost one.
+    private bool LacksEligibleReplica() =>
+        driver
+            .Publisher.Image.Topics.All.SelectMany(topic => topic.Partitions)
+            .Where(partition => partition.Replicas.Length > 1 && partition.EligibleLeaderReplicas.Contains(config.NodeId))
+            .Select(partition => partition.GetDirectory(config.NodeId))
+            .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)])
+            .Any();
 }
