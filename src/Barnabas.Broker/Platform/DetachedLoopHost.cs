@@ -4,7 +4,7 @@ using Barnabas.Base.Loops;
 namespace Barnabas.Broker.Platform;
 
 /// <summary>
-/// Gives each turn a thread that nothing waits for, so that a mount or a server that hangs blocks neither other work nor the shutdown.
+/// Gives each turn its own thread, so that a mount or a server that hangs blocks no other work and only briefly delays the shutdown.
 /// Starting a thread waits until it runs, which an I/O loop must not do, so the threads themselves keep a spare one. Thread-safe.
 /// </summary>
 internal sealed class DetachedLoopHost : ILoopHost, IDisposable
@@ -16,6 +16,7 @@ internal sealed class DetachedLoopHost : ILoopHost, IDisposable
 
     // This includes the threads that are starting.
     private int _idleThreads = 1;
+    private int _unfinishedTurns;
     private bool _isDisposed;
 
     /// <summary>Starts the first thread.</summary>
@@ -27,6 +28,7 @@ internal sealed class DetachedLoopHost : ILoopHost, IDisposable
         lock (_queue)
         {
             _queue.Enqueue(loop);
+            _unfinishedTurns++;
             Monitor.Pulse(_queue);
         }
     }
@@ -44,6 +46,9 @@ internal sealed class DetachedLoopHost : ILoopHost, IDisposable
         }
     }
 
+    /// <summary>Waits until the scheduled turns have ended. Returns false if that takes longer than the timeout.</summary>
+    public bool WaitUntilIdle(TimeSpan timeout) => SpinWait.SpinUntil(() => Volatile.Read(ref _unfinishedTurns) == 0, timeout);
+
     private void StartThread() => new Thread(RunThread) { Name = "tier-worker", IsBackground = true }.Start();
 
     private void RunThread()
@@ -60,6 +65,7 @@ internal sealed class DetachedLoopHost : ILoopHost, IDisposable
             lock (_queue)
             {
                 _idleThreads++;
+                _unfinishedTurns--;
             }
         }
     }

@@ -121,6 +121,8 @@ public sealed class IoLoopGroup : INodeThreads, IDisposable
     /// </summary>
     public void Dispose()
     {
+        // The host of an embedded broker may delete the tiered store next. The limit applies if the store hangs.
+        _remote?.WaitUntilIdle(TimeSpan.FromSeconds(5));
         lock (Gate)
         {
             if (_released)

@@ -110,7 +110,24 @@ public sealed class StoreFailureTests : TieredNodes
     }
 
     [Fact]
-    public async Task Hung_upload_does_not_delay_a_shutdown_and_is_replaced_afterwards()
+    public async Task Shutdown_waits_for_a_slow_call()
+    {
+        await StartAsync();
+        Store.Stall("Put", ".rsm-manifest");
+        Partition.Write("abc");
+        Polling.Until(() => Store.Stalled == 1);
+        var healer = new Thread(() =>
+        {
+            Thread.Sleep(1000);
+            Store.Heal();
+        });
+        healer.Start();
+        await Node.Stop();
+        Assert.Equal(0, Store.Stalled);
+    }
+
+    [Fact]
+    public async Task Hung_upload_does_not_prevent_a_shutdown_and_is_replaced_afterwards()
     {
         await StartAsync();
         Store.Stall("Put", ".rsm-manifest");
