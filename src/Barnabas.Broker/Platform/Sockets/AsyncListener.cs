@@ -89,9 +89,15 @@ internal sealed class AsyncListener : ITransportListener
     {
         _accepting = false;
         var socket = _accept.AcceptSocket;
+        if (_closed)
+        {
+            socket?.Dispose();
+            return;
+        }
+
         switch (_accept.SocketError)
         {
-            case SocketError.Success when !_closed:
+            case SocketError.Success:
                 Admit(socket!);
                 AcceptNext();
                 break;
