@@ -46,7 +46,10 @@ internal static class ConnectorTopics
             }
             catch (BarnabasException exception)
             {
-                throw new IOException($"--prune must read {topic.Name} to see whether a capture writes it: {exception.Message}", exception);
+                throw new IOException(
+                    $"--prune must read {topic.Name} to see whether a capture writes it, unless you declare it: {exception.Message}",
+                    exception
+                );
             }
         }
 
