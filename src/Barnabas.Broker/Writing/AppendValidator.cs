@@ -114,8 +114,8 @@ internal sealed class AppendValidator(IClock clock, Func<bool> validatesCompress
             ValidatesCompressedRecords = validatesCompressedRecords(),
         };
 
-        // The broker must be able to read what it accepts. Compaction can enlarge a batch, because it rebases the timestamps.
-        return SkipsClientLimits ? rules : rules with { MaxDecompressedBytes = StoredRecords.MaxBytes / (rules.KeysRequired ? 2 : 1) };
+        // The broker must be able to read what it accepts.
+        return SkipsClientLimits ? rules : rules with { MaxDecompressedBytes = StoredRecords.GetAcceptedBytes(rules.KeysRequired) };
     }
 
     private static void ApplyResult(PartitionAppend part, in BatchCheckResult result, in BatchRules rules)

@@ -29,6 +29,9 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
     private Position _position = new(0, letters.Ranges[0].FirstOffset),
         _builtEnd;
 
+    /// <summary>The size beyond which this broker could not read a compressed letter again.</summary>
+    public int MaxDecompressedBytes { get; init; } = StoredRecords.MaxBytes;
+
     public bool IsDone => _position.RangeIndex == letters.Ranges.Count;
 
     /// <summary>Moves past the batch that was built last.</summary>
@@ -126,7 +129,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
     private static int GetMaxBytes(LogConfig destination) => Math.Min(destination.MaxMessageBytes, destination.SegmentBytes);
 
     /// <summary>Builds a batch for one large letter, with the first permitted codec that makes it fit. Returns null if none does.</summary>
-    private static byte[]? BuildAlone(in Record record, ByteWriter headers, LogConfig destination, long nowMs)
+    private byte[]? BuildAlone(in Record record, ByteWriter headers, LogConfig destination, long nowMs)
     {
         var recordBytes = (long)record.Key.Span.Length + record.Value.Span.Length + headers.Length + RecordOverheadBytes;
         CompressionType[] codecs = destination.StoredCompression is { } stored
@@ -134,7 +137,7 @@ internal sealed class DeadLetterBatches(DeadLetters letters)
             : [CompressionType.None, CompressionType.Zstd, CompressionType.Gzip];
         foreach (var codec in codecs)
         {
-            if (codec != CompressionType.None && recordBytes > destination.MaxDecompressedMessageBytes)
+            if (codec != CompressionType.None && recordBytes > Math.Min(destination.MaxDecompressedMessageBytes, MaxDecompressedBytes))
             {
                 continue;
             }

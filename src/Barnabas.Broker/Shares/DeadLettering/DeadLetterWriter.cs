@@ -146,7 +146,8 @@ internal sealed class DeadLetterWriter(BrokerContext broker, BrokerSharesDepende
                 "shares",
                 $"the dead letters of {job.Letters.Source.Partition} at the offsets "
                     + $"{string.Join(", ", batch.OmittedOffsets.Take(10))} ({batch.OmittedOffsets.Count} in total) have no key and value, "
-                    + $"because the records are deleted or corrupt, or exceed max.message.bytes of the topic '{job.Topic}'"
+                    + $"because the records are deleted or corrupt, or exceed max.message.bytes of the topic '{job.Topic}' "
+                    + "or the limit on decompressed batches"
             );
         }
 

@@ -1,6 +1,7 @@
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
 using Barnabas.Protocol.Records;
+using Barnabas.Protocol.Records.Compression;
 using Barnabas.Protocol.Schedules;
 
 namespace Barnabas.Cluster.Schedules.Releasing;
@@ -24,10 +25,12 @@ public sealed record ScheduleDestination(TopicImage Topic, LogConfig Config)
     internal DestinationLimits GetLimits(bool isCheck)
     {
         var maxBytes = Math.Min(Config.MaxMessageBytes, Config.SegmentBytes);
+        var isCompacted = (Config.Cleanup & CleanupPolicy.Compact) != 0;
+        var maxDecompressedBytes = Math.Min(Config.MaxDecompressedMessageBytes, StoredRecords.GetAcceptedBytes(isCompacted));
         return new DestinationLimits(
             Topic.Name,
-            Compression == CompressionType.None ? maxBytes : Math.Min(maxBytes, Config.MaxDecompressedMessageBytes),
-            (Config.Cleanup & CleanupPolicy.Compact) != 0,
+            Compression == CompressionType.None ? maxBytes : Math.Min(maxBytes, maxDecompressedBytes),
+            isCompacted,
             isCheck
         )
         {

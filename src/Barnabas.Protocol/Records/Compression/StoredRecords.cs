@@ -15,6 +15,9 @@ public static class StoredRecords
     /// <summary>The maximum decompressed size of a batch in this process.</summary>
     public static int MaxBytes { get; private set; } = HighestMaxBytes;
 
+    /// <summary>Returns the limit for a new batch. Compaction can enlarge a batch, because it rebases the timestamps.</summary>
+    public static int GetAcceptedBytes(bool isCompacted) => MaxBytes / (isCompacted ? 2 : 1);
+
     /// <summary>Derives <see cref="MaxBytes"/> from the heap limit. The simulator never calls it, so its host does not affect it.</summary>
     public static void FitToHeap(long heapBytes)
     {

@@ -137,13 +137,23 @@ public sealed class PartitionReaderTests : IDisposable
         AssertOnline();
     }
 
+    [Theory, InlineData(550_000, 1), InlineData(700_000, 0)]
+    public void Dead_letter_omits_a_record_that_the_broker_could_not_decompress(int limit, int omitted)
+    {
+        _logs.OnShard(() => _replica.Log.Config = LogConfig.Default);
+        _logs.Append(_replica, $"k={new string('x', 600_000)}");
+        var letter = BuildLetter(6, limit)!;
+        Assert.Equal((1, omitted), (letter.Count, letter.OmittedOffsets.Count));
+    }
+
     public void Dispose() => _logs.Dispose();
 
-    private DeadLetterBatch? BuildLetter(long offset)
+    private DeadLetterBatch? BuildLetter(long offset, int maxDecompressedBytes = int.MaxValue)
     {
         var settings = new ShareGroupSettings { CopiesDeadLetterRecords = true };
         var letters = new DeadLetters("g", _replica, settings, [new DeadLetterRange(offset, offset, 1, IsRejected: true)], () => false);
-        return new DeadLetterBatches(letters).Build(LogConfig.Default, nowMs: 0, out _);
+        var batches = new DeadLetterBatches(letters) { MaxDecompressedBytes = maxDecompressedBytes };
+        return batches.Build(LogConfig.Default with { MaxMessageBytes = 100_000 }, nowMs: 0, out _);
     }
 
     private ReadResult Read(long offset, bool mayBlock)
