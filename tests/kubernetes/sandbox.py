@@ -15,7 +15,7 @@ _numbers = itertools.count(2)
 
 
 class Sandbox:
-    def __init__(self, pod, program, objects):
+    def __init__(self, pod, image, objects):
         self.pod, self.objects, self.projected, self.token = pod, objects, {}, None
         [self.container] = pod["spec"]["containers"]
         self.folder = Path("pods", pod["metadata"]["uid"]).resolve()
@@ -29,7 +29,7 @@ class Sandbox:
         _ip(f"netns add {self.network}", f"link add {self.network} master pods up type veth peer name eth0 netns {self.network}")
         _ip(*(f"-n {self.network} {each}" for each in (f"address add {self.address}/16 dev eth0", "link set eth0 up", "link set lo up")))
         self.script = Path("exec", pod["metadata"]["name"]).resolve()
-        self._write_script(program, environment)
+        self._write_script(image, environment)
 
     def start(self, command):
         with open(f"logs/{self.pod['metadata']['name']}.log", "a") as log:
@@ -82,7 +82,6 @@ class Sandbox:
 
     def _environment(self):
         values = {"PATH": "/opt/barnabas:/usr/bin", "HOME": "/", "KUBERNETES_SERVICE_HOST": GATEWAY, "KUBERNETES_SERVICE_PORT": "6443"}
-        values |= {name: value for name, value in os.environ.items() if name.startswith("DOTNET_")}
         for variable in self.container.get("env", []):
             match variable.get("valueFrom"):
                 case {"fieldRef": field}:
@@ -104,11 +103,11 @@ class Sandbox:
         folder.chmod(0o2775)
         return folder
 
-    def _write_script(self, program, environment):
-        """Writes the script that runs a command in the container. The host's libraries stand in for those of the image."""
+    def _write_script(self, image, environment):
+        """Writes the script that runs a command in the container."""
         root, volumes = self.folder / "root", {each["name"]: each for each in self.pod["spec"]["volumes"]}
-        shared = ["/usr", "/bin", "/lib", "/lib64", "/dev", "/proc", "/etc/ssl", "/etc/hosts", os.environ.get("DOTNET_ROOT", "")]
-        mounts = [(Path(path), path, True) for path in shared if os.path.exists(path)] + [(Path(program).parent, "/opt/barnabas", True)]
+        subprocess.run(["cp", "--archive", "--link", image, root], check=True)
+        mounts = [(Path(path), path, True) for path in ("/dev", "/proc", "/etc/hosts")]
         for each in self.container["volumeMounts"]:
             mounts.append((self._source(volumes[each["name"]]), each["mountPath"], each.get("readOnly")))
         lines = ["set -e", shlex.join(["mount", "--bind", "-r", str(root), str(root)])]

@@ -20,7 +20,7 @@ public sealed class ChartLifecycleTests(ITestOutputHelper output) : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [ProgramFact(Need.LongRun, Need.Root, Need.Kubernetes, Need.ConfluentPython)]
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes, Need.ConfluentPython)]
     public void Producer_loses_nothing_and_always_has_enough_replicas()
     {
         _cluster.AddValues(Snippets.With("docs/deploy/kubernetes.md", "external-dns").Replace("example.com", "test"));

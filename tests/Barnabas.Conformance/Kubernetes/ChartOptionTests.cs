@@ -12,7 +12,7 @@ public sealed class ChartOptionTests : IDisposable
 
     public void Dispose() => _cluster.Dispose();
 
-    [ProgramFact(Need.LongRun, Need.Root, Need.Kubernetes)]
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes)]
     public void Single_node_gains_and_loses_controllers()
     {
         _cluster.AddValues("replicas: 1\ncontrollers: 1\nconsole: { enabled: false }");
@@ -32,7 +32,7 @@ public sealed class ChartOptionTests : IDisposable
         _cluster.AssertNoContainerFailed();
     }
 
-    [ProgramFact(Need.LongRun, Need.Root, Need.Kubernetes)]
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes)]
     public void Hooks_follow_changed_Secrets_and_never_replace_them()
     {
         _cluster.AddValues("replicas: 1\ncontrollers: 1\nconsole: { enabled: false }");
@@ -64,7 +64,7 @@ public sealed class ChartOptionTests : IDisposable
             _cluster.Run($$"""kubectl patch secret kafka-user-shop -p '{"stringData": {"password": "{{json}}"} }'""");
     }
 
-    [ProgramFact(Need.LongRun, Need.Root, Need.Kubernetes, Need.S3, Need.MariaDb)]
+    [ProgramFact(Need.LongRun, Need.PackageTools, Need.Kubernetes, Need.S3, Need.MariaDb)]
     public void Dedicated_layout_tiers_captures_and_mirrors_with_an_existing_certificate()
     {
         StartOtherServers();

@@ -72,6 +72,16 @@ public sealed class ChartTemplateTests
         Assert.Contains(@"super.users=User:barnabas.node;User:admin;User:a\\b", text);
     }
 
+    [PeerTheory(Need.Helm)]
+    [InlineData("external.enabled=false", "9070"), InlineData("external.enabled=true,external.host=b{id}.test", "9070 9095")]
+    public void NetworkPolicy_restricts_all_ports_except_the_console_and_the_external_listener(string values, string expected)
+    {
+        var text = Chart.Render($"networkPolicy.enabled=true,{values}").Succeeded().Text;
+        var unrestricted = Regex.Matches(text, @"- ports: \[(.*)\]\n(?! *from:)").SelectMany(rule => Regex.Matches(rule.Value, @"\d+"));
+        Assert.Equal(expected, string.Join(' ', unrestricted.Select(port => port.Value).Order()));
+        Assert.DoesNotMatch(@"from: (\[\]|null)", text);
+    }
+
     [PeerFact(Need.Helm)]
     public void Empty_values_equal_the_defaults() =>
         Assert.Equal(

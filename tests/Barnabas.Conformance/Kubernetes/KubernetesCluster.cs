@@ -1,3 +1,4 @@
+using Barnabas.Conformance.Packages;
 using Barnabas.Shared;
 
 namespace Barnabas.Conformance.Kubernetes;
@@ -24,7 +25,7 @@ internal sealed class KubernetesCluster : IDisposable
         Chart.Package(At(""));
         AddValues(Snippets.With("docs/deploy/kubernetes.md", "users: [shop]"));
         AddValues("startDelaySeconds: 0");
-        _process = ChildProcess.Start(Checkout.At("tests/kubernetes/cluster"), [At(""), Checkout.Program]);
+        _process = ChildProcess.Start(Checkout.At("tests/kubernetes/cluster"), [At(""), Image.Root]);
         Polling.Until(() => _process.HasExited || _process.Output.Contains("ready", StringComparison.Ordinal));
     }
 
