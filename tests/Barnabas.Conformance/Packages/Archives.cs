@@ -14,7 +14,14 @@ internal static class Archives
     /// Builds the archive once, and waits for that build. Tests cannot download the native compiler, so a caller must declare
     /// <see cref="Need.NativeProgram"/>.
     /// </summary>
-    public static void Build() => BuildResult.Value.Succeeded();
+    public static void Build()
+    {
+        // ./test --long builds all packages before the tests start.
+        if (Needs.GetSkipReason([Need.LongRun]) is not null)
+        {
+            BuildResult.Value.Succeeded();
+        }
+    }
 
     /// <summary>Unpacks the archive of a platform into a folder, and returns the directory that contains the executable.</summary>
     public static string Unpack(string platform, string folder)

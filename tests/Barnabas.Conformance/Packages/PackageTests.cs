@@ -31,7 +31,7 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     [InlineData("Barnabas.Client.Avro"), InlineData("Barnabas.Client.JsonSchema"), InlineData("Barnabas.Client.Protobuf")]
     public void Package_requires_exactly_its_own_version_of_the_client(string id)
     {
-        using var package = ZipFile.OpenRead(Assert.Single(Directory.GetFiles(Checkout.At("artifacts/packages"), $"{id}.*.nupkg")));
+        using var package = ZipFile.OpenRead(Checkout.At($"artifacts/packages/{id}.0.2.0.nupkg"));
         using var nuspec = package.GetEntry($"{id}.nuspec")!.Open();
         var elements = XDocument.Load(nuspec).Descendants().ToList();
         var version = elements.Single(element => element.Name.LocalName == "version").Value;
@@ -97,6 +97,23 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     }
 
     [PeerFact(Need.LongRun)]
+    public void Aspire_package_adds_a_broker_to_an_app_host()
+    {
+        const string Program = """
+            using Aspire.Hosting;
+            using Barnabas.Aspire.Hosting;
+
+            var builder = DistributedApplication.CreateBuilder(args);
+            builder.AddBarnabas("kafka");
+            builder.Build().Run();
+            """;
+        var folder = CreateProject("aspire", Program, "Barnabas.Aspire.Hosting", []);
+        var manifest = Path.Join(folder, "manifest.json");
+        packages.RunDotnet(folder, "run", "--", "--publisher", "manifest", "--output-path", manifest);
+        Assert.Contains("barnabas:0.2.0", File.ReadAllText(manifest));
+    }
+
+    [PeerFact(Need.LongRun)]
     public void File_based_app_example_runs()
     {
         var folder = packages.CreateFolder("file");
@@ -138,10 +155,13 @@ public sealed class PackageTests(PackedPackages packages) : IClassFixture<Packed
     }
 
     /// <summary>Creates a project from the example in a package's README, and returns its folder.</summary>
-    private string CreateReadmeProject(string name, string package, params string[] otherPackages)
+    private string CreateReadmeProject(string name, string package, params string[] otherPackages) =>
+        CreateProject(name, PackedPackages.ReadExample($"packaging/{package}/README.md", "using"), package, otherPackages);
+
+    private string CreateProject(string name, string program, string package, string[] otherPackages)
     {
         var folder = packages.CreateFolder(name);
-        File.WriteAllText(Path.Join(folder, "Program.cs"), PackedPackages.ReadExample($"packaging/{package}/README.md", "using"));
+        File.WriteAllText(Path.Join(folder, "Program.cs"), program);
         File.WriteAllText(
             Path.Join(folder, "Program.csproj"),
             $"""

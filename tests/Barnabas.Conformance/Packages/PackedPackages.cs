@@ -6,7 +6,7 @@ namespace Barnabas.Conformance.Packages;
 
 /// <summary>
 /// A temporary folder outside the repository whose projects restore the NuGet packages of <c>./package</c> and those in the local cache.
-/// Owned by the test class that uses it.
+/// <c>./test --long</c> builds the packages. Owned by the test class that uses it.
 /// </summary>
 public sealed class PackedPackages : IDisposable
 {
@@ -20,9 +20,6 @@ public sealed class PackedPackages : IDisposable
             return;
         }
 
-        // Both builds use the same intermediate files, so they must not run concurrently.
-        Archives.Build();
-        Command.Run(Checkout.At("package"), ["nuget"], limit: TimeSpan.FromMinutes(20)).Succeeded();
         var cache = Command.Run("dotnet", ["nuget", "locals", "global-packages", "--list"]).Succeeded().Text.Split(':', 2)[1].Trim();
         File.WriteAllText(
             _folder.At("nuget.config"),

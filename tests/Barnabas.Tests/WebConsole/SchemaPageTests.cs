@@ -51,6 +51,19 @@ public sealed class SchemaPageTests
     }
 
     [Fact]
+    public async Task Search_decodes_Protobuf()
+    {
+        await using var console = await TestConsole.StartAsync([], hasRegistry: true);
+        using var browser = console.CreateBrowser();
+        var topic = await console.CreateTopicAsync();
+        var schema = new { schemaType = "PROTOBUF", schema = "syntax = 'proto3'; message Note { string text = 1; }" };
+        await console.Registry.SendAsync("POST /subjects/notes/versions", schema);
+        await ProduceAsync(console, topic, "0000000001000a026869");
+
+        Assert.Equal(["""{"text":"hi"}"""], (await browser.SearchAsync($"topic={topic}")).Values);
+    }
+
+    [Fact]
     public async Task Search_of_many_partitions_and_schemas_returns_each_record_once()
     {
         await using var console = await TestConsole.StartAsync([], hasRegistry: true);
