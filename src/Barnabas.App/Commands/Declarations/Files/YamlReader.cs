@@ -35,6 +35,11 @@ internal sealed class YamlReader
         {
             return reader.ReadDocument();
         }
+        catch (YamlException) when (text.ElementAtOrDefault((int)reader._scanner.CurrentPosition.Index) == '\t')
+        {
+            // The exception has the position of an earlier token.
+            throw new DeclarationException((int)reader._scanner.CurrentPosition.Line, "invalid YAML: use spaces instead of tabs");
+        }
         catch (YamlException exception)
         {
             throw new DeclarationException((int)exception.Start.Line, $"invalid YAML: {exception.Message}");
