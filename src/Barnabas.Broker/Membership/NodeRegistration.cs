@@ -166,7 +166,8 @@ internal sealed class NodeRegistration(
     private bool LacksEligibleReplica() =>
         driver
             .Publisher.Image.Topics.All.SelectMany(topic => topic.Partitions)
-            .Where(partition => partition.Replicas.Length > 1 && partition.EligibleLeaderReplicas.Contains(config.NodeId))
+            .Where(partition => partition.Replicas.Length > 1)
+            .Where(partition => partition.Isr.Contains(config.NodeId) || partition.EligibleLeaderReplicas.Contains(config.NodeId))
             .Select(partition => partition.GetDirectory(config.NodeId))
             .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)])
             .Any();

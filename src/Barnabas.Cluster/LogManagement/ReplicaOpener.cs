@@ -136,7 +136,8 @@ internal sealed class ReplicaOpener
         {
             _dependencies.Report(
                 $"{name} is offline because {string.Join(" or ", copies.Select(copy => copy.Log.DirectoryPath))} may be an outdated copy: "
-                    + "restore or mount any missing log directory, and restart the broker. To accept a copy instead, keep only that one, "
+                    + "restart the broker once any missing log directory is back, or another broker leads the partition. "
+                    + "To accept a copy instead, keep only that one, "
                     + $"delete any file {MoveMarker.FileName} in it, and remove lost directories from log.dirs"
             );
         }
@@ -203,6 +204,7 @@ internal sealed class ReplicaOpener
 
             _dependencies.Report($"{name} is assigned to this node again: its stray directory in {directory.Files.Path} is restored");
             _replicas.Open(topicId, restored.Log, directory, highWatermark: 0);
+            _disposal.Keep(directory, restored.Log);
         }
         catch (IOException e)
         {

@@ -88,11 +88,11 @@ public sealed class LocalMoves
             foreach (var future in directory.Files.Futures)
             {
                 var replica = _replicas.Table.Find(future.Partition.Topic, future.Partition.Partition);
-                if (replica is null || replica.TopicId != future.TopicId)
+                if (replica is null || replica.TopicId != future.TopicId || IsOutdated(replica))
                 {
                     _disposal.MarkStray(directory, future);
                 }
-                else if (_directories.GetDirectory(replica) == directory || _running.ContainsKey(future.Partition) || IsOutdated(replica))
+                else if (_directories.GetDirectory(replica) == directory || _running.ContainsKey(future.Partition))
                 {
                     _disposal.Discard(directory, future);
                 }
@@ -225,26 +225,34 @@ public sealed class LocalMoves
             _disposal.Keep(move.To, log);
             return true;
         }
-        else if (move.HasAssigned)
+        else
         {
             _disposal.Keep(move.From, old.Log);
-            if (old.Log.HasFailedPermanently)
+            if (move.HasAssigned)
             {
-                _replicas.ReportOffline(old);
-                return false;
+                RestoreSource(move);
             }
-
-            // The image may not name the destination yet, so it cannot show whether this report is needed.
-            _replicas.Assignments.Add(old, move.From, move.To.Id);
-            if (move.HasFrozen && move.From.IsOnline)
-            {
-                _replicas.Replace(old, old.Log, move.From);
-            }
-
-            _replicas.Assignments.Flush();
         }
 
         return false;
+    }
+
+    private void RestoreSource(ReplicaMove move)
+    {
+        if (move.Source.Log.HasFailedPermanently)
+        {
+            _replicas.ReportOffline(move.Source);
+            return;
+        }
+
+        // The image may not name the destination yet, so it cannot show whether this report is needed.
+        _replicas.Assignments.Add(move.Source, move.From, move.To.Id);
+        if (move.HasFrozen && move.From.IsOnline)
+        {
+            _replicas.Replace(move.Source, move.Source.Log, move.From);
+        }
+
+        _replicas.Assignments.Flush();
     }
 
     private void Publish() => Volatile.Write(ref _published, [.. _running.Values]);

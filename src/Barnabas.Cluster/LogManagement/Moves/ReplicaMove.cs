@@ -48,6 +48,9 @@ public sealed class ReplicaMove(Replica source, ReplicaDirectory from, ReplicaDi
     /// <summary>Whether the controller may have been notified of the new directory.</summary>
     public bool HasAssigned { get; internal set; }
 
+    /// <summary>Whether the source had no space for its marker at the last attempt.</summary>
+    internal bool IsSourceFull { get; set; }
+
     /// <summary>The future log that was left from before the restart, or null for a new move.</summary>
     internal PartitionDirectory? Leftover { get; init; }
 

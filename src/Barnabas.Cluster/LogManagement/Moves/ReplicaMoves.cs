@@ -148,10 +148,16 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
         if (
             !TryOnDestination(move, move.Copy!.Flush)
             || !TryOnDestination(move, () => move.To.Files.MoveMarker.Create(move.Copy.Log))
-            || !TryOn(move.From, move, () => move.From.Files.MoveMarker.Create(move.Source.Log))
+            || !TryOn(move.From, move, () => MarkSource(move))
         )
         {
             Abort(move);
+            return;
+        }
+
+        if (move.IsSourceFull)
+        {
+            Schedule(RetryUs, () => Step(move));
             return;
         }
 
@@ -183,6 +189,25 @@ public sealed class ReplicaMoves(ReplicaMovesDependencies dependencies)
                     })
                 );
             }));
+    }
+
+    // Operators move replicas to free a disk, so a full source must not discard the copy.
+    private void MarkSource(ReplicaMove move)
+    {
+        try
+        {
+            move.From.Files.MoveMarker.Create(move.Source.Log);
+            move.IsSourceFull = false;
+        }
+        catch (DiskFullException)
+        {
+            if (!move.IsSourceFull)
+            {
+                dependencies.Report($"the move of {move.Source.Partition} waits until {move.From.Files.Path} has space for an empty file");
+            }
+
+            move.IsSourceFull = true;
+        }
     }
 
     // A crash after the rename would otherwise restore the records that were deleted from the first segment.

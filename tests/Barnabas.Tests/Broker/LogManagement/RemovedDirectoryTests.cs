@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 using Barnabas.Shared;
 using Barnabas.Tests.Broker.Handlers;
@@ -32,7 +33,11 @@ public sealed class RemovedDirectoryTests
         creation.Topics[0].Assignments = [new() { BrokerIds = [3, 2] }, new() { PartitionIndex = 1, BrokerIds = [3, 2] }];
         creation.Topics[0].Configs = [new() { Name = "min.insync.replicas", Value = "2" }];
         Assert.Equal(ErrorCode.None, client.Call<CreateTopicsResponse>(creation, 7).Topics[0].ErrorCode);
-        Polling.Until(() => follower.Replicas.Snapshot().Count() == 2);
+        Polling.Until(() =>
+            follower
+                .Running.Core.Metadata.Driver.Publisher.Image.Topics.Find("t")
+                ?.Partitions.All(partition => partition.GetDirectory(2) != DirectoryIds.Unassigned) == true
+        );
         await follower.Stop();
         await leader.Stop();
         AwaitPartitions("leader -1, ELR 2,3");

@@ -103,6 +103,25 @@ public sealed class OutdatedCopyTests : IDisposable
     }
 
     [Fact]
+    public void Move_waits_until_a_full_source_has_space_for_its_marker()
+    {
+        _fixture.Disk.BeforeOpen = path =>
+        {
+            if (path == _fixture.At("a/t-0/barnabas-moved"))
+            {
+                throw new DiskFullException("the test", 28);
+            }
+        };
+        _fixture.RequestMove(_fixture.B);
+        _fixture.Advance(1000);
+        Assert.Single(_fixture.InProgress);
+        Assert.Contains("space for an empty file", Assert.Single(_fixture.Reports));
+        _fixture.Disk.BeforeOpen = null;
+        _fixture.Advance(1000);
+        Assert.Equal(["t-0"], _fixture.ListDirectory("b"));
+    }
+
+    [Fact]
     public void Aborted_move_reports_its_source_before_the_image_names_the_destination()
     {
         _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [_fixture.A.Id]));
@@ -123,6 +142,7 @@ public sealed class OutdatedCopyTests : IDisposable
         _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [DirectoryIds.Outdated]));
         Restart();
         Assert.Empty(_fixture.PendingAssignments);
+        Assert.EndsWith("-stray", _fixture.ListDirectory("b").Single());
         Assert.Equal(ErrorCode.KafkaStorageError, _fixture.RequestMove(_fixture.B));
     }
 
