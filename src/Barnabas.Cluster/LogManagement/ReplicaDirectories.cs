@@ -46,17 +46,15 @@ public sealed class ReplicaDirectories(IReadOnlyList<ReplicaDirectory> all, IEnu
     /// replica elsewhere would lose data.
     /// </summary>
     /// <param name="assigned">The directory ID in the metadata.</param>
-    /// <param name="canReplicate">Whether other brokers have all of the replica's data, so that it may be recreated after a disk
-    /// replacement.</param>
-    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, Func<bool> canReplicate)
+    /// <param name="mayRecreate">Whether the replica may be recreated empty, as after a disk replacement.</param>
+    internal ReplicaDirectory? ChooseDirectory(Uuid assigned, Func<bool> mayRecreate)
     {
         if (Find(assigned) is { } named)
         {
             return named.IsOnline ? named : null;
         }
 
-        // If a replica that is marked as lost is in no directory and all directories are readable, the operator has removed it.
-        return IsNew(assigned) || ((assigned == DirectoryIds.Lost || canReplicate()) && AreAllOnline) ? FindLeastLoaded() : null;
+        return IsNew(assigned) || (mayRecreate() && AreAllOnline) ? FindLeastLoaded() : null;
     }
 
     private static bool IsNew(Uuid assigned) => assigned == DirectoryIds.Unassigned || assigned == DirectoryIds.Migrating;

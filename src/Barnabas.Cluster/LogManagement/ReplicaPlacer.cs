@@ -21,13 +21,16 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
     /// <summary>Returns the directory for a new log. If creating it would lose data, reports it as offline and returns null.</summary>
     public ReplicaDirectory? ChooseDirectory(TopicImage topic, int index, ReplicaDirectory? preferred, bool isStartup)
     {
-        if (preferred is not null && MayLackRecords(topic.Name, topic.Partitions[index]))
+        var partition = topic.Partitions[index];
+        if (preferred is not null && MayLackRecords(topic.Name, partition))
         {
             return preferred;
         }
 
-        var assigned = topic.Partitions[index].GetDirectory(dependencies.NodeId);
-        var directory = dependencies.Directories.ChooseDirectory(assigned, () => MayLackRecords(topic.Name, topic.Partitions[index]));
+        // The operator has removed a failed replica that is in no directory. If it has peers, they must not truncate to match an empty log.
+        var assigned = partition.GetDirectory(dependencies.NodeId);
+        var isGivenUp = assigned == DirectoryIds.Lost && partition.Replicas.Length == 1;
+        var directory = dependencies.Directories.ChooseDirectory(assigned, () => isGivenUp || MayLackRecords(topic.Name, partition));
         if (directory is null)
         {
             ReportMissing(new TopicPartition(topic.Name, index), topic.Id, assigned, isStartup);

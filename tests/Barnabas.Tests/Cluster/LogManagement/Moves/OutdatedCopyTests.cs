@@ -158,6 +158,18 @@ public sealed class OutdatedCopyTests : IDisposable
     }
 
     [Fact]
+    public void Failed_last_leader_is_not_recreated_while_a_peer_has_records()
+    {
+        _fixture.Publish(
+            Records.Change(_topic, 0, change =>
+                (change.Replicas, change.Directories, change.Isr, change.Leader) = ([1, 2], [DirectoryIds.Lost, new Uuid(3, 3)], [], -1)
+            )
+        );
+        Restart(change: () => Directory.Delete(_fixture.At("a/t-0"), recursive: true));
+        Assert.Equal(DirectoryIds.Missing, Assert.Single(_fixture.ReportedAssignments).DirectoryId);
+    }
+
+    [Fact]
     public void Partition_is_offline_if_its_current_log_cannot_be_opened()
     {
         MoveAndLeaveCopy();
