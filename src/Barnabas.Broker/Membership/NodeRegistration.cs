@@ -5,6 +5,7 @@ using Barnabas.Broker.Config.Dynamic;
 using Barnabas.Broker.ControllerClient;
 using Barnabas.Broker.Logging;
 using Barnabas.Broker.LogManagement;
+using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.Controller;
 using Barnabas.Cluster.Metadata;
@@ -104,7 +105,9 @@ internal sealed class NodeRegistration(
             ClusterId = directories.Metadata.Meta.ClusterId,
             IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Rack = config.Text("broker.rack"),
-            PreviousBrokerEpoch = LacksEligibleReplica() ? -1 : directories.PreviousBrokerEpoch,
+            PreviousBrokerEpoch = AbsentReplicas.IsAnyEligible(config.NodeId, directories, driver.Publisher.Image)
+                ? -1
+                : directories.PreviousBrokerEpoch,
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],
             Listeners =
             [
@@ -161,14 +164,4 @@ internal sealed class NodeRegistration(
         error == ErrorCode.None
             ? null
             : new StartupException(RegistrationErrors.Explain(error, config.NodeId, directories.Logs, driver.Publisher.Image));
-
-    // A clean restart keeps the broker in every ELR. It could then be elected with the empty or outdated log that replaces a lost one.
-    private bool LacksEligibleReplica() =>
-        driver
-            .Publisher.Image.Topics.All.SelectMany(topic => topic.Partitions)
-            .Where(partition => partition.Replicas.Length > 1)
-            .Where(partition => partition.Isr.Contains(config.NodeId) || partition.EligibleLeaderReplicas.Contains(config.NodeId))
-            .Select(partition => partition.GetDirectory(config.NodeId))
-            .Except([DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)])
-            .Any();
 }

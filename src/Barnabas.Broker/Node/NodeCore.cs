@@ -187,6 +187,7 @@ internal sealed class NodeCore
                 metadata.RegisterController,
                 metadata.RegisterBroker,
                 metadata.AwaitRegistration,
+                checks.MarkMissingReplicas,
                 checks.MarkOutdatedReplicas,
                 OpenLogs,
                 done => checks.RecordStartup(metadata.Lifecycle, done),

@@ -4,6 +4,7 @@ using Barnabas.Broker.LogManagement;
 using Barnabas.Broker.LogManagement.Startup;
 using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
+using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 
 namespace Barnabas.Broker.Node;
@@ -91,8 +92,19 @@ internal sealed class StartupDirectoryChecks
                 + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
                 + "election that it names"
         );
-        _createReports()
-            .Assign(replicas, _ => new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(MarkOutdatedReplicas)(done)).Set(RetryMs));
+        ReportAndRepeat(replicas, MarkOutdatedReplicas, done);
+    }
+
+    /// <summary>Reports the replicas whose partition directories were removed, and retries until none of them can be elected.</summary>
+    public void MarkMissingReplicas(Action done)
+    {
+        if (AbsentReplicas.FindElectable(_nodeId, _directories, _driver.Publisher.Image) is { Count: > 0 } replicas)
+        {
+            ReportAndRepeat(replicas, MarkMissingReplicas, done);
+            return;
+        }
+
+        done();
     }
 
     /// <summary>Records this startup in the directories, so that the next one can detect a restore.</summary>
@@ -124,4 +136,7 @@ internal sealed class StartupDirectoryChecks
                 _driver.Post(done);
             })
         );
+
+    private void ReportAndRepeat(List<ReplicaAssignment> replicas, Action<Action> step, Action done) =>
+        _createReports().Assign(replicas, _ => new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(step)(done)).Set(RetryMs));
 }

@@ -27,8 +27,9 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
             return preferred;
         }
 
-        // The operator has removed a failed replica that is in no directory. If it has peers, they must not truncate to match an empty log.
         var assigned = partition.GetDirectory(dependencies.NodeId);
+
+        // If a failed replica is in no directory, the operator has removed it. Any peers must not truncate to match an empty log.
         var isGivenUp = assigned == DirectoryIds.Lost && partition.Replicas.Length == 1;
         var directory = dependencies.Directories.ChooseDirectory(assigned, () => isGivenUp || MayLackRecords(topic.Name, partition));
         if (directory is null)
