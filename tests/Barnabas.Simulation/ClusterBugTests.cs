@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Shared;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Raft;
@@ -54,7 +55,7 @@ public sealed class ClusterBugTests(ITestOutputHelper output)
 
     public static TheoryData<string> ControllerBugs => [.. QuorumTable.Select(row => $"{row.Bug}")];
 
-    [Theory, MemberData(nameof(ClusterBugs))]
+    [PeerTheory(Need.LongRun), MemberData(nameof(ClusterBugs))]
     [Trait("Category", "Slow")]
     public void Cluster_bug_violates_the_expected_invariant(string bug)
     {

@@ -1,3 +1,4 @@
+using Barnabas.Shared;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Faults;
 using Barnabas.Simulation.Runs;
@@ -29,7 +30,7 @@ public sealed class CoordinatorBugTests(ITestOutputHelper output)
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
 
-    [Theory, MemberData(nameof(Bugs))]
+    [PeerTheory(Need.LongRun), MemberData(nameof(Bugs))]
     [Trait("Category", "Slow")]
     public void Planted_bug_violates_the_expected_invariant(string bug)
     {

@@ -1,3 +1,4 @@
+using Barnabas.Shared;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Clusters;
 using Barnabas.Simulation.Runs;
@@ -42,7 +43,7 @@ public sealed class ScheduleTests(ITestOutputHelper output)
     [Trait("Category", "Slow")]
     public void Same_seed_gives_the_same_history() => Assert.Equal(Run(0).Hash, Run(0).Hash);
 
-    [Theory, MemberData(nameof(Bugs))]
+    [PeerTheory(Need.LongRun), MemberData(nameof(Bugs))]
     [Trait("Category", "Slow")]
     public void Schedule_bug_violates_the_expected_invariant(string bug)
     {

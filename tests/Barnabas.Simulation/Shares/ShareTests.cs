@@ -1,3 +1,4 @@
+using Barnabas.Shared;
 using Barnabas.Simulation.Checkers;
 using Barnabas.Simulation.Features;
 using Barnabas.Simulation.Runs;
@@ -19,7 +20,7 @@ public sealed class ShareTests(ITestOutputHelper output)
 
     public static TheoryData<string> Bugs => [.. Table.Select(row => $"{row.Bug}")];
 
-    [Theory, MemberData(nameof(Bugs))]
+    [PeerTheory(Need.LongRun), MemberData(nameof(Bugs))]
     [Trait("Category", "Slow")]
     public void Share_bug_violates_the_expected_invariant(string bug)
     {
