@@ -100,6 +100,10 @@ internal sealed class StartupDirectoryChecks
     {
         if (AbsentReplicas.FindElectable(_nodeId, _directories, _driver.Publisher.Image) is { Count: > 0 } replicas)
         {
+            _dependencies.Log.Warn(
+                "storage",
+                $"the directories of {replicas.Count} replicas were removed, so those replicas will not lead"
+            );
             ReportAndRepeat(replicas, MarkMissingReplicas, done);
             return;
         }

@@ -152,7 +152,7 @@ public sealed class LocalReplicas
             }
         });
 
-    // Drop the checkpoint entries of deleted topics, because a topic may have been recreated with the same name while this node was down.
+    // Drop the checkpoint entries of strays, because a topic may have been recreated with the same name while this node was down.
     private void KeepCheckpoints()
     {
         foreach (var directory in _dependencies.Directories.All.Where(d => d.IsOnline))
@@ -162,6 +162,7 @@ public sealed class LocalReplicas
                     directory
                         .Files.Partitions.Where(found =>
                             _image.Topics.Find(found.Partition.Topic) is { } topic
+                            && topic.Find(found.Partition.Partition)?.Replicas.Contains(_dependencies.NodeId) == true
                             && (found.TopicId == topic.Id || (found.TopicId is null && found.Error is not null))
                         )
                         .Select(found => found.Partition)

@@ -28,13 +28,21 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         }
 
         var assigned = partition.GetDirectory(dependencies.NodeId);
+        var name = new TopicPartition(topic.Name, index);
+        if (dependencies.Directories.Find(assigned)?.Files.HadFuture(name, topic.Id) == true && !MayLackRecords(topic.Name, partition))
+        {
+            // A move was interrupted after it had reported this directory, and its source is absent.
+            assignments.AddOffline(topic.Id, index, assigned, DirectoryIds.Missing);
+            ReportMissing(name, topic.Id, assigned, isStartup);
+            return null;
+        }
 
         // If a failed replica is in no directory, the operator has removed it. Any peers must not truncate to match an empty log.
         var isGivenUp = assigned == DirectoryIds.Lost && partition.Replicas.Length == 1;
         var directory = dependencies.Directories.ChooseDirectory(assigned, () => isGivenUp || MayLackRecords(topic.Name, partition));
         if (directory is null)
         {
-            ReportMissing(new TopicPartition(topic.Name, index), topic.Id, assigned, isStartup);
+            ReportMissing(name, topic.Id, assigned, isStartup);
             return null;
         }
 

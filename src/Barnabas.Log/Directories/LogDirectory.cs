@@ -115,6 +115,10 @@ public sealed class LogDirectory : IDisposable
     /// <summary>The future replicas: partitions that were being moved into this directory when the broker last stopped.</summary>
     public IReadOnlyList<PartitionDirectory> Futures { get; }
 
+    /// <summary>Returns whether <see cref="Futures"/> has a log of the partition.</summary>
+    public bool HadFuture(TopicPartition partition, Uuid topicId) =>
+        Futures.Any(future => future.Partition == partition && future.TopicId == topicId);
+
     /// <summary>The paths of directories that are marked as deleted. Pass them to <see cref="Remove"/> in the background.</summary>
     public IReadOnlyList<string> PendingDeletions { get; }
 

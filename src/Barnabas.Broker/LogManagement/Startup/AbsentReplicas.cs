@@ -31,15 +31,20 @@ internal static class AbsentReplicas
     // The broker removes a log's checkpoint entry before its directory, so an entry distinguishes a removed log from a new one.
     private static IEnumerable<AssignedReplica> List(int nodeId, NodeDirectories directories, MetadataImage image)
     {
-        var present = directories.Logs.SelectMany(log => log.Partitions.Concat(log.Futures), (_, found) => found.Partition).ToHashSet();
+        var copies = directories
+            .Logs.SelectMany(log => log.Partitions, (log, found) => (DirectoryId: log.Id, Found: found))
+            .ToLookup(copy => copy.Found.Partition);
         return from topic in image.Topics.All
             from entry in topic.Partitions.Index()
             where entry.Item.Replicas.Length > 1 && entry.Item.Replicas.Contains(nodeId)
-            select new AssignedReplica(topic.Id, entry.Index, entry.Item, IsRemoved(new(topic.Name, entry.Index), entry.Item));
+            let isRemoved = IsRemoved(new(topic.Name, entry.Index), topic.Id, entry.Item.GetDirectory(nodeId))
+            select new AssignedReplica(topic.Id, entry.Index, entry.Item, isRemoved);
 
-        bool IsRemoved(TopicPartition name, PartitionImage state) =>
-            !present.Contains(name)
-            && directories.Logs.Any(log => log.Id == state.GetDirectory(nodeId) && log.HighWatermarks.FindLoaded(name) > 0);
+        // If the assigned directory has the log of an earlier topic with this name, the entry belongs to that log.
+        bool IsRemoved(TopicPartition name, Uuid topicId, Uuid assigned) =>
+            !copies[name]
+                .Any(copy => copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null)
+            && directories.Logs.Any(log => log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId)));
     }
 
     private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, bool IsRemoved);

@@ -59,10 +59,16 @@ public sealed class RemovedDirectoryTests : IAsyncLifetime
         AwaitPartitions(removesDirectory ? "leader -1, ELR 3" : "leader 2, ELR 3");
     }
 
-    [Fact]
-    public async Task Last_leader_without_its_partition_directory_replicates_from_its_follower()
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Last_leader_without_its_log_replicates_from_its_follower(bool keepsEmptyDirectory)
     {
-        Directory.Delete(Directory.GetDirectories(_leader.At(""), "t-0", SearchOption.AllDirectories).Single(), recursive: true);
+        var path = Directory.GetDirectories(_leader.At(""), "t-0", SearchOption.AllDirectories).Single();
+        Directory.Delete(path, recursive: true);
+        if (keepsEmptyDirectory)
+        {
+            Directory.CreateDirectory(path);
+        }
+
         await _leader.Start();
         AwaitPartitions("leader -1, ELR 2");
         Assert.Equal(DirectoryIds.Missing, Partitions.First().GetDirectory(3));

@@ -158,6 +158,16 @@ public sealed class OutdatedCopyTests : IDisposable
     }
 
     [Fact]
+    public void Interrupted_move_does_not_replace_an_unmounted_source_by_an_empty_log()
+    {
+        _fixture.MoveUntilAssigning(_fixture.B);
+        _fixture.Respond();
+        RestartWithEmpty("a");
+        Assert.Null(_fixture.Find()?.View.LogEndOffset);
+        Assert.Equal(DirectoryIds.Missing, Assert.Single(_fixture.ReportedAssignments).DirectoryId);
+    }
+
+    [Fact]
     public void Failed_last_leader_is_not_recreated_while_a_peer_has_records()
     {
         _fixture.Publish(
