@@ -188,7 +188,13 @@ internal sealed class ScheduleBroker : IAsyncDisposable
         Stored(Produce(Later, records, options, transactionalId: id));
         return commit =>
         {
-            Assert.Equal(ErrorCode.None, Client.End(id, producer.ProducerId, producer.ProducerEpoch, commit).ErrorCode);
+            // The broker may have restarted since the transaction began.
+            var error = ErrorCode.None;
+            Polling.Until(() =>
+                (error = Client.End(id, producer.ProducerId, producer.ProducerEpoch, commit).ErrorCode)
+                != ErrorCode.CoordinatorLoadInProgress
+            );
+            Assert.Equal(ErrorCode.None, error);
             Polling.Until(() => Client.Describe(id).TransactionState is "CompleteCommit" or "CompleteAbort");
         };
     }
