@@ -68,14 +68,13 @@ internal static class DirectoryListing
     }
 
     /// <summary>
-    /// Returns a name such as <c>orders-3.0123456789abcdef0123456789abcdef-delete</c>. The part before the dot is shortened to fit the file
+    /// Returns a name such as <c>orders-3.0123456789abcdef0123456789abcdef-delete</c>. The topic is shortened to fit the file
     /// system's limit.
     /// </summary>
     internal static string CreateUniqueName(TopicPartition partition, Uuid unique, string suffix)
     {
-        var tail = string.Create(CultureInfo.InvariantCulture, $".{unique.High:x16}{unique.Low:x16}{suffix}");
-        var name = partition.ToString();
-        return name[..Math.Min(name.Length, MaxNameLength - tail.Length)] + tail;
+        var tail = string.Create(CultureInfo.InvariantCulture, $"-{partition.Partition}.{unique.High:x16}{unique.Low:x16}{suffix}");
+        return partition.Topic[..Math.Min(partition.Topic.Length, MaxNameLength - tail.Length)] + tail;
     }
 
     private static PartitionDirectory[] ReadTopicIds(IDisk disk, List<PartitionDirectory> listed, Action<int, Action<int>>? forEach)
@@ -125,8 +124,8 @@ internal static class DirectoryListing
     }
 
     /// <summary>
-    /// Returns the TOPIC-PARTITION part of a future directory's name. That part may have been shortened to fit the name length limit, so
-    /// callers match by topic ID.
+    /// Returns the TOPIC-PARTITION part of a future directory's name. If the topic was shortened, the topic ID does not match, and the
+    /// directory becomes a stray.
     /// </summary>
     private static string StripFutureSuffix(string name) =>
         name.EndsWith(FutureSuffix, StringComparison.Ordinal) && name.LastIndexOf('.') is > 0 and var dot ? name[..dot] : name;

@@ -125,6 +125,13 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void Future_log_with_a_long_topic_name_does_not_prevent_startup()
+    {
+        Directory.CreateDirectory(_folder.At(DirectoryListing.CreateUniqueName(new(new string('x', 249), 12), Other, "-future")));
+        Assert.Equal(12, Assert.Single(DirectoryListing.Read(_disk, _folder.Path, null).Futures).Partition.Partition);
+    }
+
+    [Fact]
     public void Subdirectory_that_is_not_a_partition_is_rejected_by_name()
     {
         Format();
