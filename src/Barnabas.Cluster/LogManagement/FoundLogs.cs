@@ -132,7 +132,7 @@ internal sealed class FoundLogs
 
         try
         {
-            return !_directories.IsOnline(directoryId) && only.Directory.Files.MoveMarker.Exists(only.Log);
+            return !_directories.IsOnline(directoryId) && only.Directory.Files.MoveMarker.Exists(only.Log.DirectoryPath);
         }
         catch (IOException)
         {

@@ -29,7 +29,7 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
 
         var assigned = partition.GetDirectory(dependencies.NodeId);
         var name = new TopicPartition(topic.Name, index);
-        if (dependencies.Directories.Find(assigned)?.Files.HadFuture(name, topic.Id) == true && !MayLackRecords(topic.Name, partition))
+        if (dependencies.Directories.Find(assigned)?.Files.HadMove(name, topic.Id) == true && !MayLackRecords(topic.Name, partition))
         {
             // A move was interrupted after it had reported this directory, and its source is absent.
             assignments.AddOffline(topic.Id, index, assigned, DirectoryIds.Missing);

@@ -115,9 +115,20 @@ public sealed class LogDirectory : IDisposable
     /// <summary>The future replicas: partitions that were being moved into this directory when the broker last stopped.</summary>
     public IReadOnlyList<PartitionDirectory> Futures { get; }
 
-    /// <summary>Returns whether <see cref="Futures"/> has a log of the partition.</summary>
-    public bool HadFuture(TopicPartition partition, Uuid topicId) =>
-        Futures.Any(future => future.Partition == partition && future.TopicId == topicId);
+    /// <summary>Returns whether a move of the partition had left a future log or a marked stray here at startup. May block.</summary>
+    public bool HadMove(TopicPartition partition, Uuid topicId)
+    {
+        try
+        {
+            return Futures.Any(future => future.Partition == partition && future.TopicId == topicId)
+                || FindStrays(partition, topicId).Any(MoveMarker.Exists);
+        }
+        catch (IOException)
+        {
+            // Restoring the stray reports the error.
+            return false;
+        }
+    }
 
     /// <summary>The paths of directories that are marked as deleted. Pass them to <see cref="Remove"/> in the background.</summary>
     public IReadOnlyList<string> PendingDeletions { get; }
@@ -418,12 +429,7 @@ public sealed class LogDirectory : IDisposable
     public OpenedLog? RestoreStray(TopicPartition partition, Uuid topicId, LogConfig config, long nowMs)
     {
         var name = partition.ToString();
-        var matches = _strays
-            .Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
-            .Select(GetPath)
-            .Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId)
-            .ToList();
-        if (matches is not [var match])
+        if (FindStrays(partition, topicId).ToList() is not [var match])
         {
             return null;
         }
@@ -454,6 +460,15 @@ public sealed class LogDirectory : IDisposable
 
     /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
+
+    private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId)
+    {
+        var name = partition.ToString();
+        return _strays
+            .Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
+            .Select(GetPath)
+            .Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId);
+    }
 
     private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>
         PartitionLog.Open(

@@ -11,8 +11,8 @@ public sealed class MoveMarker(IDisk disk)
     /// <summary>The name of the file, which Kafka and earlier releases ignore.</summary>
     public const string FileName = "barnabas-moved";
 
-    /// <summary>Returns whether the log's directory has the file.</summary>
-    public bool Exists(PartitionLog log) => disk.FileExists(GetPath(log));
+    /// <summary>Returns whether a partition directory has the file.</summary>
+    public bool Exists(string directory) => disk.FileExists(Path.Join(directory, FileName));
 
     /// <summary>Creates the file durably.</summary>
     /// <exception cref="IOException">The disk failed or is full, or the directory is inaccessible.</exception>
@@ -26,7 +26,7 @@ public sealed class MoveMarker(IDisk disk)
     /// <exception cref="IOException">The disk failed, or the directory is inaccessible.</exception>
     public void Delete(PartitionLog log)
     {
-        if (Exists(log))
+        if (Exists(log.DirectoryPath))
         {
             disk.Delete(GetPath(log));
             disk.SyncDirectory(log.DirectoryPath);

@@ -62,7 +62,7 @@ public sealed class RemovedDirectoryTests : IAsyncLifetime
     [Theory, InlineData(false), InlineData(true)]
     public async Task Last_leader_without_its_log_replicates_from_its_follower(bool keepsEmptyDirectory)
     {
-        var path = Directory.GetDirectories(_leader.At(""), "t-0", SearchOption.AllDirectories).Single();
+        var path = FindLeaderLog();
         Directory.Delete(path, recursive: true);
         if (keepsEmptyDirectory)
         {
@@ -72,6 +72,22 @@ public sealed class RemovedDirectoryTests : IAsyncLifetime
         await _leader.Start();
         AwaitPartitions("leader -1, ELR 2");
         Assert.Equal(DirectoryIds.Missing, Partitions.First().GetDirectory(3));
+        await AssertRecoversAsync();
+    }
+
+    [Fact]
+    public async Task Last_leader_without_its_segments_replicates_from_its_follower()
+    {
+        Array.ForEach(Directory.GetFiles(FindLeaderLog(), "0*"), File.Delete);
+        await _leader.Start();
+        Assert.Equal((-1, DirectoryIds.Outdated), (Partitions.First().Leader, Partitions.First().GetDirectory(3)));
+        await AssertRecoversAsync();
+    }
+
+    private string FindLeaderLog() => Directory.GetDirectories(_leader.At(""), "t-0", SearchOption.AllDirectories).Single();
+
+    private async Task AssertRecoversAsync()
+    {
         await _follower.Start();
         Polling.Until(() => _leader.Replicas.Find("t", 0)?.View.LogEndOffset == 1 && Partitions.First().Isr.Length == 2);
     }

@@ -165,6 +165,16 @@ public sealed class OutdatedCopyTests : IDisposable
         RestartWithEmpty("a");
         Assert.Null(_fixture.Find()?.View.LogEndOffset);
         Assert.Equal(DirectoryIds.Missing, Assert.Single(_fixture.ReportedAssignments).DirectoryId);
+
+        // The controller has not committed the report yet.
+        Restart();
+        Assert.Null(_fixture.Find()?.View.LogEndOffset);
+
+        _fixture.Publish(Records.Change(_topic, 0, change => change.Directories = [DirectoryIds.Missing]));
+        Directory.Move(_fixture.At($"b/{_fixture.ListDirectory("b").Single()}"), _fixture.At("b/t-0"));
+        File.Delete(_fixture.At("b/t-0/barnabas-moved"));
+        Restart();
+        Assert.True(MovesFixture.IsComplete(_fixture.Find()!, 2));
     }
 
     [Fact]
