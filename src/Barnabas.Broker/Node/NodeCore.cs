@@ -190,7 +190,6 @@ internal sealed class NodeCore
                 checks.MarkMissingReplicas,
                 checks.MarkOutdatedReplicas,
                 OpenLogs,
-                done => checks.MarkShortenedReplicas(_broker!.Logs.Replicas.Table, done),
                 done => checks.RecordStartup(metadata.Lifecycle, done),
                 metadata.Unfence,
                 done => _broker!.AwaitReplicas(done),

@@ -7,7 +7,6 @@ using Barnabas.Broker.Membership;
 using Barnabas.Broker.Raft;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Partitions;
 
 namespace Barnabas.Broker.Node;
 
@@ -27,6 +26,7 @@ internal sealed class StartupDirectoryChecks
     private readonly Func<DirectoryReporter> _createReports;
     private readonly RestoreDetector? _restore;
     private MetadataImage _loadedImage;
+    private ErrorCode _reportError;
 
     /// <summary>Captures the metadata as it was loaded from disk, so it must run before Raft starts.</summary>
     public StartupDirectoryChecks(
@@ -94,7 +94,7 @@ internal sealed class StartupDirectoryChecks
                 + "they have caught up. Start the other brokers. If 'barnabas doctor' then shows partitions without a leader, run the "
                 + "election that it names"
         );
-        Report(replicas, _ => Repeat(MarkOutdatedReplicas, done));
+        ReportAndRepeat(replicas, MarkOutdatedReplicas, done);
     }
 
     /// <summary>Reports the replicas whose partition directories were removed, and retries until none of them can be elected.</summary>
@@ -102,38 +102,11 @@ internal sealed class StartupDirectoryChecks
     {
         if (AbsentReplicas.FindElectable(_nodeId, _directories, _driver.Publisher.Image) is { Count: > 0 } replicas)
         {
-            Report(replicas, _ => Repeat(MarkMissingReplicas, done));
+            ReportAndRepeat(replicas, MarkMissingReplicas, done);
             return;
         }
 
         done();
-    }
-
-    /// <summary>Reports the opened logs that have lost committed records as outdated.</summary>
-    public void MarkShortenedReplicas(ReplicaTable table, Action done)
-    {
-        if (AbsentReplicas.FindShortened(_nodeId, _directories, _driver.Publisher.Image, table) is not { Count: > 0 } replicas)
-        {
-            done();
-            return;
-        }
-
-        _dependencies.Log.Warn(
-            "storage",
-            $"{replicas.Count} logs are shorter than at the last shutdown, so their replicas will not lead until they have caught up"
-        );
-
-        // The image cannot confirm this report, because an open replica withdraws it if unclean elections are enabled.
-        Report(replicas, error =>
-        {
-            if (error == ErrorCode.None)
-            {
-                done();
-                return;
-            }
-
-            Repeat(next => MarkShortenedReplicas(table, next), done);
-        });
     }
 
     /// <summary>Records this startup in the directories, so that the next one can detect a restore.</summary>
@@ -166,21 +139,16 @@ internal sealed class StartupDirectoryChecks
             })
         );
 
-    private void Report(List<ReplicaAssignment> replicas, Action<ErrorCode> done) =>
+    private void ReportAndRepeat(List<ReplicaAssignment> replicas, Action<Action> step, Action done) =>
         _createReports()
             .Assign(replicas, error =>
             {
-                if (error != ErrorCode.None)
+                if (error != ErrorCode.None && error != _reportError)
                 {
-                    _dependencies.Log.Warn(
-                        "storage",
-                        $"reporting incomplete replicas to the controller failed with {error.ProtocolName()}"
-                    );
+                    _dependencies.Log.Warn("storage", $"reporting incomplete replicas failed with {error.ProtocolName()}; retrying");
                 }
 
-                done(error);
+                _reportError = error;
+                new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(step)(done)).Set(RetryMs);
             });
-
-    private void Repeat(Action<Action> step, Action done) =>
-        new LoopTimer(_driver.Loop, () => _failure.SkipAfterFailure(step)(done)).Set(RetryMs);
 }

@@ -73,15 +73,21 @@ internal sealed class FoundLogs
 
         foreach (var found in matching)
         {
-            // The next startup trusts the log if its directory shuts down cleanly.
-            found.Directory.Health.Guard(found.Log.Close);
-            found.Log.Abandon();
-            found.Directory.Unopened = [.. found.Directory.Unopened, name];
             _byName[name].Remove(found);
-            _closed.Add(name);
+            Close(found);
         }
 
         return matching;
+    }
+
+    /// <summary>Closes a log that must not be used. It then counts as unopened.</summary>
+    public void Close(FoundLog found)
+    {
+        // The next startup trusts the log if its directory shuts down cleanly.
+        found.Directory.Health.Guard(found.Log.Close);
+        found.Log.Abandon();
+        found.Directory.Unopened = [.. found.Directory.Unopened, found.Log.Partition];
+        _closed.Add(found.Log.Partition);
     }
 
     /// <summary>

@@ -238,7 +238,7 @@ public sealed class LocalReplicas
             else
             {
                 UpdateState(replica, partition, config, round);
-                if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated || Placer.IsOutdated(replica))
+                if (before?.Find(i)?.GetDirectory(_dependencies.NodeId) == DirectoryIds.Outdated)
                 {
                     Placer.ReportDirectory(replica, partition);
                 }

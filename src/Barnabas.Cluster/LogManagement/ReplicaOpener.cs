@@ -147,6 +147,17 @@ internal sealed class ReplicaOpener
             return false;
         }
 
+        if (_replicas.Placer.WouldTruncatePeers(found, topic.Partitions[index]))
+        {
+            _dependencies.Report(
+                $"{name} is offline because {found.Log.DirectoryPath} lacks committed records: start the other replicas, and restart "
+                    + "this broker once one leads. If none does, run "
+                    + $"'barnabas cluster elect {name.Topic} --partition {name.Partition} --unclean'"
+            );
+            _found.Close(found);
+            return false;
+        }
+
         found.Directory.PartitionCount++;
         _replicas.Open(topic.Id, found.Log, found.Directory, found.Directory.Files.HighWatermarks.FindLoaded(name) ?? 0);
         _disposal.Keep(found.Directory, found.Log);

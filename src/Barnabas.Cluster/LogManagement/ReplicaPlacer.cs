@@ -49,6 +49,18 @@ internal sealed class ReplicaPlacer(LocalReplicasDependencies dependencies, Dire
         return preferred ?? directory;
     }
 
+    /// <summary>Whether a log has lost committed records while the broker was stopped, and could still be elected.</summary>
+    public bool WouldTruncatePeers(FoundLog found, PartitionImage partition)
+    {
+        // The controller already distrusts a replica after a crash or a restore. An earlier startup may have reported this one as lost.
+        var (name, files, assigned) = (found.Log.Partition, found.Directory.Files, partition.GetDirectory(dependencies.NodeId));
+        return partition.Replicas.Length > 1
+            && (files.WasClean ? assigned != DirectoryIds.Outdated : assigned == DirectoryIds.Lost)
+            && files.HighWatermarks.FindLoaded(name) > found.Log.LogEndOffset
+            && (partition.EligibleLeaderReplicas.Contains(dependencies.NodeId) || !partition.CanBeReplicatedTo(dependencies.NodeId))
+            && !dependencies.AllowsUncleanElection(image(), name.Topic);
+    }
+
     /// <summary>Whether the metadata marks the replica as restored from an old copy.</summary>
     public bool IsOutdated(Replica replica) =>
         image().Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)?.GetDirectory(dependencies.NodeId) == DirectoryIds.Outdated;

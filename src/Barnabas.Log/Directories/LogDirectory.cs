@@ -115,13 +115,16 @@ public sealed class LogDirectory : IDisposable
     /// <summary>The future replicas: partitions that were being moved into this directory when the broker last stopped.</summary>
     public IReadOnlyList<PartitionDirectory> Futures { get; }
 
+    /// <summary>Returns whether <see cref="Futures"/> has a log of the partition, whose topic name may be shortened.</summary>
+    public bool HadFuture(TopicPartition partition, Uuid topicId) =>
+        Futures.Any(future => future.Partition.Partition == partition.Partition && future.TopicId == topicId);
+
     /// <summary>Returns whether a move of the partition had left a future log or a marked stray here at startup. May block.</summary>
     public bool HadMove(TopicPartition partition, Uuid topicId)
     {
         try
         {
-            return Futures.Any(future => future.Partition == partition && future.TopicId == topicId)
-                || FindStrays(partition, topicId).Any(MoveMarker.Exists);
+            return HadFuture(partition, topicId) || FindStrays(partition, topicId).Any(MoveMarker.Exists);
         }
         catch (IOException)
         {
@@ -463,11 +466,13 @@ public sealed class LogDirectory : IDisposable
 
     private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId)
     {
-        var name = partition.ToString();
-        return _strays
-            .Where(stray => stray.LastIndexOf('.') == name.Length && stray.StartsWith(name, StringComparison.Ordinal))
-            .Select(GetPath)
-            .Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId);
+        return _strays.Where(HasName).Select(GetPath).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId);
+
+        // A long topic name is shortened.
+        bool HasName(string stray) =>
+            TopicPartition.TryParse(stray[..Math.Max(0, stray.LastIndexOf('.'))], out var name)
+            && name.Partition == partition.Partition
+            && partition.Topic.StartsWith(name.Topic, StringComparison.Ordinal);
     }
 
     private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>

@@ -1,14 +1,13 @@
 using Barnabas.Base;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
-using Barnabas.Cluster.Partitions;
 using Barnabas.Log;
 
 namespace Barnabas.Broker.LogManagement.Startup;
 
 /// <summary>
-/// Finds the replicas whose records a starting broker no longer has. If one were elected, its peers would truncate their logs. Removed
-/// logs must be found before the logs are opened, which prunes the checkpoints. Stateless.
+/// Finds the replicas whose logs a starting broker no longer has. If the empty replacement of one were elected, its peers would truncate
+/// their records. Use it before the logs are opened, which prunes the checkpoints. Stateless.
 /// </summary>
 internal static class AbsentReplicas
 {
@@ -29,18 +28,6 @@ internal static class AbsentReplicas
             select new ReplicaAssignment(replica.TopicId, replica.Index, DirectoryIds.Missing),
         ];
 
-    /// <summary>Returns the assignments for the opened logs that lack committed records, although they were closed cleanly.</summary>
-    public static List<ReplicaAssignment> FindShortened(int nodeId, NodeDirectories directories, MetadataImage image, ReplicaTable table) =>
-        [
-            .. from replica in table.Snapshot()
-            let state = image.Topics.Find(replica.TopicId)?.Find(replica.Partition.Partition)
-            where state is { Replicas.Length: > 1 } && state.Replicas.Contains(nodeId) && !state.CanBeReplicatedTo(nodeId)
-            from log in directories.Logs
-            where log.WasClean && log.Id == state.GetDirectory(nodeId)
-            where log.HighWatermarks.FindLoaded(replica.Partition) > replica.View.LogEndOffset
-            select new ReplicaAssignment(replica.TopicId, replica.Partition.Partition, DirectoryIds.Outdated),
-        ];
-
     // The broker removes a log's checkpoint entry before its directory, so an entry distinguishes a removed log from a new one.
     private static IEnumerable<AssignedReplica> List(int nodeId, NodeDirectories directories, MetadataImage image)
     {
@@ -57,13 +44,7 @@ internal static class AbsentReplicas
         bool IsRemoved(TopicPartition name, Uuid topicId, Uuid assigned) =>
             !copies[name]
                 .Any(copy => copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null)
-            && directories.Logs.Any(log =>
-                log.Id == assigned
-                && (
-                    log.HighWatermarks.FindLoaded(name) > 0
-                    || log.Futures.Any(future => future.Partition == name && future.TopicId == topicId)
-                )
-            );
+            && directories.Logs.Any(log => log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId)));
     }
 
     private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, bool IsRemoved);

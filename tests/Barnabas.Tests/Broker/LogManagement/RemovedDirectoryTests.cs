@@ -72,7 +72,8 @@ public sealed class RemovedDirectoryTests : IAsyncLifetime
         await _leader.Start();
         AwaitPartitions("leader -1, ELR 2");
         Assert.Equal(DirectoryIds.Missing, Partitions.First().GetDirectory(3));
-        await AssertRecoversAsync();
+        await _follower.Start();
+        AwaitRecovery();
     }
 
     [Fact]
@@ -80,17 +81,21 @@ public sealed class RemovedDirectoryTests : IAsyncLifetime
     {
         Array.ForEach(Directory.GetFiles(FindLeaderLog(), "0*"), File.Delete);
         await _leader.Start();
-        Assert.Equal((-1, DirectoryIds.Outdated), (Partitions.First().Leader, Partitions.First().GetDirectory(3)));
-        await AssertRecoversAsync();
+        Assert.Contains("lacks committed records", _leader.Log);
+        Polling.Until(() => Partitions.First().GetDirectory(3) == DirectoryIds.Lost);
+        await _leader.Stop();
+        await _leader.Start();
+        Assert.Null(_leader.Replicas.Find("t", 0));
+        await _leader.Stop();
+        await _follower.Start();
+        await _leader.Start();
+        AwaitRecovery();
     }
 
     private string FindLeaderLog() => Directory.GetDirectories(_leader.At(""), "t-0", SearchOption.AllDirectories).Single();
 
-    private async Task AssertRecoversAsync()
-    {
-        await _follower.Start();
+    private void AwaitRecovery() =>
         Polling.Until(() => _leader.Replicas.Find("t", 0)?.View.LogEndOffset == 1 && Partitions.First().Isr.Length == 2);
-    }
 
     private void AwaitPartitions(string expected) =>
         Polling.Until(
