@@ -17,6 +17,10 @@ internal sealed class AdminCalls(ClientCore client, int timeoutMs)
     /// <summary>Starts the deadline of one operation.</summary>
     public Deadline Begin(CancellationToken cancellationToken) => new(timeoutMs, cancellationToken);
 
+    /// <summary>Caches a coordinator for the requests that are sent after this call.</summary>
+    public void AddCoordinator(CoordinatorKind kind, FindCoordinatorResponse.Coordinator found) =>
+        client.Run(() => client.Coordinators.Add(new(kind, found.Key), found));
+
     /// <summary>
     /// Sends a request, and retries transient errors. For any other error code, returns the response without throwing, so that the caller
     /// can read the broker's message.

@@ -48,6 +48,12 @@ internal static class BatchRouting
                     .DistinctBy(each => each.Key)
                     .ToDictionary(each => each.Key, each => each.NodeId);
 
+                // Each batch is sent to the coordinator of its first key, which would otherwise be looked up again.
+                foreach (var first in response.Coordinators.Where(each => each.ErrorCode == ErrorCode.None).DistinctBy(each => each.NodeId))
+                {
+                    calls.AddCoordinator(kind, first);
+                }
+
                 // A key that is denied, or that a broker before Kafka 3.0 cannot look up with others, gets its own request.
                 return
                 [

@@ -39,6 +39,10 @@ internal sealed class CoordinatorCache(ClientCore core)
     public BrokerApiVersions? GetApiVersions(RequestTarget.Coordinator target) =>
         _known.TryGetValue(target, out var address) ? core.Endpoints.GetOrAdd(address).Connection?.ApiVersions : null;
 
+    /// <summary>Caches the result of a successful lookup.</summary>
+    public void Add(RequestTarget.Coordinator target, FindCoordinatorResponse.Coordinator found) =>
+        _known[target] = new BrokerAddress(found.Host, found.Port);
+
     /// <summary>Removes a cached coordinator, unless the cache already holds a different broker.</summary>
     public void Invalidate(RequestTarget.Coordinator target, BrokerAddress broker)
     {
@@ -55,8 +59,7 @@ internal sealed class CoordinatorCache(ClientCore core)
     {
         if (failure is null)
         {
-            var found = FindCoordinatorMessages.GetCoordinator(response!);
-            _known[target] = new BrokerAddress(found.Host, found.Port);
+            Add(target, FindCoordinatorMessages.GetCoordinator(response!));
         }
 
         _waiting.Remove(target, out var waiting);
