@@ -23,7 +23,8 @@ case $platform in
     ;;
   *)
     runtime=microsoft.netcore.app.runtime.$platform
-    options=(--self-contained -p:PublishSingleFile=true -p:DebugType=none)
+    options=(--self-contained -p:PublishSingleFile=true -p:CopyOutputSymbolsToPublishDirectory=false
+      -p:AllowedReferenceRelatedFileExtensions=none)
     ;;
 esac
 
