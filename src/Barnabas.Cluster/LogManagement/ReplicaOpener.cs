@@ -182,7 +182,7 @@ internal sealed class ReplicaOpener
         var assigned = topic.Partitions[index].GetDirectory(_dependencies.NodeId);
         if (_found.IsClosed(name))
         {
-            // Any other replica is already offline, and its assignment tells the next startup which copy to trust.
+            // Any other replica is already offline, and the next startup uses its assignment to select the current copy.
             if (_dependencies.Directories.IsOnline(assigned))
             {
                 _replicas.Assignments.AddOffline(topicId, index, assigned, DirectoryIds.Lost);
