@@ -19,7 +19,7 @@ internal static class DirectoryListing
         IReadOnlyList<PartitionDirectory> Partitions,
         IReadOnlyList<PartitionDirectory> Futures,
         IReadOnlyList<string> PendingDeletions,
-        IReadOnlyList<string> Strays
+        IReadOnlyList<PartitionDirectory> Strays
     );
 
     /// <summary>
@@ -31,7 +31,7 @@ internal static class DirectoryListing
         var partitions = new List<PartitionDirectory>();
         var futures = new List<PartitionDirectory>();
         var pendingDeletions = new List<string>();
-        var strays = new List<string>();
+        var strays = new List<PartitionDirectory>();
         var topic = "";
         foreach (var entry in disk.List(path))
         {
@@ -43,7 +43,10 @@ internal static class DirectoryListing
 
             if (entry.Name.EndsWith(StraySuffix, StringComparison.Ordinal))
             {
-                strays.Add(entry.Name);
+                if (TopicPartition.TryParse(entry.Name[..Math.Max(0, entry.Name.LastIndexOf('.'))], out var name))
+                {
+                    strays.Add(new PartitionDirectory(name, null, full));
+                }
             }
             else if (entry.Name.EndsWith(DeletedSuffix, StringComparison.Ordinal))
             {

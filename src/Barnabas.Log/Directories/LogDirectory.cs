@@ -45,7 +45,7 @@ public sealed class LogDirectory : IDisposable
     private readonly IDisk _disk;
     private readonly DirectoryLock _lock;
     private readonly bool _isIdNew;
-    private readonly IReadOnlyList<string> _strays;
+    private readonly IReadOnlyList<PartitionDirectory> _strays;
 
     private LogDirectory(IDisk disk, string path, DirectoryLock directoryLock, Uuid newDirectoryId, Action<int, Action<int>>? forEach)
     {
@@ -464,16 +464,13 @@ public sealed class LogDirectory : IDisposable
     /// <summary>Releases the lock without writing the clean shutdown marker, so the next startup runs recovery.</summary>
     public void Dispose() => _lock.Dispose();
 
-    private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId)
-    {
-        return _strays.Where(HasName).Select(GetPath).Where(path => PartitionMetadataFile.Read(_disk, path, out _) == topicId);
-
-        // A long topic name is shortened.
-        bool HasName(string stray) =>
-            TopicPartition.TryParse(stray[..Math.Max(0, stray.LastIndexOf('.'))], out var name)
-            && name.Partition == partition.Partition
-            && partition.Topic.StartsWith(name.Topic, StringComparison.Ordinal);
-    }
+    // A long topic name is shortened.
+    private IEnumerable<string> FindStrays(TopicPartition partition, Uuid topicId) =>
+        from stray in _strays
+        where
+            stray.Partition.Partition == partition.Partition && partition.Topic.StartsWith(stray.Partition.Topic, StringComparison.Ordinal)
+        where PartitionMetadataFile.Read(_disk, stray.Path, out _) == topicId
+        select stray.Path;
 
     private OpenedLog OpenLog(TopicPartition partition, string path, LogConfig config, long nowMs, bool isClean, bool canRefetch = false) =>
         PartitionLog.Open(

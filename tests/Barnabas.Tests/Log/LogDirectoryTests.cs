@@ -132,6 +132,23 @@ public sealed class LogDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void Stray_with_a_long_topic_name_is_restored_only_for_its_topic_ID()
+    {
+        Format();
+        var name = new TopicPartition(new string('x', 249), 12);
+        using (var first = LogDirectory.Open(_disk, _folder.Path, Other))
+        {
+            first.CreateLog(name, Topic, LogConfig.Default, 1).Log.Close();
+            first.SetAside(_folder.At($"{name}"), name, Other, isDeleted: false);
+        }
+
+        using var second = LogDirectory.Open(_disk, _folder.Path, Other);
+        Assert.Null(second.RestoreStray(name, Other, LogConfig.Default, 1));
+        second.RestoreStray(name, Topic, LogConfig.Default, 1)?.Log.Close();
+        Assert.Equal([_folder.At($"{name}")], Directory.GetDirectories(_folder.Path));
+    }
+
+    [Fact]
     public void Subdirectory_that_is_not_a_partition_is_rejected_by_name()
     {
         Format();
