@@ -30,9 +30,12 @@ internal sealed class DirectoryReporter(
     /// <summary>
     /// Reports replicas' directories. <paramref name="done"/> runs on the metadata loop once the change is committed or rejected.
     /// </summary>
-    public void Assign(IReadOnlyList<ReplicaAssignment> assignments, Action<ErrorCode> done)
+    public void Assign(IReadOnlyList<ReplicaAssignment> assignments, Action<ErrorCode> done) => Assign(assignments, null, done);
+
+    /// <summary>Reports replicas' directories in <paramref name="brokerEpoch"/>, or in the current epoch if it is null.</summary>
+    public void Assign(IReadOnlyList<ReplicaAssignment> assignments, long? brokerEpoch, Action<ErrorCode> done)
     {
-        var request = new AssignReplicasToDirsRequest { BrokerId = brokerId, BrokerEpoch = lifecycle.BrokerEpoch };
+        var request = new AssignReplicasToDirsRequest { BrokerId = brokerId, BrokerEpoch = brokerEpoch ?? lifecycle.BrokerEpoch };
         foreach (var directory in assignments.GroupBy(a => a.DirectoryId))
         {
             request.Directories.Add(

@@ -105,9 +105,7 @@ internal sealed class NodeRegistration(
             ClusterId = directories.Metadata.Meta.ClusterId,
             IncarnationId = driver.Dependencies.Node.Controller.IncarnationId,
             Rack = config.Text("broker.rack"),
-            PreviousBrokerEpoch = AbsentReplicas.IsAnyEligible(config.NodeId, directories, driver.Publisher.Image)
-                ? -1
-                : directories.PreviousBrokerEpoch,
+            PreviousBrokerEpoch = AbsentReplicas.GetPreviousEpoch(config.NodeId, directories, driver.Publisher.Image),
             LogDirs = [.. directories.Logs.Select(directory => directory.Id)],
             Listeners =
             [

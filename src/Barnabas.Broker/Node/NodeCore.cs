@@ -185,6 +185,7 @@ internal sealed class NodeCore
                 metadata.StartQuorum,
                 checks.Validate,
                 metadata.RegisterController,
+                checks.MarkMissingReplicasBeforeRegistration,
                 metadata.RegisterBroker,
                 metadata.AwaitRegistration,
                 checks.MarkMissingReplicas,

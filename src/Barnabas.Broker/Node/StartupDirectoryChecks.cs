@@ -97,6 +97,25 @@ internal sealed class StartupDirectoryChecks
         ReportAndRepeat(replicas, MarkOutdatedReplicas, done);
     }
 
+    /// <summary>
+    /// After a clean shutdown, does the work of <see cref="MarkMissingReplicas"/> in the previous broker epoch, so that the registration
+    /// removes only the missing replicas from their ELRs.
+    /// </summary>
+    public void MarkMissingReplicasBeforeRegistration(Action done)
+    {
+        var (image, epoch) = (_driver.Publisher.Image, _directories.PreviousBrokerEpoch);
+        if (
+            image.Brokers.Find(_nodeId)?.Epoch == epoch
+            && AbsentReplicas.FindElectable(_nodeId, _directories, image) is { Count: > 0 } replicas
+        )
+        {
+            ReportAndRepeat(replicas, MarkMissingReplicasBeforeRegistration, done, epoch);
+            return;
+        }
+
+        done();
+    }
+
     /// <summary>Reports the replicas whose partition directories were removed, and retries until none of them can be elected.</summary>
     public void MarkMissingReplicas(Action done)
     {
@@ -139,9 +158,9 @@ internal sealed class StartupDirectoryChecks
             })
         );
 
-    private void ReportAndRepeat(List<ReplicaAssignment> replicas, Action<Action> step, Action done) =>
+    private void ReportAndRepeat(List<ReplicaAssignment> replicas, Action<Action> step, Action done, long? brokerEpoch = null) =>
         _createReports()
-            .Assign(replicas, error =>
+            .Assign(replicas, brokerEpoch, error =>
             {
                 if (error != ErrorCode.None && error != _reportError)
                 {

@@ -1,4 +1,5 @@
 using Barnabas.Base;
+using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.LogManagement;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Log;
@@ -11,20 +12,31 @@ namespace Barnabas.Broker.LogManagement.Startup;
 /// </summary>
 internal static class AbsentReplicas
 {
-    /// <summary>Returns whether a clean restart would leave such a replica in an ELR.</summary>
-    public static bool IsAnyEligible(int nodeId, NodeDirectories directories, MetadataImage image)
+    /// <summary>Returns the previous epoch to register with, so that the controller leaves no such replica in an ELR.</summary>
+    public static long GetPreviousEpoch(int nodeId, NodeDirectories directories, MetadataImage image)
     {
+        var epoch = directories.PreviousBrokerEpoch;
+        if (epoch < 0)
+        {
+            return PreviousEpochs.Unclean;
+        }
+
         Uuid[] online = [DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)];
-        return List(nodeId, directories, image)
-            .Where(replica => replica.State.Isr.Contains(nodeId) || replica.State.EligibleLeaderReplicas.Contains(nodeId))
-            .Any(replica => replica.IsRemoved || !online.Contains(replica.State.GetDirectory(nodeId)));
+        var byOnline = List(nodeId, directories, image)
+            .Where(replica => replica.IsEligible(nodeId))
+            .ToLookup(replica => online.Contains(replica.State.GetDirectory(nodeId)));
+
+        // The controller cannot identify an absent log that was not reported, such as that of a follower whose high watermark was still 0.
+        return byOnline[true].Any(replica => !replica.HasCopy) ? PreviousEpochs.Unclean
+            : byOnline[false].Any() ? PreviousEpochs.WithoutOfflineReplicas(epoch)
+            : epoch;
     }
 
     /// <summary>Returns the assignments that keep the replicas with removed partition directories from being elected.</summary>
     public static List<ReplicaAssignment> FindElectable(int nodeId, NodeDirectories directories, MetadataImage image) =>
         [
             .. from replica in List(nodeId, directories, image)
-            where replica.IsRemoved && !replica.State.CanBeReplicatedTo(nodeId)
+            where replica.IsRemoved && (replica.IsEligible(nodeId) || replica.State.Isr.IsEmpty)
             select new ReplicaAssignment(replica.TopicId, replica.Index, DirectoryIds.Missing),
         ];
 
@@ -37,15 +49,25 @@ internal static class AbsentReplicas
         return from topic in image.Topics.All
             from entry in topic.Partitions.Index()
             where entry.Item.Replicas.Length > 1 && entry.Item.Replicas.Contains(nodeId)
-            let isRemoved = IsRemoved(new(topic.Name, entry.Index), topic.Id, entry.Item.GetDirectory(nodeId))
-            select new AssignedReplica(topic.Id, entry.Index, entry.Item, isRemoved);
+            select Inspect(new(topic.Name, entry.Index), topic.Id, entry.Item);
 
-        // If the assigned directory has the log of an earlier topic with this name, the entry belongs to that log.
-        bool IsRemoved(TopicPartition name, Uuid topicId, Uuid assigned) =>
-            !copies[name]
-                .Any(copy => copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null)
-            && directories.Logs.Any(log => log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId)));
+        AssignedReplica Inspect(TopicPartition name, Uuid topicId, PartitionImage state)
+        {
+            // If the assigned directory has the log of an earlier topic with this name, the entry belongs to that log.
+            var assigned = state.GetDirectory(nodeId);
+            var hasCopy = copies[name]
+                .Any(copy => copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null);
+            var isRemoved =
+                !hasCopy
+                && directories.Logs.Any(log =>
+                    log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId))
+                );
+            return new(topicId, name.Partition, state, hasCopy, isRemoved);
+        }
     }
 
-    private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, bool IsRemoved);
+    private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, bool HasCopy, bool IsRemoved)
+    {
+        public bool IsEligible(int nodeId) => State.Isr.Contains(nodeId) || State.EligibleLeaderReplicas.Contains(nodeId);
+    }
 }

@@ -37,7 +37,12 @@ public static class BrokerRegistrations
         // A broker reports its previous epoch only after a clean shutdown.
         var isClean = isKnown || before?.Epoch == request.PreviousBrokerEpoch;
         var after = image with { Brokers = image.Brokers.Set(broker.Id, broker) };
-        new LeaderElection(after, stateMachine.Settings).Run(decision, isClean ? LeaderElection.NoBroker : broker.Id);
+        var lostOnlyOffline = before is not null && request.PreviousBrokerEpoch == PreviousEpochs.WithoutOfflineReplicas(before.Epoch);
+        new LeaderElection(after, stateMachine.Settings).Run(decision, partition =>
+            isClean || (lostOnlyOffline && broker.IsDirectoryOnline(partition.GetDirectory(broker.Id)))
+                ? LeaderElection.NoBroker
+                : broker.Id
+        );
         decision.Add(broker.ToRecord(image.Features.MetadataVersion));
         return new BrokerRegistrationResponse { BrokerEpoch = broker.Epoch };
     }

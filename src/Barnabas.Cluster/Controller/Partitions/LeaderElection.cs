@@ -25,14 +25,14 @@ internal sealed class LeaderElection(MetadataImage image, ControllerSettings set
 
     /// <summary>Updates every partition after a broker change.</summary>
     /// <param name="decision">Receives the records.</param>
-    /// <param name="uncleanId">A broker that shut down uncleanly and may have lost unflushed records.</param>
-    public void Run(Decision<MetadataRecord> decision, int uncleanId = NoBroker)
+    /// <param name="getUncleanId">Returns the broker that may have lost records of a partition, or <see cref="NoBroker"/>.</param>
+    public void Run(Decision<MetadataRecord> decision, Func<PartitionImage, int>? getUncleanId = null)
     {
         foreach (var topic in image.Topics.All)
         {
             for (var i = 0; i < topic.Partitions.Length; i++)
             {
-                Run(topic, i, topic.Partitions[i], decision, uncleanId);
+                Run(topic, i, topic.Partitions[i], decision, getUncleanId?.Invoke(topic.Partitions[i]) ?? NoBroker);
             }
         }
     }

@@ -1,3 +1,4 @@
+using Barnabas.Cluster.Controller.Brokers;
 using Barnabas.Cluster.Metadata;
 using Barnabas.Messages;
 
@@ -44,6 +45,17 @@ public sealed class LeadershipTests : IDisposable
         AssertState(-1, [], [1], [1]);
         _fixture.Register(previousEpoch: epoch);
         AssertState(1, [1], [], []);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Broker_without_its_offline_replicas_stays_eligible_only_with_its_last_epoch(bool isStale)
+    {
+        var epoch = _fixture.Register();
+        _fixture.Create("t");
+        Fence(epoch);
+        _fixture.Start();
+        _fixture.Register(PreviousEpochs.WithoutOfflineReplicas(isStale ? epoch - 1 : epoch));
+        AssertState(1, [1], [], [], isRecovering: isStale);
     }
 
     [Fact]
