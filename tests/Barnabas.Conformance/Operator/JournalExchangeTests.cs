@@ -84,6 +84,13 @@ public sealed class JournalExchangeTests
         Assert.Contains("barnabas log replay", Command.Run(Checkout.Program, ["log", "verify", broker.DataFolder]).Text);
         Assert.Matches("replayed [1-9]", Command.Run(Checkout.Program, ["log", "replay", broker.DataFolder]).Succeeded().Text);
         Assert.False(HasJournal(broker));
+
+        // A crash can also leave the markers of a move, which the other program must ignore.
+        foreach (var partition in Directory.GetDirectories(broker.DataFolder).Where(path => !path.Contains("__cluster_metadata")))
+        {
+            File.WriteAllText(Path.Join(partition, "barnabas-moved"), "");
+        }
+
         using var other = startOther(broker.DataFolder, broker.ControllerPort);
         Assert.Equal("", DumpComparison.AfterRestart(picture, BrokerDump.Capture(other.Port)));
     }
