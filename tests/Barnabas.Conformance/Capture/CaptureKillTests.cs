@@ -39,7 +39,7 @@ public sealed class CaptureKillTests(ITestOutputHelper output)
         RunAsync(kind, BrokerKind.Barnabas, Enum.GetValues<Fault>());
 
     // A restart of Kafka would take as long as the rest of the test.
-    [ProgramFact]
+    [ProgramFact(Need.LongRun)]
     public Task Replaying_the_topics_of_Apache_Kafka_equals_the_tables() =>
         RunAsync(TestDatabase.MariaDb, BrokerKind.Kafka, [.. Enum.GetValues<Fault>().Where(fault => fault != Fault.KillBroker)]);
 

@@ -71,12 +71,12 @@ public sealed class FormattedDirectoryTests
 }
 
 /// <summary>
-/// Verifies the transcripts against Kafka's real tools, if they are installed. BARNABAS_UPDATE=1 rewrites the transcripts.
+/// Verifies the transcripts against Kafka's real tools under --long. BARNABAS_UPDATE=1 then rewrites the transcripts.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaTranscriptTests(KafkaTools tools) : IClassFixture<KafkaTools>
 {
-    [BrokerTheory(Need.Kafka)]
+    [BrokerTheory(Need.Kafka, Need.LongRun)]
     [InlineData("topics")]
     [InlineData("records")]
     [InlineData("groups")]

@@ -42,7 +42,7 @@ public sealed class RollingMigrationTests(ITestOutputHelper output) : IDisposabl
 
     public void Dispose() => Array.ForEach(_nodes, node => node.Dispose());
 
-    [BrokerFact(Need.Kafka44, Need.KafkaStreams), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka44, Need.KafkaStreams, Need.LongRun), Trait("Category", "Slow")]
     public async Task Kafka_cluster_is_replaced_node_by_node_and_back_without_a_lost_record_or_a_failed_client()
     {
         using var program = WorkloadProcess.Compile();

@@ -6,14 +6,14 @@ namespace Barnabas.Conformance.Operator;
 /// <summary>
 /// Barnabas must serve a directory that Kafka wrote exactly as Kafka does, after a clean stop or a kill. The directory has compacted
 /// topics, every codec, aborted and open transactions, groups of both protocols, and the release's feature levels.
-/// BARNABAS_MAKE_CORPUS=NAME adds the directories to tests/Corpus.
+/// With --long, BARNABAS_MAKE_CORPUS=NAME adds the directories to tests/Corpus.
 /// </summary>
 [Trait("Category", "Slow")]
 public sealed class KafkaDirectoryTests
 {
     private const int Steps = 150;
 
-    [BrokerTheory(Need.Kafka)]
+    [BrokerTheory(Need.Kafka, Need.LongRun)]
     [InlineData(nameof(BrokerKind.Kafka), true)]
     [InlineData(nameof(BrokerKind.Kafka44), false)]
     [InlineData(nameof(BrokerKind.Kafka44), true)]

@@ -23,7 +23,7 @@ public sealed class CaptureMigratePageTests : IDisposable
 
     public void Dispose() => _runner.Dispose();
 
-    [ProgramFact]
+    [ProgramFact(Need.LongRun)]
     public async Task Capture_continues_after_Debezium_without_a_gap_a_snapshot_or_a_moved_key()
     {
         Needs.Require(Need.Debezium);

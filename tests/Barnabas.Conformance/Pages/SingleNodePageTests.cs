@@ -103,7 +103,7 @@ public sealed partial class SingleNodePageTests : IDisposable
         Assert.Contains("Barnabas.Broker.csproj", File.ReadAllText(runner.At("orders/orders.csproj")));
     }
 
-    [BrokerFact(Need.Kafka), Trait("Category", "Slow")]
+    [BrokerFact(Need.Kafka, Need.LongRun), Trait("Category", "Slow")]
     public void Kafka_and_Barnabas_alternate_on_the_same_configuration_and_directory()
     {
         var commands = Snippets.Commands(Snippets.With("docs/deploy/migrate-from-kafka.md", "kafka-server-start.sh"));

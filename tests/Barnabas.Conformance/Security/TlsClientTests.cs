@@ -30,7 +30,7 @@ public sealed class TlsClientTests(TlsFixture fixture) : IClassFixture<TlsFixtur
     }
 
     /// <summary>The JVM updates a connection's keys after a number of bytes, which this test lowers.</summary>
-    [BrokerFact(Need.Kafka)]
+    [BrokerFact(Need.Kafka, Need.LongRun)]
     public void Frequent_key_updates_lose_no_records()
     {
         using var folder = new TempFolder();

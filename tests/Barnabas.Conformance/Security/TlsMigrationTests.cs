@@ -15,7 +15,7 @@ public sealed class TlsMigrationTests
     private const string Topic = "kept",
         Cluster = "CtlsRoundsAAAAAAAAAAAA";
 
-    [BrokerFact(Need.Kafka)]
+    [BrokerFact(Need.Kafka, Need.LongRun)]
     [ConfigKey("security.inter.broker.protocol")]
     public async Task Rolling_migration_to_TLS_loses_no_record()
     {

@@ -26,7 +26,7 @@ public sealed class HistoryTests
 
     private static readonly int Seed = int.TryParse(Environment.GetEnvironmentVariable("BARNABAS_SEED"), out var seed) ? seed : 2;
 
-    [BrokerFact(Need.Kafka)]
+    [BrokerFact(Need.Kafka, Need.LongRun)]
     public void Both_brokers_return_the_same_results_at_every_offset()
     {
         var now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();

@@ -80,7 +80,7 @@ public sealed class OutputComparisonTests
         ("Schema of a truncation", @"^m1a\.shop\.log value\.schema\.fields\.[01]\.fields: .* \| \[\]$"),
     ];
 
-    [PeerFact(Need.Debezium, Need.MariaDb, Need.PostgreSql)]
+    [PeerFact(Need.Debezium, Need.MariaDb, Need.PostgreSql, Need.LongRun)]
     public async Task Schemas_flat_rows_and_outbox_events_equal_those_of_Debezium_and_other_libraries_read_them()
     {
         using var maria = new MySqlServer(MySqlFlavor.MariaDb);

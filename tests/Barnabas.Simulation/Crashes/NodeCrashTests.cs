@@ -13,8 +13,8 @@ namespace Barnabas.Simulation.Crashes;
 public sealed class NodeCrashTests
 {
     private const int SeedsPerScenario = 4;
-    private const int CrashesPerPoint = 3;
 
+    private static readonly int CrashesPerPoint = Environment.GetEnvironmentVariable("BARNABAS_LONG") == "1" ? 3 : 1;
     private static readonly Lazy<IReadOnlyList<PointVisit>> Visits = new(CountAll);
 
     public static TheoryData<string> Points => new(CrashPoints.All);
