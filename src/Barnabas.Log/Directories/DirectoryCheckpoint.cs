@@ -19,6 +19,7 @@ public sealed class DirectoryCheckpoint
         try
         {
             _loaded = OffsetCheckpoint.Read(disk, path);
+            WasLoaded = _loaded.Count > 0 || disk.FileExists(path);
         }
         catch (CorruptLogException e) when (path.EndsWith(OffsetCheckpoint.LogStarts, StringComparison.Ordinal))
         {
@@ -35,6 +36,9 @@ public sealed class DirectoryCheckpoint
     }
 
     public string Path { get; }
+
+    /// <summary>Whether the file existed and was valid at startup.</summary>
+    public bool WasLoaded { get; }
 
     /// <summary>Why the file was ignored at startup, or null.</summary>
     public string? Error { get; }

@@ -22,13 +22,13 @@ internal static class AbsentReplicas
         }
 
         Uuid[] online = [DirectoryIds.Unassigned, DirectoryIds.Migrating, .. directories.Logs.Select(directory => directory.Id)];
-        var byOnline = List(nodeId, directories, image)
-            .Where(replica => replica.IsEligible(nodeId))
-            .ToLookup(replica => online.Contains(replica.State.GetDirectory(nodeId)));
+        var eligible = List(nodeId, directories, image).Where(replica => replica.IsEligible(nodeId)).ToList();
+        var hasOffline = eligible.RemoveAll(replica => !online.Contains(replica.State.GetDirectory(nodeId))) > 0;
 
-        // The controller cannot identify an absent log that was not reported, such as that of a follower whose high watermark was still 0.
-        return byOnline[true].Any(replica => !replica.HasCopy) ? PreviousEpochs.Unclean
-            : byOnline[false].Any() ? PreviousEpochs.WithoutOfflineReplicas(epoch)
+        // The controller cannot identify an absent log that was not reported. A lost disk also takes its checkpoint with it.
+        return eligible.Exists(replica => replica.Log != LogState.Present && (replica.Log != LogState.NotCreated || hasOffline))
+                ? PreviousEpochs.Unclean
+            : hasOffline ? PreviousEpochs.WithoutOfflineReplicas(epoch)
             : epoch;
     }
 
@@ -36,7 +36,7 @@ internal static class AbsentReplicas
     public static List<ReplicaAssignment> FindElectable(int nodeId, NodeDirectories directories, MetadataImage image) =>
         [
             .. from replica in List(nodeId, directories, image)
-            where replica.IsRemoved && (replica.IsEligible(nodeId) || replica.State.Isr.IsEmpty)
+            where replica.Log == LogState.Removed && (replica.IsEligible(nodeId) || replica.State.Isr.IsEmpty)
             select new ReplicaAssignment(replica.TopicId, replica.Index, DirectoryIds.Missing),
         ];
 
@@ -49,24 +49,47 @@ internal static class AbsentReplicas
         return from topic in image.Topics.All
             from entry in topic.Partitions.Index()
             where entry.Item.Replicas.Length > 1 && entry.Item.Replicas.Contains(nodeId)
-            select Inspect(new(topic.Name, entry.Index), topic.Id, entry.Item);
+            let log = Inspect(new(topic.Name, entry.Index), topic.Id, entry.Item.GetDirectory(nodeId))
+            select new AssignedReplica(topic.Id, entry.Index, entry.Item, log);
 
-        AssignedReplica Inspect(TopicPartition name, Uuid topicId, PartitionImage state)
+        LogState Inspect(TopicPartition name, Uuid topicId, Uuid assigned)
         {
-            // If the assigned directory has the log of an earlier topic with this name, the entry belongs to that log.
-            var assigned = state.GetDirectory(nodeId);
-            var hasCopy = copies[name]
-                .Any(copy => copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null);
-            var isRemoved =
-                !hasCopy
-                && directories.Logs.Any(log =>
-                    log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId))
-                );
-            return new(topicId, name.Partition, state, hasCopy, isRemoved);
+            // If a directory has the log of an earlier topic with this name, the entry belongs to that log.
+            var named = copies[name];
+            if (
+                named.Any(copy =>
+                    copy.Found.TopicId is { } id ? id == topicId || copy.DirectoryId == assigned : copy.Found.Error is not null
+                )
+            )
+            {
+                return LogState.Present;
+            }
+
+            var logs = directories
+                .Logs.Where(log => !named.Any(copy => copy.DirectoryId == log.Id && copy.Found.TopicId is not null))
+                .ToList();
+            return logs.Exists(log => log.Id == assigned && (log.HighWatermarks.FindLoaded(name) > 0 || log.HadFuture(name, topicId)))
+                    ? LogState.Removed
+                : logs.Exists(log => log.HighWatermarks.FindLoaded(name) is not null || !log.HighWatermarks.WasLoaded)
+                    ? LogState.PossiblyRemoved
+                : LogState.NotCreated;
         }
     }
 
-    private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, bool HasCopy, bool IsRemoved)
+    private enum LogState
+    {
+        Present,
+
+        /// <summary>The broker stopped before it created the log.</summary>
+        NotCreated,
+
+        /// <summary>The log may have had committed records, because a follower learns the high watermark late.</summary>
+        PossiblyRemoved,
+
+        Removed,
+    }
+
+    private sealed record AssignedReplica(Uuid TopicId, int Index, PartitionImage State, LogState Log)
     {
         public bool IsEligible(int nodeId) => State.Isr.Contains(nodeId) || State.EligibleLeaderReplicas.Contains(nodeId);
     }

@@ -107,6 +107,39 @@ public sealed class RemovedDirectoryTests : IAsyncDisposable
         AwaitRecovery();
     }
 
+    /// <summary>A shutdown that precedes the creation of a log leaves neither a directory nor an entry.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Absent_log_without_a_high_watermark_counts_as_lost_only_with_a_checkpoint_entry(bool hasEntry)
+    {
+        await StartClusterAsync();
+        await StopReplicasAsync();
+        var path = Directory.GetDirectories(_follower.At(""), "t-1", SearchOption.AllDirectories).Single();
+        Directory.Delete(path, recursive: true);
+        if (!hasEntry)
+        {
+            File.WriteAllText(Path.Join(Path.GetDirectoryName(path), "replication-offset-checkpoint"), "0\n0\n");
+        }
+
+        await _follower.Start();
+        var state = hasEntry ? "leader -1, ELR 3" : "leader 2, ELR 3";
+        AwaitPartitions(state, state);
+    }
+
+    /// <summary>The entry would make the log of a later topic with this name look removed.</summary>
+    [Fact]
+    public async Task Startup_drops_the_checkpoint_entry_of_a_stray()
+    {
+        await StartClusterAsync();
+        await StopReplicasAsync();
+        var checkpoint = Path.Join(Path.GetDirectoryName(FindLog(_leader)), "replication-offset-checkpoint");
+        Assert.Contains("t 0 1", File.ReadAllLines(checkpoint));
+        using var client = _observer.Connect();
+        var response = client.Call<DeleteTopicsResponse>(new DeleteTopicsRequest { TopicNames = ["t"], TimeoutMs = 30_000 }, 5);
+        Assert.Equal(ErrorCode.None, response.Responses[0].ErrorCode);
+        await _leader.Start();
+        Assert.DoesNotContain("t 0 1", File.ReadAllLines(checkpoint));
+    }
+
     [PeerFact(Need.Kafka, Need.LongRun)]
     public async Task Kafka_controller_removes_a_broker_without_one_log_from_every_ELR()
     {
